@@ -6,7 +6,7 @@ import { AclIndex } from '../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../src/security/acl-operations.ts'
 import { AclAuthorizer } from '../src/security/acl-authorizer.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { machineLine } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: { rules: { type: 'string', default: '10000' } },
@@ -92,5 +92,5 @@ function measure(shape: Shape): string {
   return `${us.toFixed(2)} µs a decision, ${anyUs.toFixed(0)} µs for "any topic", built in ${builtMs.toFixed(0)} ms`
 }
 
-console.log(machineLine())
+console.log(formatMachineStatus())
 for (const [name, shape] of Object.entries(shapes)) console.log(`${name}: ${measure(shape)}`)

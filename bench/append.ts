@@ -26,7 +26,7 @@ import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { prepareThreads } from '../src/env/node/threads.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { KeyedLoad } from './append/keyed-load.ts'
-import type { Command, Counts } from './append/nodes.ts'
+import type { Command, WorkCounters } from './append/nodes.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -44,16 +44,16 @@ const { values: options } = commandLine(import.meta.filename, {
   },
 })
 
-async function ask(child: ChildProcess, command: Command): Promise<Counts> {
+async function ask(child: ChildProcess, command: Command): Promise<WorkCounters> {
   const exited = new AbortController()
   const abort = (): void => exited.abort(new Error('a node exited'))
   child.once('exit', abort).send(command)
   const [counts] = await once(child, 'message', { signal: exited.signal })
   child.off('exit', abort)
-  return counts as Counts
+  return counts as WorkCounters
 }
 
-function print(counts: readonly Counts[], appends: number): void {
+function print(counts: readonly WorkCounters[], appends: number): void {
   console.log('per append:')
   for (const name of new Set(counts.flatMap((each) => Object.keys(each)))) {
     const value = counts.reduce((sum, each) => sum + (each[name] ?? 0), 0) / appends
@@ -70,7 +70,7 @@ const config = Object.fromEntries(options.config.map((pair) => pair.split('=')))
 prepareThreads()
 const execArgv = ['--max-semi-space-size=8', ...process.execArgv]
 const children = idsByProcess.map(() => fork(path.join(import.meta.dirname, 'append/nodes.ts'), { execArgv }))
-const askAll = (command: (index: number) => Command): Promise<Counts[]> =>
+const askAll = (command: (index: number) => Command): Promise<WorkCounters[]> =>
   Promise.all(children.map((child, index) => ask(child, command(index))))
 
 try {

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { isMainThread, Worker } from 'node:worker_threads'
 import kafkajs from 'kafkajs'
-import { serverOf } from '../harness/kafka/kafka-server.ts'
+import { createServerOfKind } from '../harness/kafka/kafka-server.ts'
 import { waitFor } from '../harness/wait.ts'
 import { FrameSplitter } from '../src/protocol/frames.ts'
 import { produce } from '../src/protocol/messages/produce.ts'
@@ -20,7 +20,7 @@ import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { machineLine, sampleProcess } from './machine.ts'
+import { formatMachineStatus, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -191,7 +191,7 @@ async function phase(withBad: boolean, pid: number): Promise<Phase> {
 async function main(): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-connections-'))
   const home = { directory, port }
-  const server = serverOf(options.server, home)
+  const server = createServerOfKind(options.server, home)
   await server.start()
   const { Kafka, logLevel } = kafkajs
   const admin = new Kafka({ brokers: [server.bootstrap], logLevel: logLevel.NOTHING }).admin()
@@ -199,7 +199,7 @@ async function main(): Promise<void> {
   await admin.createTopics({ topics: [{ topic: 'connections', numPartitions: partitions }], waitForLeaders: false })
   await waitFor('the topic', 10_000, async () => (await admin.listTopics()).includes('connections'))
   await admin.disconnect()
-  console.log(`${machineLine()}; ${goodCount} good connections, ${options.rate} request/s each`)
+  console.log(`${formatMachineStatus()}; ${goodCount} good connections, ${options.rate} request/s each`)
   const calm: Phase[] = []
   const attacked: Phase[] = []
   const show = (name: string, { p50Ms, p99Ms, requests, residentMegabytes, failures }: Phase): void => {

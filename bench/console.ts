@@ -12,7 +12,7 @@ import { commandLine } from '../harness/command-line.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../harness/browser.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { machineLine, sampleProcess } from './machine.ts'
+import { formatMachineStatus, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -104,7 +104,7 @@ async function main(): Promise<void> {
     await cluster.open()
     const http = `http://127.0.0.1:${cluster.httpPort(1)}`
     await createTopics(cluster.bootstrap().split(','), http)
-    console.log(`${machineLine()}; ${options.topics} topics × ${options.partitions} partitions`)
+    console.log(`${formatMachineStatus()}; ${options.topics} topics × ${options.partitions} partitions`)
     for (const view of views) {
       const times: number[] = []
       for (let i = 0; i < Number(options.rounds); i++) times.push(await timeToUse(browser, http, view))

@@ -57,7 +57,7 @@ export const figureKinds = {
 export type FigureName = keyof typeof figureKinds
 export type Figures = Readonly<Partial<Record<FigureName, number>>>
 
-export function isFigure(name: string): name is FigureName {
+export function isFigureName(name: string): name is FigureName {
   return Object.hasOwn(figureKinds, name)
 }
 
@@ -74,6 +74,6 @@ export function median(values: readonly number[]): number {
 }
 
 /** Returns the factor by which `ours` is better. Above 1 is always better, also for metrics where lower is better. */
-export function ratioOf(name: FigureName, ours: number, theirs: number): number {
+export function improvementRatio(name: FigureName, ours: number, theirs: number): number {
   return figureKinds[name].better === 'more' ? ours / theirs : theirs / ours
 }

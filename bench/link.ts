@@ -8,7 +8,7 @@ import { Program } from '../harness/program.ts'
 import { waitFor } from '../harness/wait.ts'
 import { CHRONIK } from '../harness/paths.ts'
 import { PORTS_PER_CLUSTER } from '../src/chaos/processes/nodes.ts'
-import { runOk, sleep } from '../src/chaos/processes/process.ts'
+import { runOrThrow, sleep } from '../src/chaos/processes/process.ts'
 import { listTopics } from '../src/client/admin/topics.ts'
 import { findOffsets } from '../src/client/partition-offsets.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
@@ -17,7 +17,7 @@ import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { runLoadDriver } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
-import { killChildren, machineLine, sampleProcess } from './machine.ts'
+import { killChildren, formatMachineStatus, sampleProcess } from './machine.ts'
 import { BenchCluster } from './stage.ts'
 import type { SystemName } from './systems/systems.ts'
 
@@ -75,7 +75,7 @@ async function backlog(source: BenchCluster): Promise<void> {
   await source.createTopic(topic, 12)
   const what = { access: source.access, topic, recordBytes: RECORD_BYTES, settings: ['acks=all'] }
   await producerPerformance(what, records, TIMEOUT_MS)
-  await runOk('sync', [], { timeoutMs: TIMEOUT_MS })
+  await runOrThrow('sync', [], { timeoutMs: TIMEOUT_MS })
   for (const copier of ['chronik link', 'MirrorMaker 2']) {
     await withSystem('chronik', async (destination) => {
       const [child, copy] =
@@ -141,7 +141,7 @@ function promotion(source: BenchCluster): Promise<void> {
     const settings = ['producer.enable.idempotence=true']
     await runLoadDriver({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
     const flags = linkFlags(source, destination, what.topic)
-    const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], { timeoutMs: TIMEOUT_MS })
+    const { ms } = await runOrThrow(CHRONIK, ['link', 'promote', '--yes', ...flags], { timeoutMs: TIMEOUT_MS })
     // Produce to the destination to check that the promoted partitions accept writes.
     await runLoadDriver({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
     console.log(`promotion of 1,000 partitions: ${ms} ms from the producer's end`)
@@ -157,7 +157,7 @@ process.once('exit', () => {
   rmSync(directory, { recursive: true, force: true })
 })
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
-console.log(machineLine())
+console.log(formatMachineStatus())
 await withSystem('kafka', async (source) => {
   for (const [name, part] of parts) {
     if (positionals.length === 0 || positionals.includes(name)) await part(source)

@@ -49,14 +49,14 @@ export function systemCpuSeconds(): number {
   return (user + nice + system + irq + softirq) / ticksPerSecond
 }
 
-export function machineLine(): string {
+export function formatMachineStatus(): string {
   const load = loadavg()
     .map((value) => value.toFixed(2))
     .join(' ')
-  return `${hardware()}, load ${load}`
+  return `${describeHardware()}, load ${load}`
 }
 
-export function hardware(): string {
+export function describeHardware(): string {
   const gigabytes = Math.round(totalmem() / 1e9)
   const model = cpus()[0]?.model.trim() ?? 'unknown'
   return `${cpus().length} cores (${model}), ${gigabytes} GB, Linux ${release()}`

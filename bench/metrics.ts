@@ -12,7 +12,7 @@ import { commitOffsets, NO_MEMBER } from '../src/client/consumer/group-offsets.t
 import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { runLoadDriver } from './clients/driver.ts'
-import { machineLine } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
 const { values: options, positionals } = commandLine(import.meta.filename, {
@@ -130,7 +130,7 @@ async function scrape(): Promise<void> {
   }
 }
 
-console.log(machineLine())
+console.log(formatMachineStatus())
 const [what = ''] = positionals
 if (what === 'cost') await cost()
 else if (what === 'scrape') await scrape()

@@ -9,7 +9,7 @@ import { Transport, type TransportHandlers } from '../src/peers/transport/transp
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { machineLine } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 
 const MIB = 1024 * 1024
 const FRAMES_BYTES = [16 * 1024, MIB]
@@ -90,7 +90,7 @@ async function measure(frameBytes: number, encryption: Encryption): Promise<stri
 }
 
 if (options.receive === '') {
-  console.log(`processor time for each MiB; ${machineLine()}`)
+  console.log(`processor time for each MiB; ${formatMachineStatus()}`)
   for (const frameBytes of FRAMES_BYTES) {
     for (const encryption of ['accepted', 'required'] as const) {
       console.log(await measure(frameBytes, encryption))

@@ -14,7 +14,7 @@ const ROW = 34
 const TOP = 34
 const colours = ['#2f7ed8', '#8a8f98', '#b9bdc4']
 
-export function plot(title: string, bars: readonly Bar[]): string {
+export function renderBarChart(title: string, bars: readonly Bar[]): string {
   const most = Math.max(...bars.flatMap(({ values }) => values), Number.MIN_VALUE)
   const scale = (WIDTH - NAME_WIDTH - VALUE_WIDTH) / most
   const rows = bars.flatMap(({ name, values }, i) => {

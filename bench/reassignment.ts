@@ -19,7 +19,7 @@ import { commandLine } from '../harness/command-line.ts'
 import type { Latency } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
 import { startProducer } from './clients/phases.ts'
-import { machineLine, measureDisk } from './machine.ts'
+import { formatMachineStatus, measureDisk } from './machine.ts'
 import { type ResourceUsage, BenchCluster } from './stage.ts'
 import { isSystem, type SystemName, systems } from './systems/systems.ts'
 
@@ -151,7 +151,7 @@ async function copy(stage: BenchCluster, cluster: Cluster): Promise<void> {
 
 try {
   await install('java')
-  console.log(machineLine())
+  console.log(formatMachineStatus())
   for (const part of given.parts.split(',')) {
     if (part === 'copy') await onStage('chronik', copy)
     else if (part !== 'evacuate') throw new Error(`--parts: ${part} is not evacuate or copy`)

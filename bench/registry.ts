@@ -20,7 +20,7 @@ import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
 import { markRestored, createRestoreTopics } from '../src/restore/target-topics.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { machineLine, sampleProcess } from './machine.ts'
+import { formatMachineStatus, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -158,7 +158,7 @@ const megabytes = (): number[] => nodes.ids.map((id) => sampleProcess(nodes.pidO
 
 try {
   await nodes.open()
-  console.log(`${machineLine()}; ${count} schemas of ${schemaOf('R1').length} bytes`)
+  console.log(`${formatMachineStatus()}; ${count} schemas of ${schemaOf('R1').length} bytes`)
   const before = megabytes()
   await fill()
   // The first round warms up the client and the nodes.

@@ -3,16 +3,16 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type FigureName, figureKinds, formatFigure, isFigure, median, ratioOf } from './figures.ts'
-import { plot } from './plot.ts'
-import { type MachineLimits, type Results, type Round, valuesOf } from './results.ts'
+import { type FigureName, figureKinds, formatFigure, isFigureName, median, improvementRatio } from './figures.ts'
+import { renderBarChart } from './plot.ts'
+import { type MachineLimits, type BenchResults, type BenchRound, figureValuesOf } from './results.ts'
 import { isSecured, type SystemName, systems } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 
 const systemNames = Object.keys(systems) as SystemName[]
 
 /** Writes report.md and a plot for each workload beside the results. */
-export function writeReport(results: Results, workloads: readonly Workload[]): void {
+export function writeReport(results: BenchResults, workloads: readonly Workload[]): void {
   const measured = workloads.filter(({ name }) => results.rounds(name).length > 0)
   const { hardware, warmupSeconds, seconds, backlogMegabytes } = results.circumstances
   for (const workload of measured) writePlot(workload, results)
@@ -37,22 +37,22 @@ export function writeReport(results: Results, workloads: readonly Workload[]): v
   writeFileSync(path.join(results.directory, 'report.md'), `${parts.join('\n\n')}\n`)
 }
 
-function writePlot({ name, headline }: Workload, results: Results): void {
+function writePlot({ name, headline }: Workload, results: BenchResults): void {
   const bySystem = Map.groupBy(results.rounds(name), ({ system }) => system)
   const { title, unit } = figureKinds[headline]
   const bars = systemNames.flatMap((system) => {
     const rounds = bySystem.get(system)
-    return rounds === undefined ? [] : { name: systems[system].title, values: valuesOf(rounds, headline) }
+    return rounds === undefined ? [] : { name: systems[system].title, values: figureValuesOf(rounds, headline) }
   })
-  writeFileSync(path.join(results.directory, `${name}.svg`), plot(`${title}, ${unit}`, bars))
+  writeFileSync(path.join(results.directory, `${name}.svg`), renderBarChart(`${title}, ${unit}`, bars))
 }
 
 /** Formats one workload's results as a Markdown table that is also readable as plain text. */
-export function workloadTable({ name, headline }: Workload, results: Results): string {
+export function workloadTable({ name, headline }: Workload, results: BenchResults): string {
   const rounds = results.rounds(name)
   const present = systemNames.filter((system) => rounds.some((round) => round.system === system))
   const of = (system: SystemName) => rounds.filter((round) => round.system === system)
-  const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isFigure)
+  const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isFigureName)
   const ordered = [headline, ...names.filter((figure) => figure !== headline)]
   const versus = present.filter((one) => one !== oursBeside(one) && present.includes(oursBeside(one)))
   const head = [
@@ -62,7 +62,7 @@ export function workloadTable({ name, headline }: Workload, results: Results): s
   ]
   const rows = ordered.map((figure) => [
     `${figureKinds[figure].title}, ${figureKinds[figure].unit}`,
-    ...present.map((system) => spread(figure, valuesOf(of(system), figure))),
+    ...present.map((system) => spread(figure, figureValuesOf(of(system), figure))),
     ...versus.map((system) => ratio(figure, of(oursBeside(system)), of(system))),
   ])
   const counts = present.map((system) => of(system).length)
@@ -85,12 +85,12 @@ function spread(figure: FigureName, values: readonly number[]): string {
 }
 
 /** A ratio above 1 means that Chronik is better. */
-function ratio(figure: FigureName, ours: readonly Round[], theirs: readonly Round[]): string {
-  const value = ratioOf(figure, median(valuesOf(ours, figure)), median(valuesOf(theirs, figure)))
+function ratio(figure: FigureName, ours: readonly BenchRound[], theirs: readonly BenchRound[]): string {
+  const value = improvementRatio(figure, median(figureValuesOf(ours, figure)), median(figureValuesOf(theirs, figure)))
   return Number.isFinite(value) ? value.toFixed(2) : ''
 }
 
-function limitsText(rounds: readonly Round[]): string {
+function limitsText(rounds: readonly BenchRound[]): string {
   const of = (limit: keyof MachineLimits): string => {
     const values = rounds.map(({ limits }) => limits[limit])
     return `${median(values).toFixed(0)} MB/s (${Math.min(...values).toFixed(0)} to ${Math.max(...values).toFixed(0)})`
@@ -98,9 +98,9 @@ function limitsText(rounds: readonly Round[]): string {
   return `Measured between rounds, raw disk: ${of('diskMegabytesPerSecond')}; loopback: ${of('loopbackMegabytesPerSecond')}.`
 }
 
-export function roundLine({ system, figures, limits, busyCores }: Round): string {
+export function formatRound({ system, figures, limits, busyCores }: BenchRound): string {
   const known = Object.entries(figures).flatMap(([name, value]) =>
-    isFigure(name) ? `${figureKinds[name].title} ${formatFigure(name, value)}` : [],
+    isFigureName(name) ? `${figureKinds[name].title} ${formatFigure(name, value)}` : [],
   )
   const disk = `disk ${limits.diskMegabytesPerSecond.toFixed(0)} MB/s`
   return `  ${system.padEnd(11)} ${[...known, disk, `${busyCores.toFixed(1)} cores busy`].join('; ')}`

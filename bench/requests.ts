@@ -3,7 +3,7 @@
 // Reports the CPU time of the longest event loop iterations, and their wall-clock time, which is meaningful only on an idle machine.
 
 import { alterConfig } from '../src/client/admin/configs.ts'
-import { callController, createTopic, deleteTopic, growTopic } from '../src/client/admin/topics.ts'
+import { callController, createTopic, deleteTopic, increasePartitionCount } from '../src/client/admin/topics.ts'
 import { createPartitions } from '../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../src/protocol/messages/delete-topics.ts'
@@ -11,7 +11,7 @@ import { incrementalAlterConfigs } from '../src/protocol/messages/incremental-al
 import { ZERO_UUID } from '../src/protocol/schema.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import { machineLine } from './machine.ts'
+import { formatMachineStatus } from './machine.ts'
 import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
@@ -41,7 +41,7 @@ async function ask(path: string, body?: object): Promise<void> {
   await answer.text()
 }
 
-console.log(machineLine())
+console.log(formatMachineStatus())
 const node = await MeasuredNode.start({ kafkaPort, directory: options.directory })
 const measured = async (what: string, act: () => Promise<unknown>): Promise<void> => {
   const turns = await node.turns(async () => {
@@ -61,7 +61,7 @@ try {
     await measured('a config of it', () =>
       alterConfig(cluster, { type: 'topic', name: 'wide' }, { 'retention.ms': '1000000' }),
     )
-    await measured('as many partitions again', () => growTopic(cluster, 'wide', 2 * partitions))
+    await measured('as many partitions again', () => increasePartitionCount(cluster, 'wide', 2 * partitions))
     await measured('its deletion', () => deleteTopic(cluster, 'wide'))
 
     const timeoutMs = 60_000

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterEach, beforeEach, test } from 'node:test'
-import { median, ratioOf } from './figures.ts'
+import { median, improvementRatio } from './figures.ts'
 import { writeReport } from './report.ts'
-import { Results, type Round } from './results.ts'
+import { BenchResults, type BenchRound } from './results.ts'
 import type { SystemName } from './systems/systems.ts'
 import { workloads } from './workloads/workloads.ts'
 
@@ -17,7 +17,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(directory, { recursive: true }))
 
-function round(number: number, system: SystemName, megabytesPerSecond: number): Round {
+function round(number: number, system: SystemName, megabytesPerSecond: number): BenchRound {
   return {
     round: number,
     system,
@@ -30,16 +30,16 @@ function round(number: number, system: SystemName, megabytesPerSecond: number): 
 }
 
 test('an interrupted run keeps its results, and refuses to mix them with those of other conditions', () => {
-  new Results(directory, circumstances).add('w1-16k', round(1, 'chronik', 10))
-  const again = new Results(directory, circumstances)
+  new BenchResults(directory, circumstances).add('w1-16k', round(1, 'chronik', 10))
+  const again = new BenchResults(directory, circumstances)
   assert.equal(again.has('w1-16k', 1, 'chronik'), true)
   assert.equal(again.has('w1-16k', 1, 'kafka'), false)
   assert.equal(again.has('w1-16k', 2, 'chronik'), false)
-  assert.throws(() => new Results(directory, { ...circumstances, seconds: 30 }), /circumstances/)
+  assert.throws(() => new BenchResults(directory, { ...circumstances, seconds: 30 }), /circumstances/)
 })
 
 test('the slowest system is the one with the lowest median', () => {
-  const results = new Results(directory, circumstances)
+  const results = new BenchResults(directory, circumstances)
   for (const [i, value] of [10, 90, 20].entries()) results.add('w1-16k', round(i, 'chronik', value))
   for (const [i, value] of [30, 40, 5].entries()) results.add('w1-16k', round(i, 'kafka', value))
   assert.equal(results.slowest('w1-16k', 'megabytesPerSecond'), 20)
@@ -47,13 +47,13 @@ test('the slowest system is the one with the lowest median', () => {
 })
 
 test('a ratio above 1 means that Chronik is better, whether higher or lower values win', () => {
-  assert.equal(ratioOf('megabytesPerSecond', 30, 10), 3)
-  assert.equal(ratioOf('p99Ms', 10, 30), 3)
+  assert.equal(improvementRatio('megabytesPerSecond', 30, 10), 3)
+  assert.equal(improvementRatio('p99Ms', 10, 30), 3)
   assert.equal(median([4, 1, 3, 2]), 2.5)
 })
 
 test('the report shows medians, spread, ratios, limits and a plot', () => {
-  const results = new Results(directory, circumstances)
+  const results = new BenchResults(directory, circumstances)
   for (const [i, value] of [30, 60, 45].entries()) results.add('w1-16k', round(i, 'chronik', value))
   for (const [i, value] of [15, 14, 16].entries()) results.add('w1-16k', round(i, 'kafka-flush', value))
   writeReport(results, workloads)

@@ -19,7 +19,7 @@ export interface MachineLimits {
   readonly loopbackMegabytesPerSecond: number
 }
 
-export interface Round {
+export interface BenchRound {
   readonly round: number
   readonly system: SystemName
   /** The commit that was measured. */
@@ -34,7 +34,7 @@ export interface Round {
 
 const CIRCUMSTANCES = 'circumstances.json'
 
-export class Results {
+export class BenchResults {
   readonly directory: string
   readonly circumstances: RunConditions
 
@@ -53,25 +53,25 @@ export class Results {
     writeFileSync(file, text)
   }
 
-  static open(directory: string): Results {
+  static open(directory: string): BenchResults {
     const file = path.join(directory, CIRCUMSTANCES)
-    return new Results(directory, JSON.parse(readFileSync(file, 'utf8')) as RunConditions)
+    return new BenchResults(directory, JSON.parse(readFileSync(file, 'utf8')) as RunConditions)
   }
 
   #file(workload: string): string {
     return path.join(this.directory, `${workload}.json`)
   }
 
-  rounds(workload: string): Round[] {
+  rounds(workload: string): BenchRound[] {
     const file = this.#file(workload)
-    return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as Round[]) : []
+    return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as BenchRound[]) : []
   }
 
   has(workload: string, round: number, system: SystemName): boolean {
     return this.rounds(workload).some((one) => one.round === round && one.system === system)
   }
 
-  add(workload: string, round: Round): void {
+  add(workload: string, round: BenchRound): void {
     const all = [...this.rounds(workload), round]
     writeFileSync(this.#file(workload), `${JSON.stringify(all, null, 1)}\n`)
   }
@@ -79,12 +79,12 @@ export class Results {
   /** Returns the lowest median among the systems. */
   slowest(workload: string, figure: FigureName): number {
     const bySystem = Map.groupBy(this.rounds(workload), ({ system }) => system)
-    const medians = [...bySystem.values()].map((rounds) => median(valuesOf(rounds, figure)))
+    const medians = [...bySystem.values()].map((rounds) => median(figureValuesOf(rounds, figure)))
     if (medians.length === 0) throw new Error(`measure ${workload} first`)
     return Math.min(...medians)
   }
 }
 
-export function valuesOf(rounds: readonly Round[], figure: FigureName): number[] {
+export function figureValuesOf(rounds: readonly BenchRound[], figure: FigureName): number[] {
   return rounds.flatMap(({ figures }) => figures[figure] ?? [])
 }

@@ -13,11 +13,18 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { runOk } from '../src/chaos/processes/process.ts'
+import { runOrThrow } from '../src/chaos/processes/process.ts'
 import type { Figures } from './figures.ts'
-import { systemCpuSeconds, hardware, killChildren, machineLine, measureDisk, measureLoopback } from './machine.ts'
-import { roundLine, workloadTable, writeReport } from './report.ts'
-import { type MachineLimits, Results, type Round } from './results.ts'
+import {
+  systemCpuSeconds,
+  describeHardware,
+  killChildren,
+  formatMachineStatus,
+  measureDisk,
+  measureLoopback,
+} from './machine.ts'
+import { formatRound, workloadTable, writeReport } from './report.ts'
+import { type MachineLimits, BenchResults, type BenchRound } from './results.ts'
 import { BenchCluster } from './stage.ts'
 import { isSecured, isSystem, type SystemName } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
@@ -48,7 +55,7 @@ const usual = given.quick
   : { systems: 'chronik,kafka', rounds: 3, warmup: 5, seconds: 8, limit: 1, backlog: 1000 }
 const limitSeconds = Number(given['limit-seconds'] ?? usual.limit)
 const circumstances = {
-  hardware: hardware(),
+  hardware: describeHardware(),
   warmupSeconds: Number(given.warmup ?? usual.warmup),
   seconds: Number(given.seconds ?? usual.seconds),
   backlogMegabytes: Number(given.backlog ?? usual.backlog),
@@ -79,7 +86,7 @@ async function measureLimits(): Promise<MachineLimits> {
   }
 }
 
-async function measure(workload: Workload, system: SystemName, results: Results) {
+async function measure(workload: Workload, system: SystemName, results: BenchResults) {
   const { warmupSeconds, seconds, backlogMegabytes } = circumstances
   const stage = new BenchCluster({
     system,
@@ -111,7 +118,7 @@ function withDiskShare(figures: Figures, { diskMegabytesPerSecond }: MachineLimi
   return { ...figures, diskPercent: (100 * megabytesPerSecond) / diskMegabytesPerSecond }
 }
 
-async function runWorkload(workload: Workload, results: Results, commit: string): Promise<void> {
+async function runWorkload(workload: Workload, results: BenchResults, commit: string): Promise<void> {
   console.log(`\n${workload.name}: ${workload.what}`)
   const rounds = Number(given.rounds ?? usual.rounds)
   for (let round = 1; round <= rounds; round++) {
@@ -126,9 +133,9 @@ async function runWorkload(workload: Workload, results: Results, commit: string)
       const { figures, busyCores } = await measure(workload, system, results)
       const at = new Date().toISOString()
       const about = { round, system, commit, at, limits, busyCores }
-      const result: Round = { ...about, figures: withDiskShare(figures, limits) }
+      const result: BenchRound = { ...about, figures: withDiskShare(figures, limits) }
       results.add(workload.name, result)
-      console.log(roundLine(result))
+      console.log(formatRound(result))
     }
   }
 }
@@ -136,14 +143,14 @@ async function runWorkload(workload: Workload, results: Results, commit: string)
 async function main(): Promise<void> {
   const out = given.out ?? (given.quick ? path.join(directory, 'results') : 'docs/reference/benchmarks')
   if (given.report) {
-    writeReport(Results.open(out), workloads)
+    writeReport(BenchResults.open(out), workloads)
     return
   }
   await install('java')
   mkdirSync(out, { recursive: true })
-  const results = new Results(out, circumstances)
-  const { stdout } = await runOk('git', ['describe', '--always', '--dirty'])
-  console.log(machineLine())
+  const results = new BenchResults(out, circumstances)
+  const { stdout } = await runOrThrow('git', ['describe', '--always', '--dirty'])
+  console.log(formatMachineStatus())
   for (const workload of chosenWorkloads()) {
     await runWorkload(workload, results, stdout.toString().trim())
     if (given.quick) continue

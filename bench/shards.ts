@@ -23,7 +23,7 @@ import { ZERO_UUID } from '../src/protocol/schema.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { median } from './figures.ts'
-import { machineLine, sampleProcess } from './machine.ts'
+import { formatMachineStatus, sampleProcess } from './machine.ts'
 import { withCluster } from './measured-node.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
@@ -141,7 +141,7 @@ async function runRound(shards: number, results: Round[]): Promise<void> {
   }
 }
 
-console.log(machineLine())
+console.log(formatMachineStatus())
 const single: Round[] = []
 const sharded: Round[] = []
 for (let round = 0; round < Number(options.rounds); round++) {

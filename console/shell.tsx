@@ -2,10 +2,10 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { useApp } from './live/app.ts'
-import { useKeys } from './live/keys.ts'
+import { useKeyboardShortcuts } from './live/keys.ts'
 import { href, useRoute } from './live/route.ts'
-import { applyTheme, themeNow, themes } from './live/theme.ts'
-import { useCell } from './live/use-cell.ts'
+import { applyTheme, currentTheme, themes } from './live/theme.ts'
+import { useObservable } from './live/use-cell.ts'
 import { Help } from './parts/help.tsx'
 import { CurrentUser } from './parts/current-user.tsx'
 import { views } from './views/views.ts'
@@ -14,7 +14,7 @@ import { formatTimeOfDay } from './words/format.ts'
 export function Shell() {
   const { path, query } = useRoute()
   const [help, setHelp] = useState(false)
-  useKeys(views, () => setHelp(true))
+  useKeyboardShortcuts(views, () => setHelp(true))
   const [name = 'overview', ...rest] = path
   const current = useRef<HTMLLIElement>(null)
   // On a phone the navigation is a row wider than the screen, so scroll the current item into view.
@@ -78,8 +78,8 @@ function Mark() {
 
 function ConnectionLine() {
   const { live } = useApp()
-  const connection = useCell(live.connection)
-  const cluster = useCell(live.cluster)
+  const connection = useObservable(live.connection)
+  const cluster = useObservable(live.cluster)
   const node = cluster === undefined ? 'this node' : `node ${cluster.nodeId}`
   const words = {
     connecting: `Connecting to ${node} …`,
@@ -97,8 +97,8 @@ function ConnectionLine() {
 /** A banner that warns of stale data while the connection is lost. */
 function ConnectionLostBanner() {
   const { live } = useApp()
-  const connection = useCell(live.connection)
-  const cluster = useCell(live.cluster)
+  const connection = useObservable(live.connection)
+  const cluster = useObservable(live.cluster)
   if (connection !== 'lost' || cluster === undefined) return null
   return (
     <section class="verdict bad silence" role="alert">
@@ -112,7 +112,7 @@ function ConnectionLostBanner() {
 }
 
 function ThemeSwitch() {
-  const [theme, setTheme] = useState(themeNow())
+  const [theme, setTheme] = useState(currentTheme())
   return (
     <fieldset class="switch">
       <legend class="hidden">Theme</legend>
@@ -135,7 +135,7 @@ function ThemeSwitch() {
 }
 
 function Toast() {
-  const text = useCell(useApp().done.text)
+  const text = useObservable(useApp().done.text)
   return (
     <div class={text === '' ? 'toast' : 'toast shown'} role="status">
       {text}

@@ -2,7 +2,7 @@
 // violate its content security policy.
 
 import { type Browser, chromium, type Page } from 'playwright-core'
-import { runOk } from '../src/chaos/processes/process.ts'
+import { runOrThrow } from '../src/chaos/processes/process.ts'
 
 const SHOWN_MS_MAX = 10_000
 
@@ -19,7 +19,7 @@ const OFFLINE = [
 
 /** Launches the `chromium` on the PATH, normally Debian's package. */
 export async function openBrowser(): Promise<Browser> {
-  const { stdout } = await runOk('sh', ['-c', 'command -v chromium'])
+  const { stdout } = await runOrThrow('sh', ['-c', 'command -v chromium'])
   return chromium.launch({
     executablePath: stdout.toString().trim(),
     // Chromium's sandbox does not work as root, and CI often runs as root.

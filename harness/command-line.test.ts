@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { test } from 'node:test'
-import { checkNumbers, headerCommentOf } from './command-line.ts'
+import { validateNumericOptions, headerCommentOf } from './command-line.ts'
 
 const program = path.join(import.meta.dirname, '..', 'verify', 'cluster', 'run.ts')
 const run = (...args: string[]) => spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
@@ -25,7 +25,7 @@ test('an unknown option is reported without a stack trace', () => {
 test('a numeric option accepts only numbers', () => {
   const string = { type: 'string' } as const
   const config = { options: { seeds: string, jobs: { ...string, default: '2' }, only: string } }
-  const check = (values: object): void => checkNumbers('--seeds N, --only NAME', config, values)
+  const check = (values: object): void => validateNumericOptions('--seeds N, --only NAME', config, values)
   check({ seeds: '12', jobs: '0.5', only: 'all' })
   assert.throws(() => check({ seeds: 'many' }), /--seeds takes a number, not 'many'/)
   assert.throws(() => check({ jobs: '' }), /--jobs takes a number/)

@@ -16,7 +16,7 @@ export function commandLine<const T extends ParseArgsConfig>(file: string, confi
   }
   try {
     const parsed = parseArgs(config)
-    checkNumbers(help, config, parsed.values)
+    validateNumericOptions(help, config, parsed.values)
     return parsed
   } catch (error) {
     if (!(error instanceof TypeError)) throw error
@@ -35,7 +35,7 @@ export function headerCommentOf(source: string): string {
     .join('\n')
 }
 
-export function checkNumbers(help: string, { options = {} }: ParseArgsConfig, values: object): void {
+export function validateNumericOptions(help: string, { options = {} }: ParseArgsConfig, values: object): void {
   for (const [name, value] of Object.entries(values)) {
     const counts = isNumber(options[name]?.default) || new RegExp(`--${name} N\\b`).test(help)
     if (!counts || isNumber(value)) continue

@@ -4,13 +4,13 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import type { TestContext } from 'node:test'
-import { runOk } from '../src/chaos/processes/process.ts'
+import { runOrThrow } from '../src/chaos/processes/process.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { CHRONIK } from './paths.ts'
 import { Program } from './program.ts'
 
 /** Sets up machines 1 to 5, whose nodes are killed when the test ends. Every node is started with the space-separated `commonFlags`. */
-export async function machines(t: TestContext, commonFlags: string) {
+export async function createTestMachines(t: TestContext, commonFlags: string) {
   const root = mkdtempSync(`${tmpdir()}/chronik-machines-`)
   const base = await freePorts(160)
   const started: Program[] = []
@@ -35,7 +35,7 @@ export async function machines(t: TestContext, commonFlags: string) {
     )
   /** Runs a `chronik` command in `root` and returns its output. Throws if it fails. */
   const chronik = async (line: string, env: Record<string, string> = {}, input = ''): Promise<string> => {
-    const running = runOk(CHRONIK, line.split(' '), { env, input, cwd: root, timeoutMs: 600_000 })
+    const running = runOrThrow(CHRONIK, line.split(' '), { env, input, cwd: root, timeoutMs: 600_000 })
     const { stdout } = await running.catch((cause: unknown) => {
       throw new Error(`${String(cause)}\n${started.at(-1)?.output}`)
     })

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process'
 const NOT_RUNNABLE = 77
 
 /** Prints the reason as one line, and returns the exit code. */
-export function notRunnable(why: string): number {
+export function reportNotRunnable(why: string): number {
   console.log(why.replaceAll(/\s+/g, ' ').trim())
   return NOT_RUNNABLE
 }

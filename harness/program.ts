@@ -1,5 +1,5 @@
 // A background program: a node, a third-party server or a client. It never outlives this process. To run a command to completion, use
-// `run` or `runOk` of src/chaos/processes/process.ts instead.
+// `run` or `runOrThrow` of src/chaos/processes/process.ts instead.
 
 import { type ChildProcess, spawn, type SpawnOptions } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'

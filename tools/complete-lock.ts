@@ -13,13 +13,13 @@ interface LockEntry {
   readonly optionalDependencies?: Readonly<Record<string, string>>
 }
 
-export interface Lock {
+export interface PackageLock {
   readonly packages: Readonly<Record<string, LockEntry>>
 }
 
 /** Returns the optional dependencies that have no lock entry, each with its exact version and its dependent. */
 export function missingFromLock(
-  lock: Lock,
+  lock: PackageLock,
 ): { readonly name: string; readonly version: string; readonly from: LockEntry }[] {
   return Object.values(lock.packages).flatMap((from) =>
     Object.entries(from.optionalDependencies ?? {})
@@ -28,7 +28,7 @@ export function missingFromLock(
   )
 }
 
-export function completeLock(lock: Lock): Lock {
+export function completeLock(lock: PackageLock): PackageLock {
   const packages: Record<string, unknown> = { ...lock.packages }
   for (const { name, version, from } of missingFromLock(lock)) {
     packages[`node_modules/${name}`] = {
@@ -41,7 +41,7 @@ export function completeLock(lock: Lock): Lock {
     }
   }
   const sorted = Object.entries(packages).toSorted(([a], [b]) => (a < b ? -1 : 1))
-  return { ...lock, packages: Object.fromEntries(sorted) as Lock['packages'] }
+  return { ...lock, packages: Object.fromEntries(sorted) as PackageLock['packages'] }
 }
 
 /** Parses a platform package's name, `…-<os>-<cpu>-<libc>`, in which the libc part is optional. */
@@ -56,6 +56,6 @@ function platformOf(name: string): { os: string[]; cpu: string[]; libc?: string[
 
 if (import.meta.main) {
   const path = join(import.meta.dirname, '..', 'package-lock.json')
-  const lock = JSON.parse(readFileSync(path, 'utf8')) as Lock
+  const lock = JSON.parse(readFileSync(path, 'utf8')) as PackageLock
   writeFileSync(path, `${JSON.stringify(completeLock(lock), null, 2)}\n`)
 }

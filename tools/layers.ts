@@ -32,7 +32,7 @@ export function allowedImportsOf(room: string): readonly string[] {
 }
 
 /** The top-level folders outside `src`, and which other folders each may import. Code that two of them need belongs in `harness`. */
-export const nonProductImports: Readonly<Record<string, readonly string[]>> = {
+export const allowedImportsOutsideSrc: Readonly<Record<string, readonly string[]>> = {
   harness: ['src'],
   bench: ['src', 'harness'],
   test: ['src', 'console', 'harness'],

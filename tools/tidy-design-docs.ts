@@ -7,7 +7,7 @@ import type { Rule } from './tidy.ts'
 const ARCHITECTURE = 'docs/ARCHITECTURE.md'
 const INDEX = 'docs/decisions/README.md'
 
-export const moduleMap: Rule = {
+export const moduleMapRule: Rule = {
   name: 'module-map',
   why: 'the diagram and the table of the modules have the rows of tools/layers.ts',
   check: (files) => {
@@ -24,7 +24,7 @@ export const moduleMap: Rule = {
   },
 }
 
-export const decisionIndex: Rule = {
+export const decisionIndexRule: Rule = {
   name: 'decision-index',
   why: 'the index lists every decision with its title',
   check: (files) => {

@@ -30,7 +30,7 @@ export interface Reference {
  * Returns the manual pages that code mentions. A section is given by an anchor or a quoted heading: `"Heading" in PAGE`, `PAGE,
  * "Heading"`.
  */
-export function mentionsIn(text: string): Reference[] {
+export function findDocReferences(text: string): Reference[] {
   const pattern = /(?:"([^"\n]+)" in )?\b(docs\/[\w/-]+\.md)(?:#([\w-]+)|, "([^"\n]+)")?/g
   return [...text.matchAll(pattern)].map(([, before, target = '', anchor, after]) => {
     const heading = before ?? after
@@ -60,7 +60,7 @@ export function whyBroken({ target, anchor }: Reference, files: readonly SourceF
     : `${target} has no heading #${anchor}`
 }
 
-export const docLinks: Rule = {
+export const docLinksRule: Rule = {
   name: 'doc-links',
   why: 'pages, messages, alerts and comments name files and headings that exist',
   check: (files) => {
@@ -72,7 +72,7 @@ export const docLinks: Rule = {
     return files
       .filter(({ path }) => !/^tools\/(.*\/)?tidy/.test(path))
       .flatMap((file) =>
-        (file.path.endsWith('.md') ? linksIn(file) : mentionsIn(file.text)).flatMap((reference): Problem[] => {
+        (file.path.endsWith('.md') ? linksIn(file) : findDocReferences(file.text)).flatMap((reference): Problem[] => {
           const detail = forwarding.has(reference.target)
             ? `${reference.target} has moved`
             : whyBroken(reference, files)
@@ -82,7 +82,7 @@ export const docLinks: Rule = {
   },
 }
 
-export const docIndex: Rule = {
+export const docIndexRule: Rule = {
   name: 'doc-index',
   why: `${INDEX} has a row for every page but the decisions`,
   check: (files) => {

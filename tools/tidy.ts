@@ -2,10 +2,10 @@
 // them on the repository, and on planted bad samples to prove that each can fail.
 
 import { dirname, join, normalize } from 'node:path/posix'
-import { type Lock, missingFromLock } from './complete-lock.ts'
-import { allowedImportsOf, nonProductImports, moduleNames } from './layers.ts'
-import { decisionIndex, moduleMap } from './tidy-design-docs.ts'
-import { docIndex, docLinks } from './tidy-docs.ts'
+import { type PackageLock, missingFromLock } from './complete-lock.ts'
+import { allowedImportsOf, allowedImportsOutsideSrc, moduleNames } from './layers.ts'
+import { decisionIndexRule, moduleMapRule } from './tidy-design-docs.ts'
+import { docIndexRule, docLinksRule } from './tidy-docs.ts'
 
 export interface SourceFile {
   /** Relative to the repository, with `/`. */
@@ -107,7 +107,7 @@ const folders: Rule = {
   check: (files) =>
     files.flatMap(({ path, text }) => {
       const [own = ''] = path.split('/')
-      const allowed = nonProductImports[own]
+      const allowed = allowedImportsOutsideSrc[own]
       if (allowed === undefined || !isCode(path)) return []
       return importsOf(text).flatMap(({ specifier, line }) => {
         const [other = ''] = normalize(join(dirname(path), specifier)).split('/')
@@ -399,7 +399,7 @@ const completeLock: Rule = {
   check: (files) => {
     const lock = files.find(({ path }) => path === 'package-lock.json')
     if (lock === undefined) return []
-    return missingFromLock(JSON.parse(lock.text) as Lock).map(({ name, version }) => ({
+    return missingFromLock(JSON.parse(lock.text) as PackageLock).map(({ name, version }) => ({
       rule: 'complete-lock',
       path: 'package-lock.json',
       line: 0,
@@ -424,10 +424,10 @@ export const rules: readonly Rule[] = [
   moduleState,
   barrels,
   namesOnce,
-  docLinks,
-  docIndex,
-  decisionIndex,
-  moduleMap,
+  docLinksRule,
+  docIndexRule,
+  decisionIndexRule,
+  moduleMapRule,
   pins,
   declared,
   licences,

@@ -50,7 +50,7 @@ export const PAGES = ['guides/chaos', 'internals/failures', 'internals/model', '
 )
 
 /** Returns the page with its tables regenerated from the code. */
-export function withTables(page: string): string {
+export function regenerateDocTables(page: string): string {
   return page.replaceAll(place, (_, begin: string, name: string, end: string) => {
     const table = tables[name]
     if (table === undefined) throw new Error(`there is no table "${name}"`)
@@ -58,4 +58,4 @@ export function withTables(page: string): string {
   })
 }
 
-if (import.meta.main) for (const path of PAGES) writeFileSync(path, withTables(readFileSync(path, 'utf8')))
+if (import.meta.main) for (const path of PAGES) writeFileSync(path, regenerateDocTables(readFileSync(path, 'utf8')))

@@ -14,7 +14,7 @@
 import path from 'node:path'
 import { ROOT } from '../harness/paths.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { type Command, type Part, PARTS } from './parts.ts'
+import { type Command, type VerifyPart, PARTS } from './parts.ts'
 import { ReportFile } from './runner/report-file.ts'
 import type { Result, Step } from './runner/report.ts'
 import { type Outcome, runCommand } from './runner/run-command.ts'
@@ -29,14 +29,14 @@ const { values: options, positionals: names } = commandLine(import.meta.filename
   },
 })
 
-const commandsOf = (part: Part): readonly Command[] => (options.sample ? part.sample : part.full)
+const commandsOf = (part: VerifyPart): readonly Command[] => (options.sample ? part.sample : part.full)
 
 const textOf = (command: Command): string =>
   command.join(' ').replace(/node tools\/run\.mjs (\S+)( ?)/, (_, task: string, more: string) => {
     return `npm run ${task}${more && ' -- '}`
   })
 
-const stepOf = (part: Part, command: Command): Step => ({ suite: part.name, command: textOf(command) })
+const stepOf = (part: VerifyPart, command: Command): Step => ({ suite: part.name, command: textOf(command) })
 
 const report = new ReportFile({
   root: ROOT,
@@ -60,7 +60,7 @@ async function outcomeOf(step: Step, command: Command): Promise<Outcome> {
   return outcome
 }
 
-async function runParts(parts: readonly Part[]): Promise<number> {
+async function runParts(parts: readonly VerifyPart[]): Promise<number> {
   const lines: string[] = []
   const counts: Record<Result, number> = { passed: 0, failed: 0, 'not runnable': 0 }
   for (const part of parts) {
@@ -79,7 +79,7 @@ async function runParts(parts: readonly Part[]): Promise<number> {
   return counts.failed === 0 ? 0 : 1
 }
 
-function list(parts: readonly Part[]): number {
+function list(parts: readonly VerifyPart[]): number {
   for (const part of parts) {
     console.log(`${part.name}: ${part.what}`)
     for (const command of commandsOf(part)) console.log(`    ${textOf(command)}`)

@@ -28,7 +28,7 @@ interface Measure {
 }
 
 export type Command = Start | Measure | { readonly kind: 'report' }
-export type Counts = Readonly<Record<string, number>>
+export type WorkCounters = Readonly<Record<string, number>>
 
 const host = '127.0.0.1'
 const calls = new Map<string, number>()
@@ -58,7 +58,7 @@ async function start({ ids, nodes, firstPort, directory, config }: Start): Promi
 }
 
 /** Returns the function that ends the measurement. */
-async function measure({ profile, allocations }: Measure): Promise<() => Promise<Counts>> {
+async function measure({ profile, allocations }: Measure): Promise<() => Promise<WorkCounters>> {
   const endCpuProfile = profile === undefined ? undefined : await profileCpu(profile)
   const endAllocations = allocations === true ? await profileAllocations() : undefined
   const collections = new GCProfiler()
@@ -89,9 +89,9 @@ async function measure({ profile, allocations }: Measure): Promise<() => Promise
   }
 }
 
-let report: (() => Promise<Counts>) | undefined
+let report: (() => Promise<WorkCounters>) | undefined
 
-async function execute(command: Command): Promise<Counts> {
+async function execute(command: Command): Promise<WorkCounters> {
   if (command.kind === 'start') await start(command)
   else if (command.kind === 'measure') report = await measure(command)
   else if (report !== undefined) return report()

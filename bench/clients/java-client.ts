@@ -11,7 +11,7 @@ export interface JavaClient {
 }
 
 /** Returns the class path of the clients in `java/`. */
-export const compiledJava = (): Promise<string> =>
+export const compileJavaClients = (): Promise<string> =>
   javaClasses('bench-classes', path.join(import.meta.dirname, 'java')).build()
 
 export async function startJavaClient(
@@ -19,7 +19,7 @@ export async function startJavaClient(
   args: readonly (string | number)[],
   { jvmFlags = [] as readonly string[], timeout = 600_000 } = {},
 ): Promise<JavaClient> {
-  const command = ['-Xmx512M', ...jvmFlags, '-cp', await compiledJava(), name, ...args.map(String)]
+  const command = ['-Xmx512M', ...jvmFlags, '-cp', await compileJavaClients(), name, ...args.map(String)]
   const program = new Program('java', command, { echo: true, timeout })
   const nextLine = program.lineReader()
   const lineStarting = async (start: string): Promise<string> => {

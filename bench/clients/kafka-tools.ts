@@ -3,7 +3,7 @@
 import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
 import { kafkaClassPath } from '../../harness/install/provide.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import type { BenchClientConfig } from '../systems/secured.ts'
 
 export interface ProducerToolOptions {
@@ -51,7 +51,7 @@ export async function producerPerformance(
   records: number,
   timeoutMs: number,
 ): Promise<void> {
-  const { stdout, stderr } = await runOk('java', producing(what, records), { timeoutMs })
+  const { stdout, stderr } = await runOrThrow('java', producing(what, records), { timeoutMs })
   // The tool only logs failed records and continues, so check its output.
   if (!stdout.includes(`${records} records sent`) || /exception/i.test(stderr)) {
     throw new Error(`ProducerPerformance failed:\n${(stderr + stdout.toString()).slice(-1500)}`)
@@ -66,7 +66,7 @@ export async function consumerPerformance(
 ): Promise<number> {
   const tool = [...heap, ...classPath, 'org.apache.kafka.tools.ConsumerPerformance']
   const where = ['--bootstrap-server', access.bootstrap, '--topic', topic, '--hide-header']
-  const { stdout } = await runOk(
+  const { stdout } = await runOrThrow(
     'java',
     [...tool, ...where, ...configOf(access), '--num-records', String(records), '--timeout', '20000'],
     { timeoutMs },
@@ -89,7 +89,7 @@ export async function endToEndLatency(
   const where = ['--bootstrap-server', bootstrap, '--topic', topic, '--producer-acks', 'all']
   const size = ['--num-records', String(records), '--record-size', String(recordBytes)]
   const timeoutMs = END_TO_END_MS_MAX
-  const { stdout } = await runOk('java', [...tool, ...where, ...size], { timeoutMs })
+  const { stdout } = await runOrThrow('java', [...tool, ...where, ...size], { timeoutMs })
   const text = stdout.toString()
   const mean = /Avg latency: ([\d.]+) ms/.exec(text)?.[1]
   const p99 = /99th = (\d+)/.exec(text)?.[1]

@@ -33,7 +33,7 @@ export const securedSettings = (certificate: string): readonly string[] => [
 ]
 
 /** Where `makeCertificate` puts the certificate of the node. */
-export const certificateIn = (directory: string): string =>
+export const nodeCertificatePath = (directory: string): string =>
   path.join(directory, 'secure', 'node-1', NODE_FILE.certificate)
 
 /** Creates the node's certificate. Call it before the node starts. */

@@ -1,11 +1,11 @@
 // The benchmarked systems: Chronik, its latest release, default Apache Kafka, and Apache Kafka with fsync.
 
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
-import { kafkaJvm } from '../../harness/kafka/kafka-server.ts'
-import { releasedBuild } from '../../harness/released/checkout.ts'
+import { KAFKA_JVM_FLAGS } from '../../harness/kafka/kafka-server.ts'
+import { buildRelease } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
-import { certificateIn, securedPort, securedSettings } from './secured.ts'
+import { nodeCertificatePath, securedPort, securedSettings } from './secured.ts'
 
 /** The processes of one freshly created system, addressed by node id. */
 export type Processes = Pick<
@@ -20,7 +20,7 @@ export interface SystemLocation {
   readonly portBase: number
 }
 
-export interface System {
+export interface BenchmarkedSystem {
   readonly title: string
   /** A description of how the system is run, including its non-default configs. */
   readonly configuration: readonly string[]
@@ -29,9 +29,9 @@ export interface System {
   readonly secured?: true
 }
 
-const asKafkaComes = (settings: readonly string[]): Pick<System, 'configuration' | 'make'> => ({
+const asKafkaComes = (settings: readonly string[]): Pick<BenchmarkedSystem, 'configuration' | 'make'> => ({
   configuration: [
-    `JVM: ${kafkaJvm.join(' ')}`,
+    `JVM: ${KAFKA_JVM_FLAGS.join(' ')}`,
     `KRaft, broker and controller in one process; ${settings.join(', ') || 'no further settings'}`,
     `with three nodes: ${clusterSettings.join(', ')}`,
   ],
@@ -40,7 +40,7 @@ const asKafkaComes = (settings: readonly string[]): Pick<System, 'configuration'
 
 const securedListeners = ({ portBase }: SystemLocation): string => `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
 
-const asKafkaSecured = (settings: readonly string[]): Omit<System, 'title'> => ({
+const asKafkaSecured = (settings: readonly string[]): Omit<BenchmarkedSystem, 'title'> => ({
   configuration: ['as without security, plus TLS, SASL/SCRAM-SHA-512 and ACLs for clients'],
   secured: true,
   make: (place) =>
@@ -50,7 +50,7 @@ const asKafkaSecured = (settings: readonly string[]): Omit<System, 'title'> => (
       settings: [
         ...settings,
         'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
-        ...securedSettings(certificateIn(place.directory)),
+        ...securedSettings(nodeCertificatePath(place.directory)),
       ],
     }),
 })
@@ -68,7 +68,7 @@ export const systems = {
   release: {
     title: `Chronik ${RELEASE_0_2.version}`,
     configuration: ['the previous release, in its default configuration'],
-    make: (place) => new ClusterProcesses({ ...place, checkout: releasedBuild(RELEASE_0_2) }),
+    make: (place) => new ClusterProcesses({ ...place, checkout: buildRelease(RELEASE_0_2) }),
   },
   'kafka-flush': { title: 'Kafka with fsync', ...asKafkaComes(SYNCS_EACH) },
   kafka: { title: 'default Kafka', ...asKafkaComes([]) },
@@ -81,17 +81,17 @@ export const systems = {
         ...place,
         settings: [
           ...['--kafka', securedListeners(place)],
-          ...securedSettings(certificateIn(place.directory)).flatMap(flag),
+          ...securedSettings(nodeCertificatePath(place.directory)).flatMap(flag),
         ],
       }),
   },
   'kafka-flush-secured': { title: 'Kafka with fsync, secured', ...asKafkaSecured(SYNCS_EACH) },
   'kafka-secured': { title: 'default Kafka, secured', ...asKafkaSecured([]) },
-} satisfies Record<string, System>
+} satisfies Record<string, BenchmarkedSystem>
 
 export type SystemName = keyof typeof systems
 
-export const isSecured = (name: SystemName): boolean => (systems[name] as System).secured === true
+export const isSecured = (name: SystemName): boolean => (systems[name] as BenchmarkedSystem).secured === true
 
 export function isSystem(name: string): name is SystemName {
   return Object.hasOwn(systems, name)

@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { buildC } from '../../harness/install/compile.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import type { Workload } from './workload.ts'
 
 const MEMBERS = 1000
@@ -18,7 +18,7 @@ export const largeGroupWorkload: Workload = {
     await stage.createTopic('crowd', MEMBERS)
     const program = await buildC(path.join(import.meta.dirname, '../clients/members.c'))
     const args = [stage.bootstrap, 'crowd', String(MEMBERS)]
-    const { result, costs } = await stage.measured(() => runOk(program, args, { timeoutMs: MS_MAX }))
+    const { result, costs } = await stage.measured(() => runOrThrow(program, args, { timeoutMs: MS_MAX }))
     const times = JSON.parse(result.stdout.toString()) as { joinMs: number; rebalanceMs: number }
     return { joinMs: times.joinMs, rebalanceMs: times.rebalanceMs, ...costs }
   },

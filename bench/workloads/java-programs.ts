@@ -1,10 +1,10 @@
 // W11 and W13: transactions and share groups, each measured by a program on Kafka's Java client (bench/clients/java).
 
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import type { Figures } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
-import { compiledJava } from '../clients/java-client.ts'
+import { compileJavaClients } from '../clients/java-client.ts'
 
 const TOPIC = 'bench'
 const PARTITIONS = 16
@@ -36,13 +36,13 @@ interface JavaProgram {
 }
 
 async function measure(stage: BenchCluster, { main, partitions, size }: JavaProgram): Promise<Figures> {
-  const classPath = await compiledJava()
+  const classPath = await compileJavaClients()
   await stage.open()
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options
   const numbers = [size, warmupSeconds, seconds, STEADY_RECORDS_PER_SECOND].map(String)
   const args = ['-Xmx512M', '-cp', classPath, main, stage.bootstrap, TOPIC, ...numbers]
-  const { result, costs } = await stage.measured(() => runOk('java', args, { timeoutMs: TIMEOUT_MS }))
+  const { result, costs } = await stage.measured(() => runOrThrow('java', args, { timeoutMs: TIMEOUT_MS }))
   const lastLine = result.stdout.toString().trim().split('\n').at(-1) ?? ''
   const { records, ...figures } = JSON.parse(lastLine) as Figures & { readonly records: number }
   return { ...figures, ...stage.perRecord(costs, records) }

@@ -24,7 +24,7 @@ const CALM_DOWN_MS = 5_000
 
 const idOf = (index: number): string => `orders-pipeline-${index}`
 
-export const openTransactions: Workload = {
+export const openTransactionsWorkload: Workload = {
   name: 'w14',
   what: `${IDS} transactional ids, each with an open transaction of one record; then a coordinator is killed`,
   nodes: 3,

@@ -9,7 +9,7 @@ const RECORD_BYTES = 100
 const IN_FLIGHT = 5
 const READ_MS_MAX = 600_000
 
-export function singleRecords(nodes: NodeCount): Workload {
+export function singleRecordWorkload(nodes: NodeCount): Workload {
   return {
     name: workloadName(nodes, 'w4'),
     what: `one 100-byte record per request, ${PARTITIONS} producers over ${PARTITIONS} partitions, ${IN_FLIGHT} in flight each`,

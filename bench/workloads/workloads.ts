@@ -8,17 +8,17 @@ import { shareGroupWorkload, transactionWorkload } from './java-programs.ts'
 import { keyedWorkloads } from './keyed.ts'
 import { endToEndLatencyWorkload } from './one-by-one.ts'
 import { openLoopWorkloads } from './open-loop.ts'
-import { openTransactions } from './open-transactions.ts'
+import { openTransactionsWorkload } from './open-transactions.ts'
 import { readWorkloads } from './reading.ts'
 import { idleWorkloads } from './resting.ts'
-import { singleRecords } from './single-records.ts'
+import { singleRecordWorkload } from './single-records.ts'
 import type { NodeCount, Workload } from './workload.ts'
 
 const onNodes = (nodes: NodeCount): Workload[] => [
   ...maxThroughputWorkloads(nodes),
   endToEndLatencyWorkload(nodes),
   ...openLoopWorkloads(nodes),
-  singleRecords(nodes),
+  singleRecordWorkload(nodes),
 ]
 
 export const workloads: readonly Workload[] = [
@@ -32,7 +32,7 @@ export const workloads: readonly Workload[] = [
   transactionWorkload,
   groupChurnWorkload,
   shareGroupWorkload,
-  openTransactions,
+  openTransactionsWorkload,
 ]
 
 /** What `npm run bench` measures by default. The other workloads run when they are named. */

@@ -3,7 +3,7 @@
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
 import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
 import type { OperationAt, PathOf } from '../../src/admin/api/operations.ts'
-import { Cell } from '../live/cell.ts'
+import { Observable } from '../live/cell.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'
@@ -31,7 +31,7 @@ type Values = Readonly<Record<string, unknown>>
 
 export class Api {
   /** True while the node rejects all requests until the user logs in. */
-  readonly locked = new Cell(false)
+  readonly locked = new Observable(false)
   #token = sessionStorage.getItem(TOKEN_KEY)
 
   get hasToken(): boolean {

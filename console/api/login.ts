@@ -1,12 +1,12 @@
 // The login state of the console. Users have different permissions, so the page reloads when the user changes.
 
-import { Cell } from '../live/cell.ts'
+import { Observable } from '../live/cell.ts'
 import { ApiError, type Api } from './client.ts'
 import type { ConsoleSession } from './types.ts'
 
 export class Login {
   /** The current session. Undefined until the node has reported it. */
-  readonly who = new Cell<ConsoleSession | undefined>(undefined)
+  readonly who = new Observable<ConsoleSession | undefined>(undefined)
   readonly #api: Api
   /** The principal whose data the page shows. */
   #shown: string | undefined

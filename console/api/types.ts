@@ -41,9 +41,9 @@ export type LinkPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>
 export type TransactionRow = TransactionPage['transactions'][number]
 export type TransactionDetail = Answer<'transaction'>
-export type HeldBackPartition = Answer<'topicTransactions'>['partitions'][number]
+export type TransactionBlockedPartition = Answer<'topicTransactions'>['partitions'][number]
 
-export type OffsetMove = Answer<'resetOffsets'>['offsets'][number]
+export type OffsetResetResult = Answer<'resetOffsets'>['offsets'][number]
 
 export type OffsetReset = BodyOf<Operations['resetOffsets']>
 

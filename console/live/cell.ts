@@ -1,6 +1,6 @@
 // An observable value that notifies its subscribers when it changes.
 
-export class Cell<T> {
+export class Observable<T> {
   #value: T
   readonly #listeners = new Set<() => void>()
 

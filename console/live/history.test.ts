@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeStats, LiveNodeStats } from '../api/types.ts'
-import { maxCurves, latestSample, rateCurves, statsByNode, withSamples } from './history.ts'
+import { maxSeries, latestSample, rateSeries, statsByNode, withSamples } from './history.ts'
 
 const none = { p50: null, p99: null, max: null }
 
@@ -38,18 +38,18 @@ const produced = ({ producedBytes }: LiveNodeStats): number => producedBytes
 
 test('a constant rate is a flat line, however it was sampled', () => {
   const uneven = [100, 103, 107, 108, 116, 120].map((second) => sample(second, second * 50))
-  assert.deepEqual(rateCurves(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
+  assert.deepEqual(rateSeries(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
 })
 
 test('a restart or missing samples leave a gap', () => {
   const anew = of(sample(100, 1000), sample(105, 2000), sample(110, 10), sample(115, 110))
-  assert.deepEqual(rateCurves(anew, [1], produced).lines, [[200, null, 20]])
+  assert.deepEqual(rateSeries(anew, [1], produced).lines, [[200, null, 20]])
   const down: NodeStats = { nodeId: 1, atMs: 105_000, up: false }
   const gone = of(sample(100, 0), down, sample(110, 100), sample(115, 200))
-  assert.deepEqual(rateCurves(gone, [1], produced).lines, [[null, null, 20]])
+  assert.deepEqual(rateSeries(gone, [1], produced).lines, [[null, null, 20]])
   const silent = of(sample(100, 0), sample(130, 100), sample(135, 150))
-  assert.deepEqual(rateCurves(silent, [1], produced).lines[0]?.at(-1), 10)
-  assert.deepEqual(rateCurves(silent, [1], produced).lines[0]?.at(-3), null)
+  assert.deepEqual(rateSeries(silent, [1], produced).lines[0]?.at(-1), 10)
+  assert.deepEqual(rateSeries(silent, [1], produced).lines[0]?.at(-3), null)
 })
 
 test('a latency curve shows the slowest node', () => {
@@ -60,7 +60,7 @@ test('a latency curve shows the slowest node', () => {
       { nodeId: 2, samples: [sample(100, 0, 9), sample(105, 0)] },
     ],
   })
-  assert.deepEqual(maxCurves(history, [(one) => one.produceMs.p99]).lines, [[4]])
+  assert.deepEqual(maxSeries(history, [(one) => one.produceMs.p99]).lines, [[4]])
 })
 
 test('samples are kept for the requested time, and a node that is down has no latest sample', () => {
@@ -72,5 +72,5 @@ test('samples are kept for the requested time, and a node that is down has no la
   )
   assert.equal(latestSample(after, 1)?.producedBytes, 7)
   assert.equal(latestSample(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
-  assert.deepEqual(rateCurves(new Map(), [1], produced), { times: [], lines: [[]] })
+  assert.deepEqual(rateSeries(new Map(), [1], produced), { times: [], lines: [[]] })
 })

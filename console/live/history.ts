@@ -7,7 +7,7 @@ import type { NodeStats, StatsHistory, LiveNodeStats } from '../api/types.ts'
 export type StatsByNode = ReadonlyMap<number, readonly NodeStats[]>
 
 /** Chart data: each line has one value per entry of `times`, or null where the value is unknown. */
-export interface Curves {
+export interface ChartSeries {
   /** Unix time in seconds. */
   readonly times: readonly number[]
   readonly lines: readonly (readonly (number | null)[])[]
@@ -38,11 +38,11 @@ export function latestSample(history: StatsByNode, nodeId: number): LiveNodeStat
 }
 
 /** The per-second rate of a counter, with one line per node. */
-export function rateCurves(
+export function rateSeries(
   history: StatsByNode,
   nodes: readonly number[],
   counter: (sample: LiveNodeStats) => number,
-): Curves {
+): ChartSeries {
   return curves(history, nodes, (samples, second) => {
     const before = countAt(samples, second - STEP_SECONDS, counter)
     const after = countAt(samples, second, counter)
@@ -53,7 +53,10 @@ export function rateCurves(
 }
 
 /** The maximum across all nodes of a gauge such as latency, with one line for each of `values`. */
-export function maxCurves(history: StatsByNode, values: readonly ((sample: LiveNodeStats) => number | null)[]): Curves {
+export function maxSeries(
+  history: StatsByNode,
+  values: readonly ((sample: LiveNodeStats) => number | null)[],
+): ChartSeries {
   const nodes = [...history.keys()]
   const lines = values.map((value) => {
     const each = curves(history, nodes, (samples, second) => {
@@ -72,7 +75,7 @@ function curves(
   history: StatsByNode,
   nodes: readonly number[],
   at: (samples: readonly NodeStats[], second: number) => number | null,
-): Curves {
+): ChartSeries {
   const seconds = times(history)
   return {
     times: seconds,

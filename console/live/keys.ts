@@ -3,7 +3,7 @@
 import { useEffect } from 'preact/hooks'
 import { href } from './route.ts'
 
-export interface KeyedView {
+export interface ViewShortcut {
   readonly path: string
   readonly name: string
   /** The key that opens this view when pressed after `g`. */
@@ -12,7 +12,7 @@ export interface KeyedView {
 
 const GO_MS = 1500
 
-export function useKeys(views: readonly KeyedView[], showHelp: () => void): void {
+export function useKeyboardShortcuts(views: readonly ViewShortcut[], showHelp: () => void): void {
   useEffect(() => {
     let goUntilMs = 0
     const onKey = (event: KeyboardEvent): void => {

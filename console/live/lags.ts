@@ -1,8 +1,8 @@
 // The lag history of each consumer group, collected while the user views groups on this page.
 
 import type { GroupRow } from '../api/types.ts'
-import { Cell } from './cell.ts'
-import type { Curves } from './history.ts'
+import { Observable } from './cell.ts'
+import type { ChartSeries } from './history.ts'
 
 interface Point {
   readonly atMs: number
@@ -12,7 +12,7 @@ interface Point {
 const POINTS_KEPT = 720
 
 export class LagHistory {
-  readonly points = new Cell<ReadonlyMap<string, readonly Point[]>>(new Map())
+  readonly points = new Observable<ReadonlyMap<string, readonly Point[]>>(new Map())
 
   add(groups: readonly Pick<GroupRow, 'id' | 'lag'>[], atMs: number): void {
     const next = new Map(this.points.value)
@@ -22,7 +22,7 @@ export class LagHistory {
     this.points.set(next)
   }
 
-  curvesOf(id: string): Curves {
+  curvesOf(id: string): ChartSeries {
     const points = this.points.value.get(id) ?? []
     return { times: points.map(({ atMs }) => atMs / 1000), lines: [points.map(({ lag }) => lag)] }
   }

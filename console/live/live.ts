@@ -3,7 +3,7 @@
 import { ApiError, type Api } from '../api/client.ts'
 import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
-import { Cell } from './cell.ts'
+import { Observable } from './cell.ts'
 import { failOverToOtherNode } from './failover.ts'
 import { type StatsByNode, statsByNode, withSamples } from './history.ts'
 
@@ -16,18 +16,18 @@ const REFUSED_MS = 30_000
 const SILENT_MS_MAX = 7000
 
 /** The state of the event stream. `refused` means that the user is not authorized to read it. */
-export type Connection = 'connecting' | 'live' | 'lost' | 'refused'
+export type EventStreamState = 'connecting' | 'live' | 'lost' | 'refused'
 
 export class LiveCluster {
-  readonly connection = new Cell<Connection>('connecting')
+  readonly connection = new Observable<EventStreamState>('connecting')
   /** When the stream last delivered data, as Unix time in milliseconds, or 0 if it never has. */
   heardMs = 0
-  readonly cluster = new Cell<ClusterStatus | undefined>(undefined)
+  readonly cluster = new Observable<ClusterStatus | undefined>(undefined)
   /** The error that explains why the cluster state is unavailable. */
-  readonly problem = new Cell<ApiError | undefined>(undefined)
-  readonly history = new Cell<StatsByNode>(new Map())
+  readonly problem = new Observable<ApiError | undefined>(undefined)
+  readonly history = new Observable<StatsByNode>(new Map())
   /** Oldest first. */
-  readonly events = new Cell<readonly ClusterEvent[]>([])
+  readonly events = new Observable<readonly ClusterEvent[]>([])
   readonly #api: Api
 
   constructor(api: Api) {
@@ -124,7 +124,7 @@ function visible(): Promise<void> {
   })
 }
 
-function changeOf(cell: Cell<unknown>): Promise<void> {
+function changeOf(cell: Observable<unknown>): Promise<void> {
   return new Promise((resolve) => {
     const stop = cell.subscribe(() => {
       stop()

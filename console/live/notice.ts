@@ -1,13 +1,13 @@
 // Shows a status message for a few seconds. The text and its timer change together: a timer owned by a component's effect would be
 // cancelled one frame late and could clear the next message.
 
-import { Cell } from './cell.ts'
+import { Observable } from './cell.ts'
 
 const SHOWN_MS = 6000
 
 export class Notice {
   /** Empty while there is no message. */
-  readonly text = new Cell('')
+  readonly text = new Observable('')
   #timer: ReturnType<typeof setTimeout> | undefined
 
   /** Shows `text` for the full duration, even if the same text is already showing. */

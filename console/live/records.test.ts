@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Api } from '../api/client.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
-import { RecordReader, type Search } from './records.ts'
+import { RecordReader, type RecordSearch } from './records.ts'
 
-const search: Search = {
+const search: RecordSearch = {
   topic: 'a/b',
   partition: '',
   from: 'oldest',
@@ -31,7 +31,7 @@ function record(offset: number): RecordRow {
 }
 
 /** Creates a reader whose fake API returns these pages in order and records the requests. */
-function reader(some: Partial<Search>, pages: readonly Partial<RecordPage>[]) {
+function reader(some: Partial<RecordSearch>, pages: readonly Partial<RecordPage>[]) {
   const asked: unknown[] = []
   const get = async (path: string, values: object): Promise<never> => {
     const page = pages[asked.length]

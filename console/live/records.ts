@@ -4,14 +4,14 @@ import { ApiError, type Api, type GetParams } from '../api/client.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
 import type { PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import { NO_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
-import { readTime } from '../words/when.ts'
-import { Cell } from './cell.ts'
+import { parseLocalTime } from '../words/when.ts'
+import { Observable } from './cell.ts'
 
 /** The filter names, as used in the API and in the page's URL. */
 export const RECORD_FILTERS = ['key', 'contains', 'headerKey', 'headerValue', 'jsonPath', 'jsonValue'] as const
 
 /** An empty filter is not applied. */
-export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number], string>> {
+export interface RecordSearch extends Readonly<Record<(typeof RECORD_FILTERS)[number], string>> {
   readonly topic: string
   /** Empty for all partitions. */
   readonly partition: string
@@ -57,11 +57,11 @@ const FOLLOW_MS = 1000
 /** The divisor applied to the requested record count when the node cannot scan that many in one request. */
 const SHRINK_FACTOR = 5
 
-export function isFiltered(search: Search): boolean {
+export function isFiltered(search: RecordSearch): boolean {
   return Object.keys(filtersOf(search)).length > 0
 }
 
-function filtersOf(search: Search): Start {
+function filtersOf(search: RecordSearch): Start {
   const given = RECORD_FILTERS.filter((name) => search[name] !== '')
   // Ignore `jsonValue` without a path, because users often type the value first.
   const usable = given.filter((name) => name !== 'jsonValue' || search.jsonPath !== '')
@@ -69,7 +69,7 @@ function filtersOf(search: Search): Start {
 }
 
 export class RecordReader {
-  readonly state = new Cell<RecordListState>({
+  readonly state = new Observable<RecordListState>({
     records: [],
     busy: true,
     hasMore: false,
@@ -79,14 +79,14 @@ export class RecordReader {
     waiting: 0,
   })
   readonly #api: Pick<Api, 'get'>
-  readonly #search: Search
+  readonly #search: RecordSearch
   readonly #gone = new AbortController()
   #next: string | undefined
   #held = false
   /** The newest records, if the search starts at the newest. While `hold` freezes the list, this includes records not yet shown. */
   #tail: Tail | undefined
 
-  constructor(api: Pick<Api, 'get'>, search: Search) {
+  constructor(api: Pick<Api, 'get'>, search: RecordSearch) {
     this.#api = api
     this.#search = search
   }
@@ -155,7 +155,7 @@ export class RecordReader {
   #firstStart(): Start {
     const { partition, from, at } = this.#search
     if (from === 'offset' && at !== '') return { partition, offset: at }
-    const time = from === 'time' ? readTime(at) : undefined
+    const time = from === 'time' ? parseLocalTime(at) : undefined
     if (time?.ok === true) return { partition, time: Math.max(0, time.timeMs) }
     return { partition, offset: 0 }
   }

@@ -1,7 +1,7 @@
 // Chooses the top of a chart's y-axis. One huge spike, such as an import, would flatten the curves for as long as it is on the chart,
 // so spikes older than a minute may be clipped.
 
-import type { Curves } from './history.ts'
+import type { ChartSeries } from './history.ts'
 
 const LATEST_SECONDS = 60
 /** Values up to this multiple of the typical value are never clipped. */
@@ -13,7 +13,7 @@ export interface Scale {
   readonly peak: number | undefined
 }
 
-export function scaleOf({ times, lines }: Curves): Scale {
+export function yAxisScale({ times, lines }: ChartSeries): Scale {
   const since = (times.at(-1) ?? 0) - LATEST_SECONDS
   const all: number[] = []
   let latest = 0

@@ -4,7 +4,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError, type Api } from '../api/client.ts'
 import { useApp } from './app.ts'
-import { useCell } from './use-cell.ts'
+import { useObservable } from './use-cell.ts'
 
 export interface ApiQueryResult<T> {
   readonly data: T | undefined
@@ -19,7 +19,7 @@ export type ApiQuery<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) =
 /** `key` identifies the query: when it changes, the previous data is discarded. Without `everyMs` there is no polling. */
 export function useApiQuery<T>(key: string, question: ApiQuery<T>, everyMs?: number): ApiQueryResult<T> {
   const { api } = useApp()
-  const locked = useCell(api.locked)
+  const locked = useObservable(api.locked)
   const [turn, setTurn] = useState(0)
   const [state, setState] = useState<{ key: string; data?: T; error?: ApiError }>({ key })
   const latest = useRef(question)

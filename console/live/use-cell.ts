@@ -1,9 +1,9 @@
-// A hook that re-renders a component when a `Cell` changes.
+// A hook that re-renders a component when a `Observable` changes.
 
 import { useEffect, useState } from 'preact/hooks'
-import type { Cell } from './cell.ts'
+import type { Observable } from './cell.ts'
 
-export function useCell<T>(cell: Cell<T>): T {
+export function useObservable<T>(cell: Observable<T>): T {
   const [, draw] = useState({})
   useEffect(() => {
     draw({}) // the cell may have changed between the render and this effect

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { type Api, ApiError, invalidInput } from '../api/client.ts'
 import type { Acl } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { ACL_RESOURCES, aclKey, aclLabel, aclSentence, CLUSTER_RESOURCE_NAME } from '../words/acl.ts'
+import { ACL_RESOURCES, aclKey, aclLabel, describeAcl, CLUSTER_RESOURCE_NAME } from '../words/acl.ts'
 import { pluralize } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
@@ -161,7 +161,7 @@ export function DeleteAcl({ acl, onChanged, onClose }: DialogProps & { readonly 
   return (
     <FormDialog title="Delete this ACL?" action="Delete" danger act={act} onClose={onClose}>
       <p>
-        <strong>{aclSentence(acl)}</strong>
+        <strong>{describeAcl(acl)}</strong>
       </p>
       <p>The change applies at once, also to clients that are connected.</p>
     </FormDialog>

@@ -2,8 +2,8 @@
 
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import type { Curves } from '../live/history.ts'
-import { scaleOf } from '../live/scale.ts'
+import type { ChartSeries } from '../live/history.ts'
+import { yAxisScale } from '../live/scale.ts'
 import { formatTimeOfDay } from '../words/format.ts'
 
 export interface Line {
@@ -15,7 +15,7 @@ export interface Line {
 export interface ChartProps {
   readonly title: string
   readonly lines: readonly Line[]
-  readonly curves: Curves
+  readonly curves: ChartSeries
   readonly format: (value: number | null | undefined) => string
   /** The current value, formatted for the heading. */
   readonly now: string
@@ -46,7 +46,7 @@ export function Chart(props: ChartProps) {
   useEffect(() => plot.current?.setData(dataOf(curves)), [curves])
   const shown = Math.min(at ?? Infinity, curves.times.length - 1)
   const time = at === null ? undefined : curves.times[at]
-  const { peak } = useMemo(() => scaleOf(curves), [curves])
+  const { peak } = useMemo(() => yAxisScale(curves), [curves])
   const known = curves.lines.some((line) => line.some((value) => value !== null))
   return (
     <figure class="chart">
@@ -87,7 +87,7 @@ function useThemeChange(changed: () => void): void {
 }
 
 /** uPlot would draw a single data point as the start of a whole day, so an empty point is prepended. */
-function dataOf({ times, lines }: Curves): uPlot.AlignedData {
+function dataOf({ times, lines }: ChartSeries): uPlot.AlignedData {
   const before = times.length === 1 ? [(times[0] ?? 0) - 1] : []
   return [[...before, ...times], ...lines.map((line): (number | null)[] => [...before.map(() => null), ...line])]
 }
@@ -134,7 +134,7 @@ function optionsOf(
 }
 
 function topOf(times: number[], lines: unknown[]): number {
-  return scaleOf({ times, lines: lines as Curves['lines'] }).top * 1.15
+  return yAxisScale({ times, lines: lines as ChartSeries['lines'] }).top * 1.15
 }
 
 function isAlone(_: uPlot, __: number, first: number, last: number): boolean {

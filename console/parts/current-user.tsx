@@ -3,13 +3,13 @@
 import { useState } from 'preact/hooks'
 import { userDisplayName } from '../api/login.ts'
 import { useApp } from '../live/app.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { LoginDialog } from './login-dialog.tsx'
 
 export function CurrentUser() {
   const { api, login } = useApp()
-  const who = useCell(login.who)
-  const locked = useCell(api.locked)
+  const who = useObservable(login.who)
+  const locked = useObservable(api.locked)
   const [asked, setAsked] = useState(false)
   if (locked) return <LoginDialog />
   if (who === undefined || (who.by === 'nothing' && who.ways.length === 0)) return null

@@ -11,7 +11,7 @@ const WHAT = [
   'Its replicas stay in sync, but it leads no partitions until you undo the drain.',
 ].join(' ')
 
-export function Drain({ node }: { readonly node: NodeStatus }) {
+export function DrainNodeButton({ node }: { readonly node: NodeStatus }) {
   const { api, done } = useApp()
   const [asking, setAsking] = useState(false)
   const { nodeId, draining, machine } = node

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { RecordRow } from '../api/types.ts'
 import { download } from '../live/download.ts'
-import { csvLines, jsonLines, undecoded } from '../words/export.ts'
+import { csvLines, jsonLines, withoutDecodedFields } from '../words/export.ts'
 
 const formats = [
   { label: 'JSON lines', extension: 'jsonl', type: 'application/x-ndjson', linesOf: jsonLines },
@@ -30,7 +30,7 @@ export function ExportRecords(props: { readonly topic: string; readonly records:
           onClick={() =>
             download(
               `${topic}.${extension}`,
-              new Blob(linesOf(topic, isRaw ? records.map(undecoded) : records), { type }),
+              new Blob(linesOf(topic, isRaw ? records.map(withoutDecodedFields) : records), { type }),
             )
           }
         >

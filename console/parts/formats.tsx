@@ -2,7 +2,7 @@
 
 import { formatsOfSize, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import type { RecordRow } from '../api/types.ts'
-import type { Search } from '../live/records.ts'
+import type { RecordSearch } from '../live/records.ts'
 
 export type KeyOrValue = 'key' | 'value'
 
@@ -26,8 +26,8 @@ export const formatOf = (text: string | undefined): '' | PrimitiveFormat =>
 
 interface Props {
   readonly part: KeyOrValue
-  readonly search: Search
-  readonly find: (changed: Partial<Search>) => void
+  readonly search: RecordSearch
+  readonly find: (changed: Partial<RecordSearch>) => void
 }
 
 export function FormatSelect({ part, search, find }: Props) {

@@ -5,7 +5,7 @@ import { useApp } from '../live/app.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { ConfigTable } from './config-table.tsx'
 import { Panel } from './page.tsx'
-import { Loaded } from './state.tsx'
+import { QueryResultView } from './state.tsx'
 
 export function GroupConfigs(props: { readonly id: string; readonly type: 'consumer' | 'share' }) {
   const { id, type } = props
@@ -21,9 +21,9 @@ export function GroupConfigs(props: { readonly id: string; readonly type: 'consu
   const applies = (name: string): boolean => name.startsWith('consumer.') === (type === 'consumer')
   return (
     <Panel title="Configuration">
-      <Loaded answer={configs}>
+      <QueryResultView answer={configs}>
         {(data) => <ConfigTable configs={data.configs.filter(({ name }) => applies(name))} change={change} />}
-      </Loaded>
+      </QueryResultView>
     </Panel>
   )
 }

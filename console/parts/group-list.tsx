@@ -7,7 +7,7 @@ import { count, pluralize, UNKNOWN } from '../words/format.ts'
 import { GroupState } from './group-state.tsx'
 import { Name } from './name.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
-import { Caveat } from './state.tsx'
+import { WarningBanner } from './state.tsx'
 
 const columns: readonly Column<GroupRow>[] = [
   {
@@ -54,7 +54,9 @@ export function GroupTable(props: {
   return (
     <>
       {!complete && (
-        <Caveat>This list is incomplete: a group coordinator is unavailable, so its groups are missing.</Caveat>
+        <WarningBanner>
+          This list is incomplete: a group coordinator is unavailable, so its groups are missing.
+        </WarningBanner>
       )}
       {groups.length > 0 && (
         <SortedTable label="Consumer groups" columns={columns} rows={groups} keyOf={({ id }) => id} first={search} />

@@ -1,14 +1,14 @@
 // Shows the partitions of a topic where an open transaction keeps the last stable offset from advancing.
 
 import { useState } from 'preact/hooks'
-import type { HeldBackPartition, TransactionRow } from '../api/types.ts'
+import type { TransactionBlockedPartition, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import { AbortTransaction } from './abort-transaction.tsx'
 import { Panel } from './page.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
-import { Caveat, Loaded } from './state.tsx'
+import { WarningBanner, QueryResultView } from './state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from './transaction-cells.tsx'
 
 const REFRESH_MS = 3000
@@ -25,7 +25,7 @@ function useHeldBack(topic: string) {
   return { answer, held: all.filter(({ openMs }) => openMs === null || openMs >= OPEN_MS_MIN) }
 }
 
-export function HeldBackPanel({ topic }: { readonly topic: string }) {
+export function BlockedPartitionsPanel({ topic }: { readonly topic: string }) {
   const { answer, held } = useHeldBack(topic)
   const [aborting, setAborting] = useState<TransactionRow | undefined>(undefined)
   const { total = 0, partitions = [] } = answer.data ?? {}
@@ -40,15 +40,15 @@ export function HeldBackPanel({ topic }: { readonly topic: string }) {
               : 'read_committed consumers stop at the last stable offset'
           }
         >
-          <Loaded answer={answer}>
+          <QueryResultView answer={answer}>
             {({ complete }) => (
               <>
                 {held.some(({ openMs }) => openMs === null) && (
-                  <Caveat>
+                  <WarningBanner>
                     {complete
                       ? "A transaction that no coordinator knows is orphaned. The partition's leader aborts it by itself."
                       : 'A coordinator or partition leader is unavailable, so some transactions are unknown.'}
-                  </Caveat>
+                  </WarningBanner>
                 )}
                 <SortedTable
                   label="Held back partitions"
@@ -58,7 +58,7 @@ export function HeldBackPanel({ topic }: { readonly topic: string }) {
                 />
               </>
             )}
-          </Loaded>
+          </QueryResultView>
         </Panel>
       )}
       {aborting && (
@@ -69,23 +69,23 @@ export function HeldBackPanel({ topic }: { readonly topic: string }) {
 }
 
 /** A notice for the top of a read_committed message list. `partition` is the displayed partition, or empty for all. */
-export function HeldBackNotice(props: { readonly topic: string; readonly partition: string }) {
+export function BlockedPartitionsNotice(props: { readonly topic: string; readonly partition: string }) {
   const held = useHeldBack(props.topic).held.filter(
     ({ partition }) => props.partition === '' || props.partition === String(partition),
   )
   const [first] = held
   if (first === undefined) return null
   return (
-    <Caveat>
+    <WarningBanner>
       {held.length === 1
         ? `An open transaction holds back partition ${first.partition} from offset ${count(first.lastStableOffset)} on.`
         : `Open transactions hold back ${pluralize(held.length, 'partition')}.`}{' '}
       Later messages are not shown yet. <a href={href(['topics', props.topic])}>See what holds them back</a>
-    </Caveat>
+    </WarningBanner>
   )
 }
 
-function columns(onAbort: (one: TransactionRow) => void): readonly Column<HeldBackPartition>[] {
+function columns(onAbort: (one: TransactionRow) => void): readonly Column<TransactionBlockedPartition>[] {
   return [
     { title: 'Partition', value: ({ partition }) => partition },
     {

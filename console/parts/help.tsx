@@ -1,9 +1,9 @@
 // The dialog that lists the keyboard shortcuts.
 
-import type { KeyedView } from '../live/keys.ts'
+import type { ViewShortcut } from '../live/keys.ts'
 import { Dialog } from './dialog.tsx'
 
-export function Help(props: { readonly views: readonly KeyedView[]; readonly onClose: () => void }) {
+export function Help(props: { readonly views: readonly ViewShortcut[]; readonly onClose: () => void }) {
   const keys = [
     ...props.views.map(({ key, name }) => ({ keys: ['g', key], does: `Go to ${name}` })),
     { keys: ['/'], does: 'Search on this page' },

@@ -4,7 +4,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { Field } from './dialog.tsx'
 
 const NOT_TAKEN = 'Authentication failed. Check what you entered.'
@@ -12,7 +12,7 @@ const NOT_TAKEN = 'Authentication failed. Check what you entered.'
 /** Without `onClose`, the dialog cannot be dismissed until the user logs in. */
 export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   const { api, login } = useApp()
-  const ways = useCell(login.who)?.ways ?? ['token']
+  const ways = useObservable(login.who)?.ways ?? ['token']
   const [chosen, setWay] = useState<(typeof ways)[number]>()
   const way = chosen ?? ways[0]
   const [user, setUser] = useState('')

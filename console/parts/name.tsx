@@ -1,11 +1,11 @@
 // Displays a client-supplied name. Marks invisible characters, and allows line breaks only between the name's parts.
 
-import { namePieces } from '../words/visible.ts'
+import { splitInvisibleCharacters } from '../words/visible.ts'
 
 export function Name({ text }: { readonly text: string }) {
   return (
     <bdi>
-      {namePieces(text).map((piece, i) =>
+      {splitInvisibleCharacters(text).map((piece, i) =>
         piece.isMark ? (
           <span key={i} class="escape">
             {piece.text}

@@ -2,11 +2,11 @@
 
 import type { ClusterStatus, NodeStatus, LiveNodeStats } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { latestSample, rateCurves } from '../live/history.ts'
-import { useCell } from '../live/use-cell.ts'
+import { latestSample, rateSeries } from '../live/history.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { bytes, count, duration, pluralize } from '../words/format.ts'
 import { machinesOf } from '../words/quorum.ts'
-import { Drain } from './drain.tsx'
+import { DrainNodeButton } from './drain.tsx'
 import { Icon } from './icons.tsx'
 
 /** The cards of all nodes, grouped by machine if there are shards. */
@@ -30,7 +30,7 @@ export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatu
           <span class="quiet">
             {up} of {pluralize(shards.length, 'shard')} up
           </span>
-          {machines.length > 1 && (up > 0 || node.draining) && <Drain node={node} />}
+          {machines.length > 1 && (up > 0 || node.draining) && <DrainNodeButton node={node} />}
         </header>
         {cards(shards)}
       </section>
@@ -42,10 +42,10 @@ export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatu
 function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterStatus }) {
   const { node, cluster } = props
   const { live } = useApp()
-  const history = useCell(live.history)
+  const history = useObservable(live.history)
   const stats = latestSample(history, node.nodeId)
   const controls = cluster.controller.leader === node.nodeId
-  const cpu = rateCurves(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
+  const cpu = rateSeries(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
   const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
   const isSupervised =
     node.machine !== undefined && cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
@@ -68,7 +68,9 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
         {node.leaving === true && <span class="badge behind">leaving, {pluralize(node.replicas, 'replica')} left</span>}
         {node.behind > 0 && <span class="badge behind">{pluralize(node.behind, 'replica')} out of sync</span>}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
-        {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && <Drain node={node} />}
+        {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && (
+          <DrainNodeButton node={node} />
+        )}
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />
       {node.up && stats !== undefined && <Figures stats={stats} cpu={cpu} />}

@@ -4,11 +4,11 @@
 import { useState } from 'preact/hooks'
 import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import { ApiError, type Api } from '../api/client.ts'
-import type { Search } from '../live/records.ts'
+import type { RecordSearch } from '../live/records.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Field } from './dialog.tsx'
 import { FORMAT_NAMES, formatOf, likelyFormats, PART_NAMES, type KeyOrValue } from './formats.tsx'
-import { Caveat } from './state.tsx'
+import { WarningBanner } from './state.tsx'
 
 type Encoding = 'schema' | PrimitiveFormat
 
@@ -37,7 +37,7 @@ interface Encodings {
   readonly choose: (part: KeyOrValue, encoding: Encoding) => void
 }
 
-export function useEncodings(search: Search): Encodings {
+export function useEncodings(search: RecordSearch): Encodings {
   const { topic } = search
   const [chosen, setChosen] = useState<{ readonly [P in KeyOrValue]?: Encoding }>({})
   const { data: expected, error } = useApiQuery(`expected ${topic}`, (api, signal) => expectedOf(api, topic, signal))
@@ -103,7 +103,7 @@ async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<R
 }
 
 /** The initial encoding: the format selected in the message list, else the topic's schema if there is one, else text. */
-function defaultEncoding(search: Search, part: KeyOrValue, expected: Expected | undefined): Encoding {
+function defaultEncoding(search: RecordSearch, part: KeyOrValue, expected: Expected | undefined): Encoding {
   return search[`${part}Format`] || (expected?.subject === undefined ? 'string' : 'schema')
 }
 
@@ -153,20 +153,20 @@ function EncodingWarning(props: {
   const { subject, binaryFormats, isComplete } = expected
   if (subject !== undefined) {
     return (
-      <Caveat>
+      <WarningBanner>
         This topic's {part}s have the schema {subject}. Its consumers may fail on a {part} that is written without it.
-      </Caveat>
+      </WarningBanner>
     )
   }
   if (encoding !== 'string') return null
   if (binaryFormats.length > 0) {
     const names = binaryFormats.map((format) => FORMAT_NAMES[format]).join(' or ')
     return (
-      <Caveat>
+      <WarningBanner>
         This topic's newest {part}s are binary, perhaps {names}. Its consumers may fail on text.
-      </Caveat>
+      </WarningBanner>
     )
   }
   if (isComplete || part === 'key') return null
-  return <Caveat>The console could not check whether this topic has a schema.</Caveat>
+  return <WarningBanner>The console could not check whether this topic has a schema.</WarningBanner>
 }

@@ -2,14 +2,14 @@
 
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
-import type { Search } from '../live/records.ts'
+import type { RecordSearch } from '../live/records.ts'
 import { Field, FormDialog } from './dialog.tsx'
 import { type Pair, KeyValueEditor } from './pairs.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { EncodingFields, useEncodings } from './produce-encoding.tsx'
 
-export function Produce(props: {
-  readonly search: Search
+export function ProduceDialog(props: {
+  readonly search: RecordSearch
   readonly onWritten: () => void
   readonly onClose: () => void
 }) {

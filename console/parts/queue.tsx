@@ -3,7 +3,7 @@
 import type { GroupOffset, ShareGroupCounts } from '../api/types.ts'
 import { count, pluralize } from '../words/format.ts'
 import type { Column } from './sorting.tsx'
-import { Caveat } from './state.tsx'
+import { WarningBanner } from './state.tsx'
 
 const FIGURES = [
   ['waiting', 'Waiting', 'for a consumer'],
@@ -13,7 +13,7 @@ const FIGURES = [
   ['deadLettered', 'Dead-lettered', 'of the archived messages'],
 ] as const
 
-export function QueueTotals({ queue }: { readonly queue: ShareGroupCounts }) {
+export function ShareGroupTotals({ queue }: { readonly queue: ShareGroupCounts }) {
   const { archived, deadLettered, deadLetterError } = queue
   const dropped = archived === null || deadLettered === null ? 0 : archived - deadLettered
   return (
@@ -30,19 +30,19 @@ export function QueueTotals({ queue }: { readonly queue: ShareGroupCounts }) {
         ))}
       </dl>
       {deadLetterError !== null && (
-        <Caveat>Messages are waiting for dead letters that cannot be written: {deadLetterError}</Caveat>
+        <WarningBanner>Messages are waiting for dead letters that cannot be written: {deadLetterError}</WarningBanner>
       )}
       {dropped > 0 && (
-        <Caveat>
+        <WarningBanner>
           {pluralize(dropped, 'message was', 'messages were')} archived without a dead letter. Failed messages go to a
           dead-letter topic only while <code>errors.deadletterqueue.topic.name</code> is set.
-        </Caveat>
+        </WarningBanner>
       )}
     </>
   )
 }
 
-export const queueColumns: readonly Column<GroupOffset>[] = FIGURES.map(([name, title], i) => ({
+export const shareGroupColumns: readonly Column<GroupOffset>[] = FIGURES.map(([name, title], i) => ({
   title,
   value: ({ queue }) => queue?.[name] ?? null,
   show: ({ queue }) => count(queue?.[name]),

@@ -3,7 +3,7 @@
 import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count, duration, UNKNOWN } from '../words/format.ts'
-import { type Move, progressSentence } from '../words/moves.ts'
+import { type PartitionReassignmentRow, formatReassignmentProgress } from '../words/moves.ts'
 import { Name } from './name.tsx'
 import { Panel } from './page.tsx'
 import { ErrorPanel } from './state.tsx'
@@ -24,7 +24,7 @@ export function Reassignments() {
   const { progress, moves } = data
   const more = progress.partitions - moves.length
   return (
-    <Panel title="Moving partitions" note={progressSentence(progress)}>
+    <Panel title="Moving partitions" note={formatReassignmentProgress(progress)}>
       <div class="scroll">
         <table class="moves">
           <thead>
@@ -53,7 +53,7 @@ export function Reassignments() {
   )
 }
 
-function Row({ move }: { readonly move: Move }) {
+function Row({ move }: { readonly move: PartitionReassignmentRow }) {
   const { topic, partition, secondsRemaining, state, obstacle } = move
   return (
     <tr>

@@ -6,9 +6,9 @@ import { useApp } from '../live/app.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { pluralize } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
-import { readTime } from '../words/when.ts'
+import { parseLocalTime } from '../words/when.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { OffsetInput, type ResetChoice, ResetTable } from './reset-table.tsx'
+import { OffsetInput, type OffsetResetSelection, ResetTable } from './reset-table.tsx'
 import { TimeInput } from './time-input.tsx'
 
 type Target = 'earliest' | 'latest' | 'time' | 'offset'
@@ -20,7 +20,7 @@ interface Goal {
   readonly offset: string
 }
 
-const ALL_PARTITIONS: ResetChoice = { excluded: new Set(), offsets: new Map() }
+const ALL_PARTITIONS: OffsetResetSelection = { excluded: new Set(), offsets: new Map() }
 
 export function ResetOffsets(props: {
   readonly group: GroupDetail
@@ -136,7 +136,7 @@ function TargetFields({ goal, onChange }: { readonly goal: Goal; readonly onChan
 
 /** Undefined while the form is incomplete. */
 function resetOf(
-  form: Goal & { readonly topic: string; readonly choice: ResetChoice; readonly partitionCount: number },
+  form: Goal & { readonly topic: string; readonly choice: OffsetResetSelection; readonly partitionCount: number },
 ): OffsetReset | undefined {
   const { topic, target, choice, partitionCount } = form
   const all = Array.from({ length: partitionCount }, (_, partition) => partition)
@@ -144,7 +144,7 @@ function resetOf(
   if (partitions.length === 0) return undefined
   const scope = partitions.length === all.length ? { topic } : { topic, partitions }
   if (target === 'time') {
-    const time = readTime(form.time)
+    const time = parseLocalTime(form.time)
     return time.ok ? { ...scope, to: { time: time.timeMs } } : undefined
   }
   if (target !== 'offset') return { ...scope, to: target }

@@ -1,9 +1,9 @@
 // The partitions of an offset reset: which are selected, their committed offsets, and the offsets they would get.
 
-import type { GroupOffset, OffsetMove, PartitionDetail } from '../api/types.ts'
+import type { GroupOffset, OffsetResetResult, PartitionDetail } from '../api/types.ts'
 import { count } from '../words/format.ts'
 
-export interface ResetChoice {
+export interface OffsetResetSelection {
   readonly excluded: ReadonlySet<number>
   /** The raw input text of each partition's offset. */
   readonly offsets: ReadonlyMap<number, string>
@@ -13,11 +13,11 @@ export function ResetTable(props: {
   readonly partitions: readonly PartitionDetail[]
   readonly committed: readonly GroupOffset[]
   readonly isShare: boolean
-  readonly moves: readonly OffsetMove[]
+  readonly moves: readonly OffsetResetResult[]
   /** The offset typed for all partitions. Undefined if the reset target is not an offset, in which case none can be entered. */
   readonly commonOffset: string | undefined
-  readonly choice: ResetChoice
-  readonly onChange: (choice: ResetChoice) => void
+  readonly choice: OffsetResetSelection
+  readonly onChange: (choice: OffsetResetSelection) => void
 }) {
   const { partitions, commonOffset, choice, onChange } = props
   const { excluded, offsets } = choice

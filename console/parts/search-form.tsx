@@ -1,8 +1,8 @@
 // The record search form: the start position and the filters.
 
 import { useLayoutEffect, useState } from 'preact/hooks'
-import type { Search } from '../live/records.ts'
-import { readTime } from '../words/when.ts'
+import type { RecordSearch } from '../live/records.ts'
+import { parseLocalTime } from '../words/when.ts'
 import { FormatSelect } from './formats.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { Search as SearchField } from './search.tsx'
@@ -18,7 +18,10 @@ const FILTER_FIELDS = [
   ['jsonValue', 'JSON field value', 'Field value'],
 ] as const
 
-export function SearchForm(props: { readonly search: Search; readonly find: (changed: Partial<Search>) => void }) {
+export function SearchForm(props: {
+  readonly search: RecordSearch
+  readonly find: (changed: Partial<RecordSearch>) => void
+}) {
   const { search, find } = props
   return (
     <>
@@ -27,7 +30,7 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
           aria-label="Start from"
           value={search.from}
           onChange={(event) => {
-            const from = event.currentTarget.value as Search['from']
+            const from = event.currentTarget.value as RecordSearch['from']
             find({ from, at: '' })
           }}
         >
@@ -49,7 +52,7 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
         <select
           aria-label="Isolation level"
           value={search.isolation}
-          onChange={(event) => find({ isolation: event.currentTarget.value as Search['isolation'] })}
+          onChange={(event) => find({ isolation: event.currentTarget.value as RecordSearch['isolation'] })}
         >
           <option value="">Committed only</option>
           <option value="read_uncommitted">Also open and aborted</option>
@@ -75,7 +78,7 @@ export function SearchForm(props: { readonly search: Search; readonly find: (cha
           <select
             aria-label="Search in"
             value={search.jsonIn}
-            onChange={(event) => find({ jsonIn: event.currentTarget.value as Search['jsonIn'] })}
+            onChange={(event) => find({ jsonIn: event.currentTarget.value as RecordSearch['jsonIn'] })}
           >
             <option value="">Field of the value</option>
             <option value="key">Field of the key</option>
@@ -114,7 +117,7 @@ export function DebouncedSearch(props: {
 /** A time field that triggers the search once its text is a valid time. */
 function Time(props: { readonly value: string; readonly done: (value: string) => void }) {
   const [typed, setTyped] = useDebouncedInput(props.value, (text) => {
-    if (readTime(text).ok) props.done(text)
+    if (parseLocalTime(text).ok) props.done(text)
   })
   return <TimeInput value={typed} onInput={setTyped} />
 }

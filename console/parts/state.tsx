@@ -28,7 +28,7 @@ export function ErrorPanel(props: { readonly error: ApiError; readonly again?: (
 }
 
 /** A warning shown above content that is incomplete or out of date. */
-export function Caveat({ children }: { readonly children: ComponentChildren }) {
+export function WarningBanner({ children }: { readonly children: ComponentChildren }) {
   return (
     <p class="caveat" role="status">
       {children}
@@ -37,7 +37,7 @@ export function Caveat({ children }: { readonly children: ComponentChildren }) {
 }
 
 /** Renders the response once it has arrived, with a warning while refreshes fail. Without a response it shows the error. */
-export function Loaded<T>(props: {
+export function QueryResultView<T>(props: {
   readonly answer: ApiQueryResult<T>
   readonly children: (data: T) => ComponentChildren
 }) {
@@ -45,7 +45,9 @@ export function Loaded<T>(props: {
   if (data !== undefined) {
     return (
       <>
-        {error !== undefined && <Caveat>This may be out of date. The last refresh failed: {error.message}</Caveat>}
+        {error !== undefined && (
+          <WarningBanner>This may be out of date. The last refresh failed: {error.message}</WarningBanner>
+        )}
         {props.children(data)}
       </>
     )

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count } from '../words/format.ts'
 import { Search } from './search.tsx'
-import { Empty, Loaded } from './state.tsx'
+import { Empty, QueryResultView } from './state.tsx'
 
 const SHOWN = 50
 
@@ -17,7 +17,7 @@ export function TopicPicker({ choose }: { readonly choose: (name: string) => voi
       <div class="tools">
         <Search label="Find a topic" value={search} onChange={setSearch} />
       </div>
-      <Loaded answer={topics}>
+      <QueryResultView answer={topics}>
         {({ topics: found, total }) =>
           found.length === 0 ? (
             <Empty title={search === '' ? 'There are no topics yet' : 'No topic matches'}>
@@ -41,7 +41,7 @@ export function TopicPicker({ choose }: { readonly choose: (name: string) => voi
             </ul>
           )
         }
-      </Loaded>
+      </QueryResultView>
     </>
   )
 }

@@ -31,7 +31,7 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
   )
 }
 
-export function EmptyTopic(props: {
+export function PurgeTopicDialog(props: {
   readonly name: string
   readonly onDone: () => void
   readonly onClose: () => void

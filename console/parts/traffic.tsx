@@ -2,8 +2,8 @@
 
 import { useMemo } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
-import { type Curves, maxCurves, rateCurves } from '../live/history.ts'
-import { useCell } from '../live/use-cell.ts'
+import { type ChartSeries, maxSeries, rateSeries } from '../live/history.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { bytesPerSecond, milliseconds } from '../words/format.ts'
 import { Chart, type Line } from './chart.tsx'
 import { nodeColour } from './node-card.tsx'
@@ -13,15 +13,15 @@ const quantiles: readonly Line[] = [
   { name: 'p99', colour: 4 },
 ]
 
-export function Traffic({ nodes }: { readonly nodes: readonly number[] }) {
+export function TrafficCharts({ nodes }: { readonly nodes: readonly number[] }) {
   const { live } = useApp()
-  const history = useCell(live.history)
+  const history = useObservable(live.history)
   const names = nodes.join()
   const lines = nodes.map((nodeId) => ({ name: `node ${nodeId}`, colour: nodeColour(nodeId) }))
-  const written = useMemo(() => rateCurves(history, nodes, (s) => s.producedBytes), [history, names])
-  const read = useMemo(() => rateCurves(history, nodes, (s) => s.fetchedBytes), [history, names])
-  const produce = useMemo(() => maxCurves(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
-  const sync = useMemo(() => maxCurves(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
+  const written = useMemo(() => rateSeries(history, nodes, (s) => s.producedBytes), [history, names])
+  const read = useMemo(() => rateSeries(history, nodes, (s) => s.fetchedBytes), [history, names])
+  const produce = useMemo(() => maxSeries(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
+  const sync = useMemo(() => maxSeries(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
   return (
     <section class="charts" aria-label="Traffic">
       <Chart title="Produce throughput" lines={lines} curves={written} format={bytesPerSecond} now={sum(written)} />
@@ -32,11 +32,11 @@ export function Traffic({ nodes }: { readonly nodes: readonly number[] }) {
   )
 }
 
-function sum({ lines }: Curves): string {
+function sum({ lines }: ChartSeries): string {
   const now = lines.flatMap((line) => line.at(-1) ?? [])
   return now.length === 0 ? '–' : bytesPerSecond(now.reduce((total, one) => total + one, 0))
 }
 
-function last({ lines }: Curves): string {
+function last({ lines }: ChartSeries): string {
   return milliseconds(lines[1]?.at(-1))
 }

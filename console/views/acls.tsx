@@ -10,8 +10,8 @@ import { Page } from '../parts/page.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
-import { ACL_RESOURCES, aclKey, aclLabel, aclSentence } from '../words/acl.ts'
+import { Empty, QueryResultView } from '../parts/state.tsx'
+import { ACL_RESOURCES, aclKey, aclLabel, describeAcl } from '../words/acl.ts'
 import { sorted } from '../words/order.ts'
 import type { ViewProps } from './views.ts'
 
@@ -44,13 +44,13 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
   const [open, setOpen] = useState<Open>()
   if (acls.error?.code === 'SECURITY_DISABLED') return <Disabled />
   const dialogProps = { onChanged: acls.again, onClose: () => setOpen(undefined) }
-  const actions = actionsColumn(aclSentence, {
+  const actions = actionsColumn(describeAcl, {
     Edit: (acl) => setOpen({ dialog: 'edit', acl }),
     Delete: (acl) => setOpen({ dialog: 'delete', acl }),
   })
   const matches = (acl: Acl): boolean =>
     (principal === '' || acl.principal === principal || acl.principal === EVERY_USER) &&
-    aclSentence(acl).toLowerCase().includes(search.toLowerCase())
+    describeAcl(acl).toLowerCase().includes(search.toLowerCase())
   return (
     <Page
       title="ACLs"
@@ -78,7 +78,7 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
           </>
         )}
       </div>
-      <Loaded answer={acls}>
+      <QueryResultView answer={acls}>
         {({ acls: all }) => {
           const found = sorted(all.filter(matches), byResource, false)
           if (found.length === 0) {
@@ -86,7 +86,7 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
           }
           return <SortedTable label="ACLs" columns={[...columns, actions]} rows={found} keyOf={aclKey} first={search} />
         }}
-      </Loaded>
+      </QueryResultView>
       {open?.dialog === 'create' && <AclDialog existing={undefined} principal={principal} {...dialogProps} />}
       {open?.dialog === 'edit' && <AclDialog existing={open.acl} principal={principal} {...dialogProps} />}
       {open?.dialog === 'delete' && <DeleteAcl acl={open.acl} {...dialogProps} />}

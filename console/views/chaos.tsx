@@ -8,7 +8,7 @@ import { download } from '../live/download.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Page } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { count, duration, formatDateTime } from '../words/format.ts'
 
 const moods = { passed: 'good', failed: 'bad', inconclusive: 'warn' } as const
@@ -44,7 +44,7 @@ export function Chaos() {
       <p class="lead">
         <code>chronik chaos</code> injects failures into a cluster under load, then verifies every message.
       </p>
-      <Loaded answer={reports}>
+      <QueryResultView answer={reports}>
         {({ directory, reports: found }) =>
           found.length === 0 ? (
             <Nothing directory={directory} />
@@ -52,7 +52,7 @@ export function Chaos() {
             <SortedTable label="Chaos reports" columns={columns} rows={found} keyOf={({ id }) => id} down />
           )
         }
-      </Loaded>
+      </QueryResultView>
     </Page>
   )
 }

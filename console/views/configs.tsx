@@ -4,15 +4,15 @@ import type { ClusterStatus, ConfigChange } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { Page } from '../parts/page.tsx'
-import { Loaded } from '../parts/state.tsx'
+import { QueryResultView } from '../parts/state.tsx'
 import type { ViewProps } from './views.ts'
 
 export function Configs({ query }: ViewProps) {
   const { api, live, done } = useApp()
-  const cluster = useCell(live.cluster)
+  const cluster = useObservable(live.cluster)
   const node = query['node'] ?? ''
   const configs = useApiQuery(`configs ${node}`, (asked, signal) => asked.get('/configs', { node }, signal))
   const change = async (changes: ConfigChange): Promise<void> => {
@@ -22,7 +22,9 @@ export function Configs({ query }: ViewProps) {
   }
   return (
     <Page title="Configuration" actions={cluster && <NodeChoice cluster={cluster} node={node} />}>
-      <Loaded answer={configs}>{(data) => <ConfigTable configs={data.configs} change={change} />}</Loaded>
+      <QueryResultView answer={configs}>
+        {(data) => <ConfigTable configs={data.configs} change={change} />}
+      </QueryResultView>
     </Page>
   )
 }

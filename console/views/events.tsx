@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import type { ClusterEvent } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery } from '../live/route.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
@@ -30,7 +30,7 @@ const kinds: Readonly<Record<string, string>> = {
 
 export function Events({ query }: ViewProps) {
   const { live } = useApp()
-  const events = useCell(live.events)
+  const events = useObservable(live.events)
   const [shown, setShown] = useState(SHOWN)
   const { kind = '', level = '', search = '' } = query
   const find = (changed: Record<string, string>): void => changeQuery(['events'], changed)

@@ -5,7 +5,7 @@ import type { GroupDetail, GroupOffset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { Chart } from '../parts/chart.tsx'
 import { FormDialog } from '../parts/dialog.tsx'
 import { GroupConfigs } from '../parts/group-configs.tsx'
@@ -13,10 +13,10 @@ import { GroupMembers } from '../parts/group-members.tsx'
 import { GroupState } from '../parts/group-state.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
-import { queueColumns, QueueTotals } from '../parts/queue.tsx'
+import { shareGroupColumns, ShareGroupTotals } from '../parts/queue.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
 import { count, pluralize } from '../words/format.ts'
 import { visibleName } from '../words/visible.ts'
 
@@ -48,7 +48,7 @@ export function Group({ id }: { readonly id: string }) {
         </>
       }
     >
-      <Loaded answer={group}>{(detail) => <About group={detail} />}</Loaded>
+      <QueryResultView answer={group}>{(detail) => <About group={detail} />}</QueryResultView>
       {dialog === 'reset' && data !== undefined && <ResetOffsets group={data} onDone={group.again} onClose={close} />}
       {dialog === 'delete' && <DeleteGroup id={id} isShare={data?.type === 'share'} onClose={close} />}
     </Page>
@@ -80,7 +80,7 @@ function About({ group }: { readonly group: GroupDetail }) {
         )}
       </p>
       <UncommittedNote group={group} />
-      {queue !== null && <QueueTotals queue={queue} />}
+      {queue !== null && <ShareGroupTotals queue={queue} />}
       <LagChart id={id} lag={lag} />
       <Panel title="Offsets">
         {offsets.length === 0 ? (
@@ -105,18 +105,18 @@ function UncommittedNote({ group: { uncommitted, type } }: { readonly group: Gro
   if (uncommitted === undefined || uncommitted.records === 0) return null
   const { partitions, records } = uncommitted
   return (
-    <Caveat>
+    <WarningBanner>
       The lag leaves out {pluralize(partitions, 'partition')} without a {type === 'share' ? 'start' : 'committed'}{' '}
       offset, with {records === null ? 'an unknown number of messages' : `up to ${pluralize(records, 'message')}`}.{' '}
       {type === 'share' ? "The group's share.auto.offset.reset" : "The consumer's auto.offset.reset"} decides whether
       they are read.
-    </Caveat>
+    </WarningBanner>
   )
 }
 
 function LagChart({ id, lag }: { readonly id: string; readonly lag: number | null }) {
   const { lags } = useApp()
-  const points = useCell(lags.points)
+  const points = useObservable(lags.points)
   const curves = useMemo(() => lags.curvesOf(id), [points, id])
   return (
     <Chart
@@ -145,7 +145,7 @@ const placeColumns: readonly Column<GroupOffset>[] = [
 const shareColumns: readonly Column<GroupOffset>[] = [
   ...placeColumns,
   { title: 'Start offset', value: (o) => o.committed, show: (o) => count(o.committed), number: true },
-  ...queueColumns,
+  ...shareGroupColumns,
 ]
 
 function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<GroupOffset>[] {

@@ -9,7 +9,7 @@ import { useApiQuery } from '../live/use-api-query.ts'
 import { GroupTable } from '../parts/group-list.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { Group } from './group.tsx'
 import type { ViewProps } from './views.ts'
 
@@ -32,7 +32,7 @@ function List({ search }: { readonly search: string }) {
       <div class="tools">
         <Search label="Find a group" value={search} onChange={(text) => changeQuery(['groups'], { search: text })} />
       </div>
-      <Loaded answer={groups}>{(list) => <Found list={list} search={search} />}</Loaded>
+      <QueryResultView answer={groups}>{(list) => <Found list={list} search={search} />}</QueryResultView>
     </Page>
   )
 }

@@ -7,7 +7,7 @@ import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
 import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import type { ViewProps } from './views.ts'
 
@@ -81,17 +81,17 @@ export function Links({ query }: ViewProps) {
           done={(text) => changeQuery(['links'], { search: text })}
         />
       </div>
-      <Loaded answer={page}>
+      <QueryResultView answer={page}>
         {(data) => (
           <>
             {data.problems.map((problem) => (
               <Problem key={JSON.stringify(problem)} problem={problem} />
             ))}
             {data.unreportedSources.map((id) => (
-              <Caveat key={id}>
+              <WarningBanner key={id}>
                 It is not known whether the group offsets and metadata of cluster <Name text={id} /> are complete: its
                 link has not reported yet, or needs an upgrade.
-              </Caveat>
+              </WarningBanner>
             ))}
             {data.topics.length > 0 ? (
               <Found page={data} />
@@ -103,7 +103,7 @@ export function Links({ query }: ViewProps) {
             )}
           </>
         )}
-      </Loaded>
+      </QueryResultView>
     </Page>
   )
 }
@@ -113,7 +113,7 @@ function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }
   const names = problem.names.slice(0, NAMES_MAX)
   const more = problem.count - names.length
   return (
-    <Caveat>
+    <WarningBanner>
       <span class={`mark ${severity === 'error' ? 'bad' : 'warn'}`}>{KINDS[kind] ?? kind}</span>{' '}
       {names.map((name, i) => (
         <span key={name}>
@@ -124,7 +124,7 @@ function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }
       {more > 0 && ` and ${count(more)} more`}
       {problem.count > 0 && ': '}
       {message}
-    </Caveat>
+    </WarningBanner>
   )
 }
 
@@ -136,22 +136,22 @@ function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
   return (
     <>
       {inactive > 0 && (
-        <Caveat>
+        <WarningBanner>
           No link process is running for {pluralize(inactive, 'topic')}. Run <code>chronik link start</code>.
-        </Caveat>
+        </WarningBanner>
       )}
       {problems.slice(0, PROBLEMS_MAX).map((text) => (
-        <Caveat key={text}>{text}</Caveat>
+        <WarningBanner key={text}>{text}</WarningBanner>
       ))}
       {problems.length >= PROBLEMS_MAX && (
-        <Caveat>
+        <WarningBanner>
           <code>chronik link status</code> lists all problems.
-        </Caveat>
+        </WarningBanner>
       )}
       {next !== null && (
-        <Caveat>
+        <WarningBanner>
           These are the first {count(topics.length)} of {count(total)} by name. Search to see others.
-        </Caveat>
+        </WarningBanner>
       )}
       <SortedTable label="Linked topics" columns={COLUMNS} rows={topics} keyOf={({ topic }) => topic} />
     </>

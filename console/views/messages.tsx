@@ -2,20 +2,20 @@
 
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
-import { isFiltered, RecordReader, type Search } from '../live/records.ts'
+import { isFiltered, RecordReader, type RecordSearch } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { ExportRecords } from '../parts/export-records.tsx'
 import { FormatNote, formatOf } from '../parts/formats.tsx'
-import { HeldBackNotice } from '../parts/held-back.tsx'
+import { BlockedPartitionsNotice } from '../parts/held-back.tsx'
 import { Page } from '../parts/page.tsx'
-import { Produce } from '../parts/produce.tsx'
+import { ProduceDialog } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
 import { SearchForm } from '../parts/search-form.tsx'
-import { Caveat, Empty, ErrorPanel } from '../parts/state.tsx'
+import { WarningBanner, Empty, ErrorPanel } from '../parts/state.tsx'
 import { TopicPicker } from '../parts/topic-choice.tsx'
 import { count, pluralize } from '../words/format.ts'
-import { untestedNotes } from '../words/untested.ts'
+import { unevaluatedFilterNotes } from '../words/untested.ts'
 import type { ViewProps } from './views.ts'
 
 const starts = ['newest', 'oldest', 'offset', 'time'] as const
@@ -38,8 +38,8 @@ export function Messages({ path, query }: ViewProps) {
   const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
   const jsonIn = query['jsonIn'] === 'key' ? 'key' : ''
   const formats = { keyFormat: formatOf(query['keyFormat']), valueFormat: formatOf(query['valueFormat']) }
-  const search: Search = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
-  const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
+  const search: RecordSearch = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
+  const find = (changed: Partial<RecordSearch>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
       title={topic}
@@ -57,26 +57,26 @@ export function Messages({ path, query }: ViewProps) {
     >
       <SearchForm search={search} find={find} />
       {isolation === '' ? (
-        <HeldBackNotice topic={topic} partition={partition} />
+        <BlockedPartitionsNotice topic={topic} partition={partition} />
       ) : (
-        <Caveat>
+        <WarningBanner>
           This list includes the messages of open and aborted transactions, which read_committed consumers do not
           receive.
-        </Caveat>
+        </WarningBanner>
       )}
       <Found key={`${JSON.stringify(search)}${written}`} search={search} find={find} />
       {writing && (
-        <Produce search={search} onWritten={() => setWritten(written + 1)} onClose={() => setWriting(false)} />
+        <ProduceDialog search={search} onWritten={() => setWritten(written + 1)} onClose={() => setWriting(false)} />
       )}
     </Page>
   )
 }
 
-function Found(props: { readonly search: Search; readonly find: (changed: Partial<Search>) => void }) {
+function Found(props: { readonly search: RecordSearch; readonly find: (changed: Partial<RecordSearch>) => void }) {
   const { search, find } = props
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
-  const reading = useCell(reader.state)
+  const reading = useObservable(reader.state)
   const { records, busy, hasMore, scanned, field, error, paused, waiting } = reading
   const newest = search.from === 'newest'
   const filtered = isFiltered(search)
@@ -106,9 +106,9 @@ function Found(props: { readonly search: Search; readonly find: (changed: Partia
         </span>
         {records.length > 0 && <ExportRecords topic={search.topic} records={newest ? records.toReversed() : records} />}
       </div>
-      {error !== undefined && <Caveat>This list may be incomplete: {error.message}</Caveat>}
-      {untestedNotes(search, reading).map((note, i) => (
-        <Caveat key={i}>{note}</Caveat>
+      {error !== undefined && <WarningBanner>This list may be incomplete: {error.message}</WarningBanner>}
+      {unevaluatedFilterNotes(search, reading).map((note, i) => (
+        <WarningBanner key={i}>{note}</WarningBanner>
       ))}
       <FormatNote part="key" search={search} find={find} records={records} />
       <FormatNote part="value" search={search} find={find} records={records} />

@@ -3,13 +3,13 @@
 import type { ClusterStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useCell } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-cell.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { NodeCards } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
 import { Empty, ErrorPanel } from '../parts/state.tsx'
-import { Traffic } from '../parts/traffic.tsx'
+import { TrafficCharts } from '../parts/traffic.tsx'
 import { pluralize } from '../words/format.ts'
 import { clusterProblems, summarizeHealth } from '../words/quorum.ts'
 
@@ -17,9 +17,9 @@ const EVENTS_SHOWN = 6
 
 export function Overview() {
   const { live } = useApp()
-  const cluster = useCell(live.cluster)
-  const problem = useCell(live.problem)
-  const connection = useCell(live.connection)
+  const cluster = useObservable(live.cluster)
+  const problem = useObservable(live.problem)
+  const connection = useObservable(live.connection)
   if (cluster === undefined) {
     return (
       <Page title="Overview">
@@ -36,7 +36,7 @@ export function Overview() {
       {connection !== 'lost' && <State cluster={cluster} />}
       <NodeCards cluster={cluster} isStale={connection === 'lost'} />
       {connection !== 'lost' && isChanging(cluster) && <Reassignments />}
-      <Traffic nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />
+      <TrafficCharts nodes={cluster.nodes.map(({ nodeId }) => nodeId)} />
       <Latest />
     </Page>
   )
@@ -70,7 +70,7 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
 
 function Latest() {
   const { live } = useApp()
-  const events = useCell(live.events)
+  const events = useObservable(live.events)
   return (
     <Panel title="Latest events" note={<a href={href(['events'])}>All events</a>}>
       {events.length === 0 ? (

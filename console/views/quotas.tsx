@@ -10,7 +10,7 @@ import { DeleteQuotas, QuotaDialog } from '../parts/quota-dialogs.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { entityText, QUOTA_TYPES, quotaText } from '../words/quota.ts'
 import type { ViewProps } from './views.ts'
 
@@ -61,7 +61,7 @@ export function Quotas({ query: { search = '' } }: ViewProps) {
           onChange={(text) => changeQuery(['quotas'], { search: text })}
         />
       </div>
-      <Loaded answer={quotas}>
+      <QueryResultView answer={quotas}>
         {({ quotas: all }) => {
           const found = all.filter((row) => nameOf(row).toLowerCase().includes(search.toLowerCase()))
           if (found.length === 0) {
@@ -77,7 +77,7 @@ export function Quotas({ query: { search = '' } }: ViewProps) {
             />
           )
         }}
-      </Loaded>
+      </QueryResultView>
       {open?.dialog === 'create' && <QuotaDialog existing={undefined} {...dialogProps} />}
       {open?.dialog === 'edit' && <QuotaDialog existing={open.row} {...dialogProps} />}
       {open?.dialog === 'delete' && <DeleteQuotas row={open.row} {...dialogProps} />}

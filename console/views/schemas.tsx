@@ -7,7 +7,7 @@ import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
 import { count, formatDateTime, UNKNOWN } from '../words/format.ts'
 import { SCHEMA_TYPE_NAMES, Subject } from './subject.tsx'
 import type { ViewProps } from './views.ts'
@@ -59,7 +59,7 @@ function List({ prefix }: { readonly prefix: string }) {
           done={(text) => changeQuery(['schemas'], { search: text })}
         />
       </div>
-      <Loaded answer={latest}>
+      <QueryResultView answer={latest}>
         {(rows) =>
           rows.length === 0 ? (
             <Empty title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}>
@@ -69,7 +69,7 @@ function List({ prefix }: { readonly prefix: string }) {
           ) : (
             <>
               {rows.length > ROWS_MAX && (
-                <Caveat>These are the first {count(ROWS_MAX)} subjects. Search to see others.</Caveat>
+                <WarningBanner>These are the first {count(ROWS_MAX)} subjects. Search to see others.</WarningBanner>
               )}
               <SortedTable
                 label="Subjects"
@@ -80,7 +80,7 @@ function List({ prefix }: { readonly prefix: string }) {
             </>
           )
         }
-      </Loaded>
+      </QueryResultView>
     </Page>
   )
 }

@@ -5,7 +5,7 @@ import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
-import { Loaded } from '../parts/state.tsx'
+import { QueryResultView } from '../parts/state.tsx'
 import { lineDiff } from '../words/line-diff.ts'
 import { indentedJson } from '../words/pretty-json.ts'
 import type { ViewProps } from './views.ts'
@@ -25,7 +25,7 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
   const choose = (changed: Record<string, string>): void => changeQuery(['schemas', subject], changed)
   return (
     <Page title={subject} above={{ name: 'Schemas', href: href(['schemas']) }}>
-      <Loaded answer={versions}>
+      <QueryResultView answer={versions}>
         {(all) => {
           const version = Number(query['version'] ?? all.at(-1))
           const previous = all.findLast((one) => one < version) ?? NO_COMPARISON
@@ -70,7 +70,7 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
             </>
           )
         }}
-      </Loaded>
+      </QueryResultView>
     </Page>
   )
 }
@@ -102,7 +102,7 @@ function Version(props: { readonly subject: string; readonly version: number; re
     return Promise.all([get(version), get(against)])
   })
   return (
-    <Loaded answer={both}>
+    <QueryResultView answer={both}>
       {([shown, other]) => (
         <Panel
           title={`Version ${version}`}
@@ -129,7 +129,7 @@ function Version(props: { readonly subject: string; readonly version: number; re
           </div>
         </Panel>
       )}
-    </Loaded>
+    </QueryResultView>
   )
 }
 

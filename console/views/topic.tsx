@@ -7,13 +7,13 @@ import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { ConfigTable } from '../parts/config-table.tsx'
 import { GroupTable } from '../parts/group-list.tsx'
-import { HeldBackPanel } from '../parts/held-back.tsx'
+import { BlockedPartitionsPanel } from '../parts/held-back.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { TieredStoragePanel } from '../parts/tier.tsx'
-import { AddPartitions, DeleteTopic, EmptyTopic } from '../parts/topic-dialogs.tsx'
+import { AddPartitions, DeleteTopic, PurgeTopicDialog } from '../parts/topic-dialogs.tsx'
 import { bytes, count } from '../words/format.ts'
 
 const REFRESH_MS = 3000
@@ -49,8 +49,8 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
         )
       }
     >
-      {topic.data && <HeldBackPanel topic={name} />}
-      <Loaded answer={topic}>
+      {topic.data && <BlockedPartitionsPanel topic={name} />}
+      <QueryResultView answer={topic}>
         {(detail) => (
           <Panel
             title="Partitions"
@@ -64,12 +64,12 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
             />
           </Panel>
         )}
-      </Loaded>
+      </QueryResultView>
       {topic.data && <TieredStoragePanel of={topic.data} />}
       {!isMissing && <Readers topic={name} />}
       {!isMissing && <Settings topic={name} />}
       {dialog === 'delete' && <DeleteTopic name={name} onClose={close} />}
-      {dialog === 'empty' && <EmptyTopic name={name} onDone={topic.again} onClose={close} />}
+      {dialog === 'empty' && <PurgeTopicDialog name={name} onDone={topic.again} onClose={close} />}
       {dialog === 'grow' && (
         <AddPartitions name={name} now={topic.data?.partitions ?? 0} onDone={topic.again} onClose={close} />
       )}
@@ -104,7 +104,7 @@ function Readers({ topic }: { readonly topic: string }) {
         (groups.data?.total ?? 0) > READERS_SHOWN && `the first ${READERS_SHOWN} of ${count(groups.data?.total ?? 0)}`
       }
     >
-      <Loaded answer={groups}>
+      <QueryResultView answer={groups}>
         {({ groups: rows, complete }) => (
           <GroupTable
             groups={rows}
@@ -116,7 +116,7 @@ function Readers({ topic }: { readonly topic: string }) {
             }
           />
         )}
-      </Loaded>
+      </QueryResultView>
     </Panel>
   )
 }
@@ -133,7 +133,9 @@ function Settings({ topic }: { readonly topic: string }) {
   }
   return (
     <Panel title="Configuration">
-      <Loaded answer={configs}>{(data) => <ConfigTable configs={data.configs} change={change} />}</Loaded>
+      <QueryResultView answer={configs}>
+        {(data) => <ConfigTable configs={data.configs} change={change} />}
+      </QueryResultView>
     </Panel>
   )
 }

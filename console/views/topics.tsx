@@ -10,7 +10,7 @@ import { Name } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { bytes, count } from '../words/format.ts'
 import { Topic } from './topic.tsx'
 import type { ViewProps } from './views.ts'
@@ -77,7 +77,7 @@ function List({ query }: { readonly query: ViewProps['query'] }) {
           Show internal topics
         </label>
       </div>
-      <Loaded answer={topics}>{({ rows }) => <Found rows={rows} search={search} />}</Loaded>
+      <QueryResultView answer={topics}>{({ rows }) => <Found rows={rows} search={search} />}</QueryResultView>
       {creating && <CreateTopic onClose={() => setCreating(false)} />}
     </Page>
   )

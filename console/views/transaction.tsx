@@ -8,7 +8,7 @@ import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Name } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { TransactionState } from '../parts/transaction-cells.tsx'
 import { count, duration, UNKNOWN } from '../words/format.ts'
 
@@ -38,7 +38,7 @@ export function Transaction({ id }: { readonly id: string }) {
         </button>
       }
     >
-      <Loaded answer={answer}>{(detail) => <About transaction={detail} />}</Loaded>
+      <QueryResultView answer={answer}>{(detail) => <About transaction={detail} />}</QueryResultView>
       {aborting && (
         <AbortTransaction transaction={aborting} onDone={answer.again} onClose={() => setAborting(undefined)} />
       )}

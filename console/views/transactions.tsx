@@ -8,7 +8,7 @@ import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Caveat, Empty, Loaded } from '../parts/state.tsx'
+import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from '../parts/transaction-cells.tsx'
 import { count, duration, UNKNOWN } from '../words/format.ts'
 import { Transaction } from './transaction.tsx'
@@ -66,7 +66,9 @@ function List(props: { readonly scope: (typeof SCOPES)[number]; readonly search:
           done={(text) => changeQuery(['transactions'], { search: text })}
         />
       </div>
-      <Loaded answer={page}>{(data) => <Found page={data} none={none} onAbort={setAborting} />}</Loaded>
+      <QueryResultView answer={page}>
+        {(data) => <Found page={data} none={none} onAbort={setAborting} />}
+      </QueryResultView>
       {aborting && (
         <AbortTransaction transaction={aborting} onDone={page.again} onClose={() => setAborting(undefined)} />
       )}
@@ -83,12 +85,14 @@ function Found(props: {
   return (
     <>
       {!complete && (
-        <Caveat>This list is incomplete: a transaction coordinator is unavailable, so its IDs are missing.</Caveat>
+        <WarningBanner>
+          This list is incomplete: a transaction coordinator is unavailable, so its IDs are missing.
+        </WarningBanner>
       )}
       {next !== null && (
-        <Caveat>
+        <WarningBanner>
           These are the first {count(transactions.length)} of {count(total)} by ID. Search or filter to see others.
-        </Caveat>
+        </WarningBanner>
       )}
       {transactions.length > 0 && (
         <SortedTable

@@ -12,7 +12,7 @@ import { Page } from '../parts/page.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, Loaded } from '../parts/state.tsx'
+import { Empty, QueryResultView } from '../parts/state.tsx'
 import { visibleName } from '../words/visible.ts'
 import type { ViewProps } from './views.ts'
 
@@ -48,7 +48,7 @@ export function Users({ query: { search = '' } }: ViewProps) {
       <div class="tools">
         <Search label="Find a user" value={search} onChange={(text) => changeQuery(['users'], { search: text })} />
       </div>
-      <Loaded answer={users}>
+      <QueryResultView answer={users}>
         {({ users: all }) => {
           const found = all.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
           if (found.length === 0) {
@@ -56,7 +56,7 @@ export function Users({ query: { search = '' } }: ViewProps) {
           }
           return <SortedTable label="Users" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
         }}
-      </Loaded>
+      </QueryResultView>
       {open?.dialog === 'create' && <PasswordDialog existing={undefined} {...dialogProps} />}
       {open?.dialog === 'password' && <PasswordDialog existing={open.name} {...dialogProps} />}
       {open?.dialog === 'delete' && <DeleteUser name={open.name} {...dialogProps} />}

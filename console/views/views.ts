@@ -1,7 +1,7 @@
 // The views in menu order, with their URL paths and shortcut keys.
 
 import type { ComponentType } from 'preact'
-import type { KeyedView } from '../live/keys.ts'
+import type { ViewShortcut } from '../live/keys.ts'
 import { Acls } from './acls.tsx'
 import { Chaos } from './chaos.tsx'
 import { Configs } from './configs.tsx'
@@ -22,7 +22,7 @@ export interface ViewProps {
   readonly query: Readonly<Record<string, string>>
 }
 
-export interface View extends KeyedView {
+export interface View extends ViewShortcut {
   readonly View: ComponentType<ViewProps>
 }
 

@@ -34,7 +34,7 @@ export function aclKey({ principal, host, permission, operation, resource, name,
 }
 
 /** Describes an ACL, for example `Allow Read on Topic orders for User:alice`. */
-export function aclSentence(acl: Acl): string {
+export function describeAcl(acl: Acl): string {
   const { principal, host, permission, operation, resource, name, prefix } = acl
   const what = `${ACL_RESOURCES[resource].label} ${prefix ? 'prefix ' : ''}${visibleName(name)}`
   const from = host === '*' ? '' : ` from ${visibleName(host)}`

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { recordJson } from '../../src/admin/api/record-json.ts'
 import { asOffset } from '../../src/base/brand.ts'
 import { recordFromJson } from '../../src/cli/record-text.ts'
-import { csvLines, jsonLines, undecoded } from './export.ts'
+import { csvLines, jsonLines, withoutDecodedFields } from './export.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1')
 const blank = {
@@ -64,5 +64,5 @@ test('decoded keys and values are exported as they are shown, unless the raw byt
   const decoded = `"key":7,"keyFormat":"int32","value":${json},"valueSchema":{"id":1,"type":"AVRO"}}\n`
   assert.ok(jsonLines('t', [record])[0]!.endsWith(decoded))
   assert.ok(csvLines('t', [record])[1]!.endsWith(',"7","{""id"":9007199254740993}","",int32,json\r\n'))
-  assert.match(jsonLines('t', [undecoded(record)])[0]!, /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/)
+  assert.match(jsonLines('t', [withoutDecodedFields(record)])[0]!, /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/)
 })

@@ -6,7 +6,7 @@ import { bytesOf } from './data.ts'
 type Part = 'key' | 'value'
 
 /** Removes the decoded key and value from a record, so that the export contains the raw bytes. */
-export function undecoded({ keyDecoded: _key, valueDecoded: _value, ...raw }: RecordRow): RecordRow {
+export function withoutDecodedFields({ keyDecoded: _key, valueDecoded: _value, ...raw }: RecordRow): RecordRow {
   return raw
 }
 

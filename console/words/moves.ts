@@ -3,9 +3,9 @@
 import type { Reassignments } from '../api/types.ts'
 import { bytes, bytesPerSecond, count, duration, pluralize } from './format.ts'
 
-export type Move = Reassignments['moves'][number]
+export type PartitionReassignmentRow = Reassignments['moves'][number]
 
-export function progressSentence(progress: Reassignments['progress']): string {
+export function formatReassignmentProgress(progress: Reassignments['progress']): string {
   const { partitions, blocked, bytesRemaining, secondsRemaining, throttle } = progress
   const rate = progress.bytesPerSecond > 0 ? ` at ${bytesPerSecond(progress.bytesPerSecond)}` : ''
   return [

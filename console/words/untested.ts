@@ -1,13 +1,13 @@
 // Builds the notes that tell the user which messages the search filters could not evaluate, and why.
 
-import type { Search } from '../live/records.ts'
+import type { RecordSearch } from '../live/records.ts'
 import type { ScanCounts } from '../live/scan-counts.ts'
 import { count, pluralize } from './format.ts'
 
 type Reason = readonly [count: number, why: string]
 
 /** One sentence for each kind of filter that skipped messages. */
-export function untestedNotes(search: Search, counts: ScanCounts): string[] {
+export function unevaluatedFilterNotes(search: RecordSearch, counts: ScanCounts): string[] {
   const { undecoded, untested, field } = counts
   const notes: string[] = []
   if (search.jsonValue !== '' && search.jsonPath === '') {

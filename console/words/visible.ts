@@ -4,13 +4,13 @@
 /** Control and format characters, whitespace other than a space, and spaces at either end or next to another one. */
 const INVISIBLE = /([\p{Cc}\p{Cf}\p{Default_Ignorable_Code_Point}]|[^\S ]|(?<=^| ) | (?= |$))/u
 
-export interface NamePiece {
+export interface NameSegment {
   readonly text: string
   /** True if the text is a placeholder for something invisible, rather than part of the name. */
   readonly isMark: boolean
 }
 
-export function namePieces(name: string): NamePiece[] {
+export function splitInvisibleCharacters(name: string): NameSegment[] {
   if (name === '') return [{ text: '(empty)', isMark: true }]
   return name
     .split(INVISIBLE)
@@ -20,7 +20,7 @@ export function namePieces(name: string): NamePiece[] {
 
 /** Returns the name with placeholders for invisible characters, as plain text for titles and sentences. */
 export function visibleName(name: string): string {
-  return namePieces(name)
+  return splitInvisibleCharacters(name)
     .map(({ text }) => text)
     .join('')
 }

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readTime, describeParsedTime } from './when.ts'
+import { parseLocalTime, describeParsedTime } from './when.ts'
 
 test("times are read in the user's time zone, and the interpretation is shown", () => {
-  const midnight = readTime('2026-12-20')
+  const midnight = parseLocalTime('2026-12-20')
   assert.deepEqual(midnight, { ok: true, timeMs: new Date(2026, 11, 20).getTime() })
   assert.equal(describeParsedTime('20261220'), 'from 2026-12-20 00:00:00')
   assert.equal(describeParsedTime('2026-12-20T08:30:00.125'), 'from 2026-12-20 08:30:00.125')
   assert.match(describeParsedTime('01.12.2026'), /2026-12-01 or 2026-01-12/)
   const before = Date.now()
-  const hourAgo = readTime('-1h')
+  const hourAgo = parseLocalTime('-1h')
   assert(hourAgo.ok && hourAgo.timeMs >= before - 3_600_000 && hourAgo.timeMs <= Date.now() - 3_600_000)
 })

@@ -4,7 +4,7 @@
 export const CLIENT_AUTH_METHODS = ['certificate', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 export type ClientAuthMethod = (typeof CLIENT_AUTH_METHODS)[number]
 
-export interface ClientLogins {
+export interface ClientAuthSupport {
   readonly client: string
   readonly ways: readonly ClientAuthMethod[]
   /** Whether the client re-authenticates on an open connection (`connections.max.reauth.ms`). */
@@ -13,7 +13,7 @@ export interface ClientLogins {
 
 const withoutTokens = CLIENT_AUTH_METHODS.filter((way) => way !== 'OAUTHBEARER')
 
-export const clientLogins = {
+export const clientAuthSupport = {
   kcat: { client: 'kcat', ways: withoutTokens, again: false },
   'confluent-1': { client: 'confluent-kafka 1.7', ways: CLIENT_AUTH_METHODS, again: false },
   'confluent-2': { client: 'confluent-kafka 2', ways: CLIENT_AUTH_METHODS, again: true },
@@ -24,6 +24,6 @@ export const clientLogins = {
   java: { client: 'Java kafka-clients', ways: CLIENT_AUTH_METHODS, again: true },
   'franz-go': { client: 'franz-go', ways: CLIENT_AUTH_METHODS, again: true },
   sarama: { client: 'Sarama', ways: CLIENT_AUTH_METHODS, again: true },
-} as const satisfies Readonly<Record<string, ClientLogins>>
+} as const satisfies Readonly<Record<string, ClientAuthSupport>>
 
-export type LoginClientName = keyof typeof clientLogins
+export type LoginClientName = keyof typeof clientAuthSupport

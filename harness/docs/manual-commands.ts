@@ -52,7 +52,7 @@ export function transcript(page: string): { command: string; output: string }[] 
  * Whether `printed` is the output that a page shows, apart from blank lines and the width of spaces. In `shown`, `…` stands for
  * any text within a line, and a line that is only `…` for any number of lines.
  */
-export function showsOutput(shown: string, printed: string): boolean {
+export function matchesDocumentedOutput(shown: string, printed: string): boolean {
   const linesOf = (text: string): string[] =>
     (text.match(/\S.*/g) ?? []).map((line) => line.trim().replaceAll(/\s+/g, ' '))
   const pattern = linesOf(shown).map((line) =>

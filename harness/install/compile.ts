@@ -2,11 +2,11 @@
 
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { buildCachePath, createOnce } from './cache.ts'
 import { install, KAFKA_POM, kafkaClassPath, aptInstallIfMissing, throwIfMissing, runsSuccessfully } from './provide.ts'
 
-export interface Compiled {
+export interface CompiledProgram {
   /** The program, or for Java the class path. It exists once `build` has resolved. */
   readonly path: string
   /** Installs the compiler and compiles, unless these sources are in the cache. Returns `path`. */
@@ -20,21 +20,21 @@ const filesIn = (directory: string): string[] =>
     .sort()
     .map((name) => path.join(directory, name))
 
-export function goProgram(name: string, module: string): Compiled {
+export function goProgram(name: string, module: string): CompiledProgram {
   const program = buildCachePath(name, filesIn(module))
   const compile = async (staging: string) => {
     throwIfMissing(await aptInstallIfMissing(() => runsSuccessfully('go', ['version']), ['golang-go']))
-    await runOk('go', ['build', '-trimpath', '-o', staging, '.'], { cwd: module, timeoutMs })
+    await runOrThrow('go', ['build', '-trimpath', '-o', staging, '.'], { cwd: module, timeoutMs })
   }
   return { path: program, build: () => createOnce(program, compile) }
 }
 
 /** Classes that use Kafka's jars. They need `install('java')`. */
-export function javaClasses(name: string, directory: string): Compiled {
+export function javaClasses(name: string, directory: string): CompiledProgram {
   const sources = filesIn(directory).filter((file) => file.endsWith('.java'))
   const classes = buildCachePath(name, [...sources, KAFKA_POM])
   const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', kafkaClassPath]
-  const compile = (staging: string) => runOk('javac', [...options, '-d', staging, ...sources], { timeoutMs })
+  const compile = (staging: string) => runOrThrow('javac', [...options, '-d', staging, ...sources], { timeoutMs })
   const classPath = `${classes}:${kafkaClassPath}`
   return { path: classPath, build: () => createOnce(classes, compile).then(() => classPath) }
 }
@@ -43,7 +43,7 @@ export function javaClasses(name: string, directory: string): Compiled {
 export async function buildC(source: string): Promise<string> {
   await install('librdkafka-dev')
   return createOnce(buildCachePath(path.basename(source, '.c'), [source]), (staging) =>
-    runOk('cc', ['-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
+    runOrThrow('cc', ['-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
   )
 }
 

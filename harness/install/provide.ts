@@ -3,7 +3,7 @@
 
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { run, runOk } from '../../src/chaos/processes/process.ts'
+import { run, runOrThrow } from '../../src/chaos/processes/process.ts'
 import { cacheDirectory, createOnce } from './cache.ts'
 
 export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
@@ -30,7 +30,7 @@ export type ToolDependency =
   | 'networks'
 
 /** Installs a dependency if it is missing. Returns undefined on success, or the reason for the failure. */
-export async function provide(need: ToolDependency): Promise<string | undefined> {
+export async function tryInstall(need: ToolDependency): Promise<string | undefined> {
   switch (need) {
     case 'kcat':
       return aptInstallIfMissing(() => runsSuccessfully('kcat', ['-V']), ['kcat'])
@@ -65,7 +65,7 @@ export async function provide(need: ToolDependency): Promise<string | undefined>
         ['nftables', 'iproute2'],
       )
     case 'java':
-      return (await provideJava()) ?? provideKafka()
+      return (await tryInstallJava()) ?? provideKafka()
     case 'seaweedfs':
       return installFromConda(path.resolve(seaweedfs, '../..'), ['seaweedfs=4.18'])
     case 'rclone':
@@ -73,9 +73,9 @@ export async function provide(need: ToolDependency): Promise<string | undefined>
   }
 }
 
-/** Like `provide`, but throws on failure. */
+/** Like `tryInstall`, but throws on failure. */
 export async function install(need: ToolDependency): Promise<void> {
-  throwIfMissing(await provide(need))
+  throwIfMissing(await tryInstall(need))
 }
 
 export function throwIfMissing(whyMissing: string | undefined): void {
@@ -83,7 +83,7 @@ export function throwIfMissing(whyMissing: string | undefined): void {
 }
 
 /** Resolves with the error text if `installing` rejects, and with undefined otherwise. */
-export const whyFailed = (installing: Promise<unknown>): Promise<string | undefined> =>
+export const rejectionMessage = (installing: Promise<unknown>): Promise<string | undefined> =>
   installing.then(() => undefined, String)
 
 /** Whether the program exists and exits with 0. */
@@ -140,7 +140,7 @@ async function provideNewestPython(): Promise<string | undefined> {
 const aptOptions = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
 
 /** Installs Maven and a JDK (version 17) if they are missing. */
-export async function provideJava(): Promise<string | undefined> {
+export async function tryInstallJava(): Promise<string | undefined> {
   return aptInstallIfMissing(
     async () => (await runsSuccessfully('javac', ['-version'])) && (await runsSuccessfully('mvn', ['-v'])),
     ['openjdk-17-jdk-headless', 'maven'],
@@ -151,7 +151,7 @@ async function provideKafka(): Promise<string | undefined> {
   const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(KAFKA_POM, 'utf8'))?.[1] ?? ''
   if (existsSync(path.join(kafkaLibraries, `kafka_2.13-${version}.jar`))) return undefined
   rmSync(kafkaLibraries, { recursive: true, force: true })
-  return whyFailed(mavenJars(KAFKA_POM, kafkaLibraries))
+  return rejectionMessage(mavenJars(KAFKA_POM, kafkaLibraries))
 }
 
 /** Downloads a POM's dependencies into `directory`, unless that exists. Throws if the download fails. */
@@ -167,14 +167,14 @@ export function mavenJars(pom: string, directory: string, options: readonly stri
       'dependency:copy-dependencies',
       '-DincludeScope=runtime',
     ]
-    return runOk('mvn', [...options, ...copy, `-DoutputDirectory=${staging}`], { timeoutMs: 300_000 })
+    return runOrThrow('mvn', [...options, ...copy, `-DoutputDirectory=${staging}`], { timeoutMs: 300_000 })
   })
 }
 
 /** Installs packages that Debian lacks, such as `etcd=3.4.16`, into a directory of their own. */
 export function installFromConda(directory: string, packages: readonly string[]): Promise<string | undefined> {
   const create = ['create', '-y', '-q', '--override-channels', '-c', 'conda-forge', ...packages]
-  return whyFailed(
-    createOnce(directory, (staging) => runOk('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 })),
+  return rejectionMessage(
+    createOnce(directory, (staging) => runOrThrow('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 })),
   )
 }

@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
 import { SECURITY_PROTOCOLS } from '../../src/security/security-protocol.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import {
   apiVersionsRequest,
   findDirectory,
@@ -19,7 +19,7 @@ import { kafkaClassPath } from '../install/provide.ts'
 const VOTERS = 'controller.quorum.voters='
 
 /** The JVM flags of Kafka's own start script. */
-export const kafkaJvm: readonly string[] = [
+export const KAFKA_JVM_FLAGS: readonly string[] = [
   '-Xmx1G',
   '-Xms1G',
   '-server',
@@ -61,11 +61,11 @@ export class KafkaServer extends ProcessServer implements Server {
       writeFileSync(properties, this.properties())
       const format = ['-cp', kafkaClassPath, 'kafka.tools.StorageTool', 'format']
       if (!this.isOneOfSeveral) format.push('--standalone')
-      await runOk('java', [...format, '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', properties], {
+      await runOrThrow('java', [...format, '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', properties], {
         env: { JAVA_TOOL_OPTIONS: '' },
       })
     }
-    return this.launch('java', [...kafkaJvm, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)
+    return this.launch('java', [...KAFKA_JVM_FLAGS, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)
   }
 
   private properties(): string {
@@ -94,7 +94,7 @@ export class KafkaServer extends ProcessServer implements Server {
 }
 
 /** Kafka if `kind` is "kafka", otherwise Chronik. `settings` are configs that both know, as name=value. */
-export function serverOf(kind: string, options: ServerOptions): Server {
+export function createServerOfKind(kind: string, options: ServerOptions): Server {
   if (kind === 'kafka') return new KafkaServer(options)
   return new ChronikServer({ ...options, settings: (options.settings ?? []).flatMap((one) => ['--set', one]) })
 }

@@ -3,11 +3,11 @@
 import path from 'node:path'
 import { newestPython, type ToolDependency } from '../install/provide.ts'
 import {
-  clientProgram,
-  idempotentClient,
+  loadClientProgramPath,
+  idempotentClientTraits,
   loadClients,
   systemPython,
-  type ClientKind,
+  type LoadClientTraits,
   type LoadClientName,
 } from '../../src/chaos/clients/load-clients.ts'
 
@@ -18,7 +18,7 @@ export function clientProgramPath(file: string): string {
 
 export type ClientName = LoadClientName | 'kafkajs' | 'librdkafka-newest' | 'kafka-python'
 
-interface NeedyClient extends ClientKind {
+interface NeedyClient extends LoadClientTraits {
   readonly needs: readonly ToolDependency[]
 }
 
@@ -27,20 +27,20 @@ export const clients: Readonly<Record<ClientName, NeedyClient>> = {
   kcat: { ...loadClients.kcat, needs: ['kcat'] },
   // kafkajs may take three timeouts to fail a record: it limits retries rather than time, and queues each record behind the previous send.
   kafkajs: {
-    ...idempotentClient,
+    ...idempotentClientTraits,
     failsWithinMs: (timeoutMs) => 3 * timeoutMs,
     needs: [],
     command: () => [process.execPath, clientProgramPath('kafkajs.ts')],
   },
   librdkafka: { ...loadClients.librdkafka, needs: ['confluent'] },
   'librdkafka-newest': {
-    ...idempotentClient,
+    ...idempotentClientTraits,
     needs: ['python-newest'],
-    command: () => [newestPython, clientProgram('librdkafka.py')],
+    command: () => [newestPython, loadClientProgramPath('librdkafka.py')],
   },
   java: { ...loadClients.java, needs: ['java'] },
   'kafka-python': {
-    ...idempotentClient,
+    ...idempotentClientTraits,
     acks: 1,
     idempotent: false,
     ordered: false,

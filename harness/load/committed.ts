@@ -13,7 +13,7 @@ import { waitFor } from '../wait.ts'
 const LOOK_EVERY_MS = 100
 const ANSWER_MS = 30_000
 
-export interface WatchOptions extends TopicLocation {
+export interface CommittedOffsetMonitorOptions extends TopicLocation {
   readonly group: string
   /** The longest that an offset request may take. Defaults to 30 seconds. */
   readonly answerMsMax?: number
@@ -21,7 +21,7 @@ export interface WatchOptions extends TopicLocation {
 }
 
 export class CommittedOffsetMonitor {
-  readonly #options: WatchOptions
+  readonly #options: CommittedOffsetMonitorOptions
   readonly #cluster: Cluster
   readonly #coordinator: Coordinator
   /** The latest committed offset of each partition. */
@@ -29,7 +29,7 @@ export class CommittedOffsetMonitor {
   readonly #watching: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, options: WatchOptions) {
+  constructor(env: ClientEnv, options: CommittedOffsetMonitorOptions) {
     this.#options = options
     const bootstrap = addressesOf(options.bootstrap)
     this.#cluster = new Cluster(env, { bootstrap, clientId: 'committed-watch' })

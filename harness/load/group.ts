@@ -2,15 +2,15 @@
 // the protocol). Consumed records go into the history, and the committed offsets are monitored.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
-import type { Recorder } from '../../src/chaos/history/recorder.ts'
-import { LineProgram } from '../../src/chaos/processes/line-program.ts'
+import type { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
+import { LineProtocolProcess } from '../../src/chaos/processes/line-program.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { clients, clientProgramPath, type ClientName } from './clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
-import { CommittedOffsetMonitor, type WatchOptions } from './committed.ts'
+import { CommittedOffsetMonitor, type CommittedOffsetMonitorOptions } from './committed.ts'
 import { waitFor } from '../wait.ts'
 
-export interface GroupOptions extends WatchOptions {
+export interface GroupOptions extends CommittedOffsetMonitorOptions {
   readonly client: ClientName
   readonly members: number
   /** Wraps a member's command to run it elsewhere. By default the command runs unchanged. */
@@ -39,8 +39,8 @@ export class Group {
   /** The number of partition assignments that members have received. */
   shares = 0
   readonly #options: GroupOptions
-  readonly #recorder: Recorder
-  readonly #members = new Map<string, LineProgram>()
+  readonly #recorder: HistoryRecorder
+  readonly #members = new Map<string, LineProtocolProcess>()
   readonly #watch: CommittedOffsetMonitor
   /** The assigned partitions of each member. */
   readonly #has = new Map<string, readonly string[]>()
@@ -48,7 +48,7 @@ export class Group {
   /** The most recent disconnects of each member, to help diagnose a stall. */
   readonly #disconnects = new Map<string, readonly string[]>()
 
-  constructor(env: ClientEnv, recorder: Recorder, options: GroupOptions) {
+  constructor(env: ClientEnv, recorder: HistoryRecorder, options: GroupOptions) {
     this.#options = options
     this.#recorder = recorder
     for (let i = 1; i <= options.members; i++) this.#start(`${options.group}-${i}`)
@@ -100,7 +100,7 @@ export class Group {
       program === undefined
         ? [process.execPath, clientProgramPath('member.ts')]
         : [runtime, ...flags, clientProgramPath(program)]
-    const member = new LineProgram({
+    const member = new LineProtocolProcess({
       name: `the member ${name}`,
       command: [...place(command), bootstrap, topic, group, name],
       onLine: (line) => this.#take(name, line),

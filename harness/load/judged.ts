@@ -3,10 +3,10 @@
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { TopicLocation } from '../../src/chaos/clients/whole-log.ts'
 import { checkHistory } from '../../src/chaos/history/check.ts'
-import type { Recorder } from '../../src/chaos/history/recorder.ts'
+import type { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
 import { readBack } from '../../src/chaos/read-back.ts'
 import { totalsOf } from '../../src/chaos/totals.ts'
-import { type Delivery } from '../../src/chaos/clients/driver.ts'
+import { type ProduceAttempt } from '../../src/chaos/clients/driver.ts'
 
 export interface RunVerdict {
   readonly line: string
@@ -14,7 +14,7 @@ export interface RunVerdict {
   readonly problems: readonly string[]
 }
 
-export async function checkRun(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<RunVerdict> {
+export async function checkRun(env: ClientEnv, recorder: HistoryRecorder, where: TopicLocation): Promise<RunVerdict> {
   const { whole, readBack: readings } = await readBack(env, recorder, where)
   const history = recorder.history()
   const anomalies = checkHistory(history)
@@ -32,7 +32,7 @@ export async function checkRun(env: ClientEnv, recorder: Recorder, where: TopicL
   }
 }
 
-export function describeDelivery({ n, partition, sentMs, settledMs, outcome, text }: Delivery): string {
+export function describeDelivery({ n, partition, sentMs, settledMs, outcome, text }: ProduceAttempt): string {
   const after = settledMs === undefined ? 'never' : `after ${(settledMs - sentMs).toFixed(0)} ms`
   return `record ${n} of partition ${partition}, ${outcome ?? 'open'} ${after} ${text}`.trimEnd()
 }

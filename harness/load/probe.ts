@@ -5,7 +5,7 @@ import { Cluster } from '../../src/client/cluster.ts'
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import { ProduceError } from '../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import type { OperationBody, Recorder } from '../../src/chaos/history/recorder.ts'
+import type { OperationBody, HistoryRecorder } from '../../src/chaos/history/recorder.ts'
 import { crcOf } from '../../src/chaos/history/tokens.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
@@ -25,7 +25,11 @@ const BACKOFF_MS_MAX = 50
 const ANSWER_MS_MAX = 400
 
 /** Produces one record and returns the milliseconds until it is acknowledged. Throws ProduceError on timeout. */
-export async function probe(env: ClientEnv, recorder: Recorder, options: ProbeOptions): Promise<number> {
+export async function measureRecoveryTime(
+  env: ClientEnv,
+  recorder: HistoryRecorder,
+  options: ProbeOptions,
+): Promise<number> {
   const { topic, partition, name, timeoutMs } = options
   const startedMs = nowMs()
   const cluster = new Cluster(env, {

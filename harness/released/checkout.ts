@@ -21,7 +21,7 @@ export function whyReleasesMissing(): string | undefined {
 }
 
 /** Returns a checkout of the release, built with its own dependencies and build script. Its `bin/chronik` runs it. */
-export function releasedBuild({ commit }: Release): string {
+export function buildRelease({ commit }: Release): string {
   return once(path.join(cache, commit), (fresh) => {
     extractCommit(commit, fresh)
     execFileSync(process.execPath, ['tools/run.mjs', 'build'], { cwd: fresh, stdio: ['ignore', 2, 2] })

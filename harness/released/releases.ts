@@ -1,6 +1,6 @@
 // The released versions. The current build must run in a mixed cluster with each of them, and read all data that they wrote.
 
-import { Level } from '../../src/base/format-level.ts'
+import { FeatureLevel } from '../../src/base/format-level.ts'
 
 export interface Release {
   readonly version: string
@@ -13,20 +13,20 @@ export interface Release {
 export const FIRST_RELEASE = {
   version: '0.1.0',
   commit: '4b2af657a03c1c1bde7b5dbd75496a680856fe7e',
-  level: Level.FIRST,
+  level: FeatureLevel.FIRST,
 } as const satisfies Release
 
 export const RELEASE_0_2 = {
   version: '0.2.0',
   commit: 'b1054b03a9591717d5dc61a7010be795122ffb32',
-  level: Level.TIERS,
+  level: FeatureLevel.TIERS,
 } as const satisfies Release
 
 /** The latest release. Its build reports version 0.2.0, which differs from `version` below. */
 export const LATEST_RELEASE = {
   version: '0.3.0-rc.1',
   commit: '59adcd4d8a2b890d5ddde2e37fa14f2cc8e43d09',
-  level: Level.LINK,
+  level: FeatureLevel.LINK,
 } as const satisfies Release
 
 /** Oldest first. */

@@ -19,7 +19,7 @@ export interface ClusterAdmin {
   eachPartition(topic: string, from?: number): Iterable<PartitionView>
 
   /** Transfers one partition's leadership. Resolves when the new leader has taken over or the transfer is known to have failed. */
-  transferLeader(request: TransferRequest): Promise<AdminResult<TransferDone>>
+  transferLeader(request: TransferRequest): Promise<AdminResult<LeaderTransferResult>>
 
   /**
    * Gradually moves all leaderships off the node's machine, until `undrain`. The drain is recorded in the cluster metadata, so it
@@ -32,7 +32,7 @@ export interface ClusterAdmin {
    * Raises the feature level to the highest that all nodes support. Afterwards no node can be downgraded to a version without that
    * level. `dryRun` only checks whether this is possible.
    */
-  upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<UpgradeDone>>
+  upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<FeatureUpgradeResult>>
 
   /** A point-in-time copy of all metadata, for a backup. With `secrets`, it includes the stored credentials. */
   metadataCopy(options: { readonly secrets: boolean }): AdminResult<MetadataCopy>
@@ -64,7 +64,7 @@ export interface ClusterOverview {
   /** Absent from the responses of version 0.1. */
   readonly level?: FeatureLevelView
   /** Absent unless replicas on this node may have lost acknowledged data. */
-  readonly suspects?: SuspectsView
+  readonly suspects?: DamagedReplicaCounts
 }
 
 /** Feature levels (`base/format-level.ts`). */
@@ -76,7 +76,7 @@ export interface FeatureLevelView {
 }
 
 /** Replicas on this node that may have lost data to disk damage. Until they recover, they neither vote nor count towards a majority. */
-export interface SuspectsView {
+export interface DamagedReplicaCounts {
   readonly replicas: number
   /**
    * How many of these replicas cannot recover automatically, because their Raft group has fewer than three voters or no intact
@@ -170,7 +170,7 @@ export interface TransferRequest {
   readonly to?: number
 }
 
-export interface TransferDone {
+export interface LeaderTransferResult {
   readonly leader: number
   readonly leaderEpoch: number
 }
@@ -180,7 +180,7 @@ export interface DrainAccepted {
   readonly leaderships: number
 }
 
-export interface UpgradeDone {
+export interface FeatureUpgradeResult {
   /** The feature level before and after the upgrade. With `dryRun`, `level` is the level that could be reached. */
   readonly before: number
   readonly level: number

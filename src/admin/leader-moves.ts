@@ -1,7 +1,7 @@
 // Operator-initiated leadership changes: transferring one partition, or draining a node. A drain is recorded in the cluster metadata,
 // and each node acts on it (`broker/leader-balance.ts`).
 
-import type { AdminError, AdminResult, TransferDone } from './cluster-admin.ts'
+import type { AdminError, AdminResult, LeaderTransferResult } from './cluster-admin.ts'
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata/metadata-image.ts'
@@ -33,7 +33,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     topic: TopicImage,
     partition: PartitionImage,
     wanted: number | undefined,
-  ): Promise<AdminResult<TransferDone>> {
+  ): Promise<AdminResult<LeaderTransferResult>> {
     const { host } = this.#parts
     const name = `${topic.name}-${partition.index}`
     const id = logIdOf(topic, partition.index)
@@ -105,7 +105,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
   }
 }
 
-function done({ nodeId, epoch }: Leader): AdminResult<TransferDone> {
+function done({ nodeId, epoch }: Leader): AdminResult<LeaderTransferResult> {
   return { ok: true, value: { leader: nodeId, leaderEpoch: epoch } }
 }
 

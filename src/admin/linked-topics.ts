@@ -4,7 +4,7 @@ import {
   currentLinkProblems,
   LINK_PROBLEM_KINDS,
   LINK_PROBLEM_SEVERITIES,
-  type SourceLinkProblem,
+  type LinkProblemWithSource,
 } from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -30,7 +30,7 @@ export class LinkedTopics {
   }
 
   /** Returns the problems that cluster links currently report. */
-  problems(): SourceLinkProblem[] {
+  problems(): LinkProblemWithSource[] {
     const { links, linkReports } = this.#metadata.image
     return currentLinkProblems(linkReports.values(), links.values(), this.#clock.nowMs())
   }

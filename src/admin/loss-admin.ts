@@ -2,12 +2,12 @@
 
 /** The methods return undefined if this node lacks the information. Another node may have it. */
 export interface LossAdmin {
-  losses(): Promise<Losses | undefined>
+  losses(): Promise<DataLossReport | undefined>
   /** Resolves when the acceptance is durable. Leaders are elected afterwards. */
-  acceptLoss(request: LossRequest): Promise<AcceptedLosses | undefined>
+  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptedLosses | undefined>
 }
 
-export interface Losses {
+export interface DataLossReport {
   /** Nodes whose replacement disks cannot join yet, because too few intact nodes remain to confirm what the lost disks held. */
   readonly newDisks: readonly number[]
   /** The leaderless partitions. While the metadata log has no leader, it is the only one listed. */
@@ -31,7 +31,7 @@ export interface LeaderlessPartition extends PartitionName {
   readonly why: string | null
 }
 
-export interface LossRequest {
+export interface AcceptDataLossRequest {
   readonly newDisks: readonly number[]
   readonly partitions: readonly PartitionName[]
 }

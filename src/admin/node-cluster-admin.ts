@@ -2,7 +2,7 @@
 // injected (`PeerNodeStatus`, `LeaderMoves`).
 
 import type {
-  SuspectsView,
+  DamagedReplicaCounts,
   AdminResult,
   ClusterAdmin,
   ClusterOverview as AdminView,
@@ -12,9 +12,9 @@ import type {
   PartitionView,
   TierView,
   TopicView,
-  TransferDone,
+  LeaderTransferResult,
   TransferRequest,
-  UpgradeDone,
+  FeatureUpgradeResult,
 } from './cluster-admin.ts'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { effectiveMinIsr } from '../base/config/topic-configs.ts'
@@ -22,7 +22,7 @@ import { hostPort } from '../base/hosts.ts'
 import type { ClusterView } from '../broker/cluster-view.ts'
 import type { Partitions } from '../broker/partitions.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { backupImage } from '../controller/metadata/backup-image.ts'
+import { metadataImageForBackup } from '../controller/metadata/backup-image.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import type { NodeBuildLookup } from '../controller/levels.ts'
 import {
@@ -49,7 +49,11 @@ export type PeerNodeStatus = Pick<
 
 /** Performs leadership changes. Called only for topics, partitions and nodes that exist in the metadata. */
 export interface LeaderMoves {
-  transfer(topic: TopicImage, partition: PartitionImage, to: number | undefined): Promise<AdminResult<TransferDone>>
+  transfer(
+    topic: TopicImage,
+    partition: PartitionImage,
+    to: number | undefined,
+  ): Promise<AdminResult<LeaderTransferResult>>
   /** Resolves once the change is committed to the metadata log. */
   setDraining(nodeId: number, draining: boolean): Promise<AdminResult<void>>
 }
@@ -63,7 +67,7 @@ export interface ClusterAdminParts {
   readonly controllerEpoch: () => number
   readonly facts: (nodeId: NodeId) => PeerNodeStatus
   readonly moves: LeaderMoves
-  readonly suspects: () => SuspectsView | undefined
+  readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   /** During a membership change, includes the voters of both configurations. */
   readonly metadataVoters: () => readonly NodeId[]
@@ -172,7 +176,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     }
   }
 
-  transferLeader(request: TransferRequest): Promise<AdminResult<TransferDone>> {
+  transferLeader(request: TransferRequest): Promise<AdminResult<LeaderTransferResult>> {
     const { metadata, moves } = this.#parts
     const topic = metadata.image.topics.get(request.topic)
     const partition = topic?.partitions[request.partition]
@@ -206,7 +210,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     return this.#setDraining(nodeId, false)
   }
 
-  upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<UpgradeDone>> {
+  upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<FeatureUpgradeResult>> {
     const { metadata, buildOf } = this.#parts
     return upgradeCluster(metadata, buildOf, options)
   }
@@ -218,7 +222,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
       return { ok: false, error: { code: 'NO_LEADER', message } }
     }
     const { clusterId, offset } = image
-    const open = (): Uint8Array => encodeMetadataSnapshot(backupImage(image), 'open')
+    const open = (): Uint8Array => encodeMetadataSnapshot(metadataImageForBackup(image), 'open')
     const secret = secrets ? (): Uint8Array => encodeMetadataSnapshot(image, 'secret') : undefined
     const deletedTopics = this.#deletedTopics.ids
     return { ok: true, value: { clusterId, offset, open, secret, deletedTopics } }

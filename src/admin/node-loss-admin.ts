@@ -5,8 +5,8 @@ import type {
   AcceptedLosses,
   LeaderlessPartition,
   LossAdmin,
-  Losses,
-  LossRequest,
+  DataLossReport,
+  AcceptDataLossRequest,
   PartitionName,
 } from './loss-admin.ts'
 import type { LogId, NodeId } from '../base/brand.ts'
@@ -50,7 +50,7 @@ const NAMED_MAX = 20
 const METADATA_FIRST = `${METADATA_TOPIC}-0 has no leader and must be recovered first`
 
 /** `losses` is absent on a standalone node. */
-export function lossAdmin({
+export function createLossAdmin({
   losses,
   ...options
 }: Omit<LossAdminOptions, 'losses'> & Partial<LossAdminOptions>): LossAdmin {
@@ -75,7 +75,7 @@ class NodeLossAdmin implements LossAdmin {
     this.#options = options
   }
 
-  async losses(): Promise<Losses | undefined> {
+  async losses(): Promise<DataLossReport | undefined> {
     const leaderless = await this.#leaderless()
     if (leaderless === undefined) return undefined
     const asked = votersOf(leaderless)
@@ -87,7 +87,7 @@ class NodeLossAdmin implements LossAdmin {
     return { newDisks, partitions }
   }
 
-  async acceptLoss({ newDisks, partitions }: LossRequest): Promise<AcceptedLosses | undefined> {
+  async acceptLoss({ newDisks, partitions }: AcceptDataLossRequest): Promise<AcceptedLosses | undefined> {
     const { losses, log } = this.#options
     const leaderless = await this.#leaderless()
     if (leaderless === undefined) return undefined

@@ -8,7 +8,7 @@ import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { ApiError } from './errors.ts'
 import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 
-export interface RegistryHttp {
+export interface RegistryHttpOptions {
   /** Undefined while the node is not serving. */
   readonly registry: Pick<RegistryService, 'answer'> | undefined
   readonly guard: RequestGuardOptions
@@ -23,7 +23,7 @@ const MEDIA_TYPES = /^application\/(vnd\.schemaregistry(\.v1)?\+json|json|octet-
 /** `request.path` is relative to the registry's base URL. Throws ApiError. */
 export async function serveRegistryRequest(
   request: HttpRequest,
-  { registry, guard, quotas, authenticate }: RegistryHttp,
+  { registry, guard, quotas, authenticate }: RegistryHttpOptions,
 ): Promise<HttpResponse> {
   const refusal = checkRequestGuard(request, { ...guard, mediaTypes: MEDIA_TYPES })
   if (refusal !== undefined) throw new ApiError(refusal.code, refusal.message)
@@ -37,7 +37,7 @@ export async function serveRegistryRequest(
 /** Enough for the largest schema, escaped as a JSON string. */
 const BODY_BYTES_MAX = 3 * 1024 * 1024
 
-export function registryBodies(applies: LargeBodies['applies']): LargeBodies {
+export function registryBodyLimits(applies: LargeBodies['applies']): LargeBodies {
   return { applies, bytesMax: BODY_BYTES_MAX, refusal: registryErrorResponse }
 }
 

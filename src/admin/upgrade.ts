@@ -1,9 +1,14 @@
 // Raises the feature level to the highest that all nodes support, without waiting for the automatic upgrade.
 
-import type { AdminErrorCode, AdminResult, UpgradeDone } from './cluster-admin.ts'
-import { LEVEL_FEATURE } from '../base/format-level.ts'
+import type { AdminErrorCode, AdminResult, FeatureUpgradeResult } from './cluster-admin.ts'
+import { CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { type NodeBuildLookup, levelObstacle, nextLevel, UpgradeType } from '../controller/levels.ts'
+import {
+  type NodeBuildLookup,
+  whyLevelUpgradeBlocked,
+  highestReachableFeatureLevel,
+  UpgradeType,
+} from '../controller/levels.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
@@ -11,20 +16,20 @@ export async function upgradeCluster(
   controller: MetadataView,
   buildOf: NodeBuildLookup,
   { dryRun }: { readonly dryRun: boolean },
-): Promise<AdminResult<UpgradeDone>> {
+): Promise<AdminResult<FeatureUpgradeResult>> {
   const { image, knownLevels } = controller
   const before = levelOf(image)
-  const level = nextLevel(image, knownLevels, buildOf)
+  const level = highestReachableFeatureLevel(image, knownLevels, buildOf)
   if (level === before) {
     // Report what blocks the upgrade if any node supports a higher level. The blocking node may be this one.
     const known = [...image.brokers.values()].map(({ nodeId }) => buildOf(nodeId)?.levels.max ?? 0)
     const latest = Math.max(knownLevels.max, ...known)
-    const obstacle = before < latest && levelObstacle(image, before + 1, buildOf)
+    const obstacle = before < latest && whyLevelUpgradeBlocked(image, before + 1, buildOf)
     return typeof obstacle === 'string'
       ? { ok: false, error: { code: 'UPGRADE_BLOCKED', message: obstacle } }
       : { ok: true, value: { before, level } }
   }
-  const update = { feature: LEVEL_FEATURE, maxVersionLevel: level, upgradeType: UpgradeType.upgrade }
+  const update = { feature: CHRONIK_FEATURE_NAME, maxVersionLevel: level, upgradeType: UpgradeType.upgrade }
   const { errorCode, errorMessage } = await controller.updateFeatures([update], { validateOnly: dryRun })
   if (errorCode === ErrorCode.NONE) return { ok: true, value: { before, level } }
   const message = errorMessage ?? `error ${errorCode}`

@@ -3,10 +3,10 @@
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import type { BackupProblem } from './backup-problems.ts'
-import type { FetchedPiece } from './chunk-draft.ts'
+import type { FetchedRecordRange } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { type NodeReaderHost, UnreadablePartition } from './node-reader.ts'
+import { type NodeReaderOptions, UnreadablePartition } from './node-reader.ts'
 import type { BackupPositions } from './positions.ts'
 
 /**
@@ -30,11 +30,11 @@ interface FollowedTopic {
 }
 
 interface BackupFollowerOptions extends Pick<
-  NodeReaderHost<FollowedPartition>,
+  NodeReaderOptions<FollowedPartition>,
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger
-  take(piece: FetchedPiece): void
+  take(piece: FetchedRecordRange): void
 }
 
 export class BackupFollower {

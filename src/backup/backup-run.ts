@@ -6,7 +6,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { registerBackupCounters } from './backup-counts.ts'
 import type { BackupProblem } from './backup-problems.ts'
 import { type BackupBaseOptions, BackupBaseRun } from './base-run.ts'
-import { backupBaseStatus, listBases } from './bases.ts'
+import { backupBaseStatus, listBackupBases } from './bases.ts'
 import { baseStartMsOf, newBaseFolder } from './names.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Pruner } from './pruner.ts'
@@ -89,7 +89,7 @@ export class BackupRun {
     const { env, store, name } = this.#options
     const startedMs = env.clock.nowMs()
     // Not retried: a store that is unusable at startup must be reported to the operator.
-    const bases = await listBases(store, name)
+    const bases = await listBackupBases(store, name)
     const latest = await this.#retrier.persist(() => this.#baseToContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
@@ -113,7 +113,7 @@ export class BackupRun {
   /** Runs until `end` is called. */
   async continuously(): Promise<void> {
     // Not retried: a store that is unusable at startup must be reported to the operator.
-    const bases = await listBases(this.#options.store, this.#options.name)
+    const bases = await listBackupBases(this.#options.store, this.#options.name)
     const known = await this.#retrier.persist(() => this.#basesToResume(bases))
     let begun = known.next
     let current = await this.#start(known.current)
@@ -185,7 +185,7 @@ export class BackupRun {
    */
   async #newFolder(nowMs: number): Promise<string> {
     const { store, name, env } = this.#options
-    const earlierMs = (await listBases(store, name)).map((folder) => baseStartMsOf(folder) ?? 0)
+    const earlierMs = (await listBackupBases(store, name)).map((folder) => baseStartMsOf(folder) ?? 0)
     return newBaseFolder(name, Math.max(nowMs, Math.max(0, ...earlierMs) + 1), env.random)
   }
 

@@ -6,8 +6,8 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import { baseOffsetAt, batchPositionsIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
-import type { PartitionEndBeforeLoss, OpenBackup, PartitionPieces, StoredPiece } from './open-backup.ts'
-import { readChecked } from './open-backup.ts'
+import type { PartitionEndBeforeLoss, OpenBackup, PartitionRecordRanges, StoredRecordRange } from './open-backup.ts'
+import { readRangeWithCrc } from './open-backup.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
 
@@ -18,19 +18,19 @@ interface BatchFingerprint {
   readonly crc: number
 }
 
-export class BaseContents {
+export class BackupBaseContents {
   readonly backup: OpenBackup
   readonly #store: StoreReader
   /** By topic id. */
   readonly #topics: ReadonlyMap<string, TopicImage>
   /** By `fetchPositionKey`. */
-  readonly #partitions: ReadonlyMap<string, PartitionPieces>
+  readonly #partitions: ReadonlyMap<string, PartitionRecordRanges>
 
   private constructor(
     store: StoreReader,
     backup: OpenBackup,
     topics: ReadonlyMap<string, TopicImage>,
-    partitions: ReadonlyMap<string, PartitionPieces>,
+    partitions: ReadonlyMap<string, PartitionRecordRanges>,
   ) {
     this.#store = store
     this.backup = backup
@@ -39,16 +39,16 @@ export class BaseContents {
   }
 
   /** Throws ObjectStoreError. */
-  static async read(store: StoreReader, backup: OpenBackup): Promise<BaseContents> {
+  static async read(store: StoreReader, backup: OpenBackup): Promise<BackupBaseContents> {
     const { topicsById } = await backup.metadata()
-    return new BaseContents(store, backup, topicsById, await backup.pieces('all'))
+    return new BackupBaseContents(store, backup, topicsById, await backup.pieces('all'))
   }
 
   /**
    * Returns why `newer` does not replace this base, or undefined if it does. `deletedTopics` holds the ids of topics that the cluster
    * reported as deleted. Throws ObjectStoreError.
    */
-  async whyNotReplacedBy(newer: BaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
+  async whyNotReplacedBy(newer: BackupBaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
     const { clusterId, hasSecrets } = this.backup
     if (newer.backup.clusterId !== clusterId) return `it is a copy of another cluster, ${clusterId}`
     const other = `the newer copy ${newer.backup.copy}`
@@ -90,9 +90,9 @@ export class BaseContents {
 
   /** Whether `newer` holds the same log as this copy up to offset `next`, which means that no records were lost in between. */
   async #isContinued(
-    own: PartitionPieces,
+    own: PartitionRecordRanges,
     { next, last }: Pick<PartitionEndBeforeLoss, 'next' | 'last'>,
-    newer: BaseContents,
+    newer: BackupBaseContents,
   ): Promise<boolean> {
     const later = newer.#partitions.get(fetchPositionKey(own))
     if (later === undefined || later.next < next) return false
@@ -107,15 +107,15 @@ export class BaseContents {
     return before.crc === after.crc || this.#mayCompact(own) || newer.#mayCompact(own)
   }
 
-  #mayCompact({ topicId }: PartitionPieces): boolean {
+  #mayCompact({ topicId }: PartitionRecordRanges): boolean {
     const policy =
       this.#topics.get(topicId)?.configs.get('cleanup.policy') ?? this.backup.topicDefaults?.get('cleanup.policy')
     return policy?.includes('compact') === true
   }
 
   /** Returns undefined if only a filler batch covers the offset. */
-  async #batchAt(piece: StoredPiece, offset: number): Promise<BatchFingerprint | undefined> {
-    const bytes = await readChecked(this.#store, piece)
+  async #batchAt(piece: StoredRecordRange, offset: number): Promise<BatchFingerprint | undefined> {
+    const bytes = await readRangeWithCrc(this.#store, piece)
     for (const at of batchPositionsIn(bytes)) {
       if (nextOffsetAt(bytes, at) <= offset) continue
       if (isFillerAt(bytes, at)) return undefined

@@ -13,7 +13,7 @@ import type { BackupCounters } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
 import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
-import { ChainWriter } from './chain-writer.ts'
+import { ChunkChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
   type ClusterMetadataCopy,
@@ -23,7 +23,7 @@ import {
   PendingClusterState,
 } from './cluster-state.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
-import { HeldOffsets } from './held-offsets.ts'
+import { PendingGroupOffsets } from './held-offsets.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'
@@ -57,13 +57,13 @@ export interface BackupBaseOptions {
 
 export class BackupBaseRun {
   readonly #options: BackupBaseOptions
-  readonly #writer: ChainWriter
+  readonly #writer: ChunkChainWriter
   readonly #follower: BackupFollower
   readonly #defaults: TopicDefaultsPoller
   readonly #offsets: GroupOffsetsPoller
   readonly #retrier: StoreRetrier
   readonly #parts: PendingClusterState
-  readonly #heldOffsets = new HeldOffsets()
+  readonly #heldOffsets = new PendingGroupOffsets()
   /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
@@ -85,7 +85,7 @@ export class BackupBaseRun {
   #hasDefaults: boolean
   #isEnding = false
 
-  private constructor(options: BackupBaseOptions, writer: ChainWriter, first: ClusterMetadataCopy) {
+  private constructor(options: BackupBaseOptions, writer: ChunkChainWriter, first: ClusterMetadataCopy) {
     const { env, cluster, counts } = options
     this.#options = options
     this.#writer = writer
@@ -137,7 +137,7 @@ export class BackupBaseRun {
     if (first === undefined) throw new Error('the cluster returned no metadata')
     const { clusterId } = first
     const leavesOutSecrets = !secrets
-    const writer = await ChainWriter.open({ store, env, folder, clusterId, leavesOutSecrets })
+    const writer = await ChunkChainWriter.open({ store, env, folder, clusterId, leavesOutSecrets })
     // Refuse to write into another cluster's backup. A restore uses the newest copy, so ours would hide the existing ones.
     const owner = writer.clusterId === clusterId ? await clusterOfBackup(store, options.name) : writer.clusterId
     if (owner !== undefined && owner !== clusterId) {

@@ -11,18 +11,18 @@ import { decodeBackupPart, isBackupDamage, readIndex } from './object-footer.ts'
 const DELETE_BATCH_SIZE = 500
 
 /** Returns the folders of a backup's bases, oldest first. */
-export const listBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
+export const listBackupBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
   listFolders(store, backupFolderOf(backup))
 
 /** The id by which commands name a base. */
-export const idOfBase = (folder: string): string => folder.split('/').at(-2)!
+export const backupBaseIdOf = (folder: string): string => folder.split('/').at(-2)!
 
 /** Returns the cluster id of the newest readable base, or undefined if there is none. */
 export async function clusterOfBackup(
   store: Pick<ObjectStore, 'get' | 'list'>,
   backup: string,
 ): Promise<string | undefined> {
-  for (const folder of (await listBases(store, backup)).toReversed()) {
+  for (const folder of (await listBackupBases(store, backup)).toReversed()) {
     // Try the first chunk first: it names the cluster, and is usually readable even if the copy is damaged.
     const clusterId = await firstChunk(store, folder).then(
       (index) => index?.clusterId,
@@ -67,7 +67,7 @@ export async function describeBackupBases(store: Pick<ObjectStore, 'get' | 'list
   const facts: BackupBaseInfo[] = []
   for (const [folder, bytes] of sizes) {
     const name = folder.split('/')[1]!
-    facts.push({ name, copy: idOfBase(folder), ...(await timesOf(store, folder).catch(damagedBaseInfo)), bytes })
+    facts.push({ name, copy: backupBaseIdOf(folder), ...(await timesOf(store, folder).catch(damagedBaseInfo)), bytes })
   }
   return facts
 }
@@ -106,7 +106,7 @@ function damagedOr(error: unknown): 'damaged' {
   throw error
 }
 
-export async function deleteBase(store: ObjectStore, folder: string): Promise<void> {
+export async function deleteBackupBase(store: ObjectStore, folder: string): Promise<void> {
   // Delete the newest objects first, so that an interruption leaves a chain that still starts at its first chunk.
   const names: string[] = []
   for await (const { name } of listAllObjects(store, folder)) names.push(name)

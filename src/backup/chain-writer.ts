@@ -5,10 +5,15 @@ import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { openChainTail, type DecodedIndexPage, type ChainTail } from './chain.ts'
-import { JoinedBody, type ChunkDraft, type ClusterStateUpdate, type ClusterStateLocations } from './chunk-draft.ts'
-import { type ChunkIndex, encodeChunkIndex, backupPage, type BackupPageInput } from './chunk-index.ts'
+import {
+  ConcatenatedObjectBody,
+  type ChunkDraft,
+  type ClusterStateUpdate,
+  type ClusterStateLocations,
+} from './chunk-draft.ts'
+import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type BackupIndexPageInput } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
-import { chunkFolder, newChunkId, pageFolder, parseChunkId } from './names.ts'
+import { chunkFolder, newChunkId, indexPageFolder, parseChunkId } from './names.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
 import { BackupPositions } from './positions.ts'
 
@@ -30,7 +35,7 @@ interface WrittenChunk {
   readonly index: Uint8Array
 }
 
-export interface ChainWriterOptions {
+export interface ChunkChainWriterOptions {
   readonly store: ObjectStore
   readonly env: { readonly clock: Clock; readonly random: Random }
   /** The base's folder, with a trailing slash. */
@@ -42,8 +47,8 @@ export interface ChainWriterOptions {
   readonly pageChunks?: number
 }
 
-export class ChainWriter {
-  readonly #options: ChainWriterOptions
+export class ChunkChainWriter {
+  readonly #options: ChunkChainWriterOptions
   /** Each partition's position after all chunks written so far. */
   readonly positions: BackupPositions
   #number: number
@@ -62,7 +67,7 @@ export class ChainWriter {
   /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
   readonly clusterId: string
 
-  private constructor(options: ChainWriterOptions, tail: ChainTail | undefined) {
+  private constructor(options: ChunkChainWriterOptions, tail: ChainTail | undefined) {
     this.#options = options
     this.positions = BackupPositions.after(tail)
     const { word = null, index } = tail?.head ?? {}
@@ -80,8 +85,8 @@ export class ChainWriter {
   }
 
   /** Resumes after the chunks already in the folder. Throws ObjectStoreError. */
-  static async open(options: ChainWriterOptions): Promise<ChainWriter> {
-    return new ChainWriter(options, await openChainTail(options.store, options.folder))
+  static async open(options: ChunkChainWriterOptions): Promise<ChunkChainWriter> {
+    return new ChunkChainWriter(options, await openChainTail(options.store, options.folder))
   }
 
   /** The `upToMs` of the last chunk. -1 until the first copy is complete. */
@@ -149,16 +154,16 @@ export class ChainWriter {
 
   async #writePage(word: string, persist: RetryStoreAction): Promise<void> {
     const { store, folder } = this.#options
-    const content: BackupPageInput = {
+    const content: BackupIndexPageInput = {
       earlier: this.#earlierPages,
       chunks: this.#unpaged,
       positions: this.positions.list(),
     }
-    const encoded = encodeVersioned(backupPage, backupPage.maxVersion, content)
-    const body = new JoinedBody()
+    const encoded = encodeVersioned(backupIndexPage, backupIndexPage.maxVersion, content)
+    const body = new ConcatenatedObjectBody()
     body.add(encoded)
     body.add(encodeBackupTrailer(encoded))
-    await persist(() => store.put(`${pageFolder(folder)}${word}`, body))
+    await persist(() => store.put(`${indexPageFolder(folder)}${word}`, body))
     this.#earlierPages = [...this.#earlierPages, word]
     this.#unpaged = []
   }

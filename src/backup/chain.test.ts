@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import type { ObjectList } from '../objects/object-store.ts'
-import { listBases } from './bases.ts'
+import { listBackupBases } from './bases.ts'
 import { allChunks, openChainTail } from './chain.ts'
 import { WrittenByOther } from './chain-writer.ts'
-import { chunkFolder, pageFolder } from './names.ts'
+import { chunkFolder, indexPageFolder } from './names.ts'
 import { OpenBackup } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { FOLDER, openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
+import { FOLDER, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 async function opened(store: MemoryStore): Promise<OpenBackup> {
@@ -32,9 +32,9 @@ test('a writer resumes where another one stopped, also across pages', async () =
   for (let round = 0; round < 5; round++) {
     const writer = await openWriter(store, { pageChunks: 3, env: writerEnv(round) })
     assert.equal(writer.positions.of(TOPIC_ID, 0)?.next, round === 0 ? undefined : round * 4)
-    for (const from of [round * 4, round * 4 + 2]) await writeChunk(writer, [pieceOf(from, from + 2)])
+    for (const from of [round * 4, round * 4 + 2]) await writeChunk(writer, [testRecordRange(from, from + 2)])
   }
-  assert.equal([...store.objects.keys()].filter((name) => name.startsWith(pageFolder(FOLDER))).length, 3)
+  assert.equal([...store.objects.keys()].filter((name) => name.startsWith(indexPageFolder(FOLDER))).length, 3)
   const expected = Array.from({ length: 10 }, (_, i) => [i * 2, i * 2 + 2])
   assert.deepEqual(await offsetsOf(store), expected)
   assert.deepEqual(await damageOf(store), [])
@@ -43,12 +43,12 @@ test('a writer resumes where another one stopped, also across pages', async () =
 test('of two concurrent writers the one that is behind stops, and the winning chain is complete', async () => {
   const store = new MemoryStore()
   const first = await openWriter(store, { env: writerEnv(1) })
-  await writeChunk(first, [pieceOf(0, 2)])
+  await writeChunk(first, [testRecordRange(0, 2)])
   const second = await openWriter(store, { env: writerEnv(2) })
-  await writeChunk(second, [pieceOf(2, 5)])
-  await writeChunk(second, [pieceOf(5, 6)])
-  await assert.rejects(writeChunk(first, [pieceOf(2, 4)]), WrittenByOther)
-  await writeChunk(second, [pieceOf(6, 9)])
+  await writeChunk(second, [testRecordRange(2, 5)])
+  await writeChunk(second, [testRecordRange(5, 6)])
+  await assert.rejects(writeChunk(first, [testRecordRange(2, 4)]), WrittenByOther)
+  await writeChunk(second, [testRecordRange(6, 9)])
   assert.deepEqual(await offsetsOf(store), [
     [0, 2],
     [2, 5],
@@ -64,7 +64,7 @@ test('a backup can be opened as of a point in time', async () => {
   const clock = new FakeClock({ nowMs: 1_000 })
   const writer = await openWriter(store, { env: { ...env, clock }, pageChunks: 2 })
   for (let second = 1; second <= 5; second++, clock.stall(1_000)) {
-    await writeChunk(writer, [pieceOf(second, second + 1)])
+    await writeChunk(writer, [testRecordRange(second, second + 1)])
   }
   for (const [atMs, count] of [
     [999, 0],
@@ -82,9 +82,9 @@ test('a backup can be opened as of a point in time', async () => {
 test('records that replaced earlier ones at the same offsets take precedence', async () => {
   const store = new MemoryStore()
   const writer = await openWriter(store)
-  await writeChunk(writer, [pieceOf(0, 4)])
-  await writeChunk(writer, [pieceOf(4, 9)])
-  await writeChunk(writer, [pieceOf(2, 3), pieceOf(3, 5)])
+  await writeChunk(writer, [testRecordRange(0, 4)])
+  await writeChunk(writer, [testRecordRange(4, 9)])
+  await writeChunk(writer, [testRecordRange(2, 3), testRecordRange(3, 5)])
   assert.deepEqual(await offsetsOf(store), [
     [0, 2],
     [2, 5],
@@ -95,8 +95,8 @@ test('records that replaced earlier ones at the same offsets take precedence', a
 test('damaged or missing objects are reported, and so are records deleted before they were read', async () => {
   const store = new MemoryStore()
   const writer = await openWriter(store)
-  await writeChunk(writer, [pieceOf(0, 4)])
-  await writeChunk(writer, [pieceOf(10, 12, { missed: 6, logStart: 10 })])
+  await writeChunk(writer, [testRecordRange(0, 4)])
+  await writeChunk(writer, [testRecordRange(10, 12, { missed: 6, logStart: 10 })])
   const { missed, problems } = await verifyBackup(store, await opened(store), {})
   assert.deepEqual([missed, problems], [6, []])
 
@@ -106,7 +106,7 @@ test('damaged or missing objects are reported, and so are records deleted before
   assert.match(String(await damageOf(store)), /offsets 0 to 3 of \S+ are damaged/)
   store.objects.set(first, content)
 
-  await writeChunk(writer, [pieceOf(20, 22)])
+  await writeChunk(writer, [testRecordRange(20, 22)])
   assert.match(String(await damageOf(store)), /offsets 12 to 19 of \S+ are missing/)
 
   store.objects.delete(second)
@@ -126,7 +126,7 @@ test('folders are listed in a store that can only resume a listing after an exis
         store.objects.set(`backups/test/${base}/${word}`, new Uint8Array(1))
       }
     }
-    const bases = await listBases(store, 'test')
+    const bases = await listBackupBases(store, 'test')
     assert.deepEqual(bases, ['backups/test/1/', 'backups/test/2/', 'backups/test/3/'])
   }
 })

@@ -2,9 +2,9 @@
 // longest chain wins, and each chain is self-contained.
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { type ChunkIndex, chunkIndex, type BackupPage, backupPage } from './chunk-index.ts'
+import { type ChunkIndex, chunkIndex, type BackupIndexPage, backupIndexPage } from './chunk-index.ts'
 import { type ListedChunkId, listChunkIds } from './lists.ts'
-import { chunkFolder, pageFolder, parseChunkId } from './names.ts'
+import { chunkFolder, indexPageFolder, parseChunkId } from './names.ts'
 import { corruptBackupError, decodeBackupPart, indexFromObjectTail, readIndex } from './object-footer.ts'
 
 const READ_CONCURRENCY = 16
@@ -16,7 +16,7 @@ export interface IndexedChunk {
   readonly index: ChunkIndex
 }
 
-export interface DecodedIndexPage extends Omit<BackupPage, 'chunks'> {
+export interface DecodedIndexPage extends Omit<BackupIndexPage, 'chunks'> {
   /** Never empty. */
   readonly chunks: readonly IndexedChunk[]
 }
@@ -57,7 +57,7 @@ export async function openChainTail(
   folder: string,
   atMs = Infinity,
 ): Promise<ChainTail | undefined> {
-  const pages = await wordsUpTo(store, pageFolder(folder), 0, atMs)
+  const pages = await wordsUpTo(store, indexPageFolder(folder), 0, atMs)
   // Try the index pages from newest to oldest, because the newest may come from a concurrent writer whose chain was abandoned.
   for (const last of [...pages.toReversed(), undefined]) {
     const from = last === undefined ? 0 : last.number + 1
@@ -96,8 +96,8 @@ async function wordsUpTo(
 }
 
 async function readPage(store: StoreReader, folder: string, word: string): Promise<DecodedIndexPage> {
-  const name = `${pageFolder(folder)}${word}`
-  const { chunks, ...rest } = decodeBackupPart(backupPage, indexFromObjectTail(await store.get(name), name), name)
+  const name = `${indexPageFolder(folder)}${word}`
+  const { chunks, ...rest } = decodeBackupPart(backupIndexPage, indexFromObjectTail(await store.get(name), name), name)
   if (chunks.length === 0) throw corruptBackupError(name)
   const known = chunks.map(({ index, ...chunk }) => ({ ...chunk, index: decodeBackupPart(chunkIndex, index, name) }))
   return { ...rest, chunks: known }

@@ -6,18 +6,18 @@ import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type ChunkByteRange } from './chunk-index.ts'
+import { type ChunkIndex, encodeChunkIndex, type ChunkRecordRange, type ChunkByteRange } from './chunk-index.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
 
 /** The data that one fetch returned for one partition. */
-export interface FetchedPiece extends Omit<RecordPiece, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
+export interface FetchedRecordRange extends Omit<ChunkRecordRange, 'at' | 'bytes' | 'crc' | 'isTransactional'> {
   readonly topicId: string
   /** Complete record batches. Empty if only the log start offset moved. */
   readonly batches: Uint8Array
 }
 
 interface DraftPiece {
-  piece: Omit<RecordPiece, 'at' | 'bytes'>
+  piece: Omit<ChunkRecordRange, 'at' | 'bytes'>
   readonly batches: Uint8Array[]
 }
 
@@ -46,7 +46,7 @@ export class ChunkDraft {
     return this.#topics.size === 0
   }
 
-  take({ topicId, batches, ...taken }: FetchedPiece): void {
+  take({ topicId, batches, ...taken }: FetchedRecordRange): void {
     const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
     const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
@@ -77,7 +77,7 @@ export class ChunkDraft {
     state: { readonly before: ClusterStateLocations; readonly parts: ClusterStateUpdate },
     facts: Pick<ChunkIndex, 'clusterId' | 'previous' | 'writtenMs' | 'upToMs' | 'topicDefaults'>,
   ): SealedChunk {
-    const body = new JoinedBody()
+    const body = new ConcatenatedObjectBody()
     const topics = Array.from(this.#topics, ([topicId, partitions]) => ({
       topicId,
       pieces: [...partitions.values()].flat().map(({ piece, batches }) => {
@@ -109,7 +109,7 @@ export class ChunkDraft {
 }
 
 /** Presents several byte arrays as one object body without copying them. */
-export class JoinedBody implements ObjectBody {
+export class ConcatenatedObjectBody implements ObjectBody {
   readonly #chunks: Uint8Array[] = []
   /** The byte position at which each array starts. */
   readonly #starts: number[] = []

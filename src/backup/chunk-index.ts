@@ -4,7 +4,7 @@
 // Index version 1 is written only for data that Chronik 0.2.0 would restore incorrectly: transactional batches (it would expose
 // aborted records) and share group offsets. Chronik 0.2.0 rejects index version 1 before it changes anything.
 
-import { encodeVersioned, type InputOf, type ValueOf, versioned } from '../protocol/message.ts'
+import { encodeVersioned, type InputOf, type ValueOf, defineVersionedRecord } from '../protocol/message.ts'
 import {
   array,
   bool,
@@ -52,7 +52,7 @@ const piece = struct([
   field('isTransactional', bool, { since: 1, default: false }),
 ])
 
-export const chunkIndex = versioned({
+export const chunkIndex = defineVersionedRecord({
   name: 'ChunkIndex',
   versions: [0, 1],
   flexibleSince: 0,
@@ -81,7 +81,7 @@ export const chunkIndex = versioned({
 })
 
 export type ChunkIndex = ValueOf<typeof chunkIndex>
-export type RecordPiece = ChunkIndex['topics'][number]['pieces'][number]
+export type ChunkRecordRange = ChunkIndex['topics'][number]['pieces'][number]
 export type ChunkByteRange = NonNullable<ChunkIndex['metadata']>
 
 /** Encodes the index in the oldest version that can represent it. */
@@ -99,7 +99,7 @@ const position = struct([
 ])
 
 /** The indexes of many chunks in one object, so that a backup of months is opened with few requests. */
-export const backupPage = versioned({
+export const backupIndexPage = defineVersionedRecord({
   name: 'BackupPage',
   versions: [0, 0],
   flexibleSince: 0,
@@ -112,11 +112,11 @@ export const backupPage = versioned({
   ],
 })
 
-export type BackupPage = ValueOf<typeof backupPage>
-export type BackupPageInput = InputOf<typeof backupPage>
+export type BackupIndexPage = ValueOf<typeof backupIndexPage>
+export type BackupIndexPageInput = InputOf<typeof backupIndexPage>
 
 /** The committed offsets of one consumer group, or the start offsets of one share group. A chunk stores a sequence of these. */
-export const offsetsOfGroup = versioned({
+export const offsetsOfGroup = defineVersionedRecord({
   name: 'OffsetsOfGroup',
   versions: [0, 1],
   flexibleSince: 0,

@@ -5,7 +5,7 @@ import type { Logger, Timer } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
-import { type FetchablePartition, NodeReader, type NodeReaderHost } from './node-reader.ts'
+import { type FetchablePartition, NodeReader, type NodeReaderOptions } from './node-reader.ts'
 
 /** The delay between metadata refreshes while a partition has no known leader. */
 const LEADER_REFRESH_MS = 200
@@ -15,13 +15,13 @@ const LOG_INTERVAL_MS = 60_000
 /** With more topics than this, the Metadata request asks for all topics instead of naming them. */
 const NAMES_MAX = 500
 
-type FollowerOptions<P extends FetchablePartition> = Omit<NodeReaderHost<P>, 'quietLog' | 'lost'> & {
+type FollowerOptions<P extends FetchablePartition> = Omit<NodeReaderOptions<P>, 'quietLog' | 'lost'> & {
   readonly log: Logger
 }
 
 export class ClusterFollower<P extends FetchablePartition> {
   readonly #cluster: Cluster
-  readonly #host: NodeReaderHost<P>
+  readonly #host: NodeReaderOptions<P>
   readonly #partitions = new Map<string, P>()
   readonly #readers = new Map<number, NodeReader<P>>()
   #leaderless = new Set<P>()

@@ -3,7 +3,7 @@
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo } from '../client/cluster.ts'
 import type { Logger, Timer } from '../env/env.ts'
-import { readTopicDefaults, safestDefaults, type TopicDefaults } from './topic-defaults.ts'
+import { readTopicDefaults, mergeTopicDefaults, type TopicDefaults } from './topic-defaults.ts'
 
 const POLL_MS = 5_000
 const RETRY_MS = 500
@@ -61,7 +61,7 @@ export class TopicDefaultsPoller {
     try {
       this.#known.set(node.id, await readTopicDefaults(this.#options.cluster, node))
       const byId = [...this.#known].toSorted(([a], [b]) => a - b).map(([, defaults]) => defaults)
-      if (!this.#isClosed) this.#options.take(safestDefaults(byId))
+      if (!this.#isClosed) this.#options.take(mergeTopicDefaults(byId))
     } catch (error) {
       this.#failed(error)
     } finally {

@@ -14,15 +14,15 @@ import { DirectoryStore } from '../objects/directory-store.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { peekVersion } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { ATTRIBUTES_AT, CONTROL_BIT, putInt16, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
+import { ATTRIBUTES_FIELD_POS, CONTROL_BIT, putInt16, TRANSACTIONAL_BIT } from '../records/batch-header.ts'
 import { setProducer } from '../records/rewrite.ts'
 import { SecretSealer } from '../security/sealed.ts'
-import type { FetchedPiece } from './chunk-draft.ts'
+import type { FetchedRecordRange } from './chunk-draft.ts'
 import { encodeOffsets, PendingClusterState } from './cluster-state.ts'
 import { indexFromObjectTail } from './object-footer.ts'
 import { OpenBackup } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
+import { collectAsync, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', name)
@@ -67,9 +67,9 @@ const SHARE_GROUP = {
 }
 
 /** A transactional batch with one offset, for partition 0. The backup reads only the batch header. */
-function transactional(offset: number, producerId: number, bits = 0): FetchedPiece {
-  const piece = pieceOf(offset, offset + 1)
-  putInt16(piece.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT | bits)
+function transactional(offset: number, producerId: number, bits = 0): FetchedRecordRange {
+  const piece = testRecordRange(offset, offset + 1)
+  putInt16(piece.batches, ATTRIBUTES_FIELD_POS, TRANSACTIONAL_BIT | bits)
   setProducer(piece.batches, 0, { producerId, producerEpoch: 0, baseSequence: 0 })
   return piece
 }
@@ -88,9 +88,11 @@ async function write(store: ObjectStore): Promise<void> {
   parts.takeOffsets(encodeOffsets(GROUPS, new Map()))
   parts.takeTopicDefaults(DEFAULTS)
   const writer = await openWriter(store, { env, pageChunks: 2, clusterId: CLUSTER_ID })
-  await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], { parts: parts.drain() })
-  await writeChunk(writer, [pieceOf(4, 5)])
-  await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
+  await writeChunk(writer, [testRecordRange(0, 4), testRecordRange(5, 9, { partition: 1, logStart: 5 })], {
+    parts: parts.drain(),
+  })
+  await writeChunk(writer, [testRecordRange(4, 5)])
+  await writeChunk(writer, [testRecordRange(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
   const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]
   await writeChunk(await openWriter(store, { env }), ended, { upToMs: 6 })
   parts.takeOffsets(encodeOffsets([SHARE_GROUP], new Map([['orders', TOPIC_ID]])))
@@ -144,7 +146,7 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
     const backup = (await OpenBackup.open(store, { backup: 'test' }))!
     const { problems, openTransactions } = await verifyBackup(store, backup, {})
     assert.deepEqual([problems, openTransactions], [[], 1])
-    assert.deepEqual(await collected(backup.committedOffsets()), [SHARE_GROUP])
+    assert.deepEqual(await collectAsync(backup.committedOffsets()), [SHARE_GROUP])
     const [first] = (await backup.pieces('all')).values()
     const marked = first?.pieces.map(({ isTransactional }) => isTransactional)
     assert.deepEqual(marked, [false, false, true])

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import type { SessionFetchResult } from '../client/consumer/fetch-session.ts'
 import { BadBatchError } from '../records/read.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { pieceOf, TOPIC_ID } from './testing/written-backup.ts'
+import { testRecordRange, TOPIC_ID } from './testing/written-backup.ts'
 
 const OF = { topic: 'orders', topicId: TOPIC_ID, partition: 0 }
 
@@ -32,12 +32,12 @@ test('a partition tracks how long its fetches have been failing, until one succe
 
 test('complete batches are taken, and a truncated batch is fetched again', () => {
   const partition = followed()
-  const { batches } = pieceOf(0, 3)
-  const cut = new Uint8Array([...batches, ...pieceOf(3, 5).batches.subarray(0, 70)])
+  const { batches } = testRecordRange(0, 3)
+  const cut = new Uint8Array([...batches, ...testRecordRange(3, 5).batches.subarray(0, 70)])
   const piece = partition.take(answer(partition, cut, { highWatermark: 5 }), 10)
-  assert.deepEqual(piece, pieceOf(0, 3))
+  assert.deepEqual(piece, testRecordRange(0, 3))
   assert.deepEqual([partition.place(3).offset, partition.place(3).lastEpoch], [3, 3])
-  const damaged = pieceOf(3, 5).batches
+  const damaged = testRecordRange(3, 5).batches
   damaged[80]! ^= 1
   assert.throws(() => partition.take(answer(partition, damaged), 10), BadBatchError)
   assert.equal(partition.place(3).offset, 3)
@@ -46,7 +46,7 @@ test('complete batches are taken, and a truncated batch is fetched again', () =>
 test('reaching a high watermark advances upToMs to the time at which that watermark was fetched', () => {
   const partition = followed()
   const take = (from: number, to: number, highWatermark: number, askedMs: number): number => {
-    partition.take(answer(partition, pieceOf(from, to).batches, { highWatermark }), askedMs)
+    partition.take(answer(partition, testRecordRange(from, to).batches, { highWatermark }), askedMs)
     return partition.upToMs
   }
   assert.equal(take(0, 2, 4, 10), -Infinity)
@@ -61,7 +61,7 @@ test('reaching a high watermark advances upToMs to the time at which that waterm
 test('offsets deleted before they were read are counted, except those from before the backup began', () => {
   const fresh = followed()
   assert.equal(fresh.skipToLogStart(7), true)
-  const first = fresh.take(answer(fresh, pieceOf(7, 9).batches, { logStart: 7 }), 10)
+  const first = fresh.take(answer(fresh, testRecordRange(7, 9).batches, { logStart: 7 }), 10)
   assert.deepEqual([first?.from, first?.to, first?.missed], [7, 9, 0])
 
   const known = followed(4)
@@ -77,7 +77,7 @@ test('a log start offset that came from another topic of the same name is discar
   assert.equal(partition.take(answer(partition, new Uint8Array(0), { logStart: 5 }), 10), undefined)
   assert.equal(partition.place(3).offset, 4)
   partition.skipToLogStart(5)
-  const piece = partition.take(answer(partition, pieceOf(5, 6).batches, { logStart: 5 }), 10)
+  const piece = partition.take(answer(partition, testRecordRange(5, 6).batches, { logStart: 5 }), 10)
   assert.deepEqual([piece?.from, piece?.missed], [5, 1])
 })
 
@@ -86,6 +86,6 @@ test("a log that ends before the backup's position has diverged, and is read aga
   assert.equal(partition.skipToLogStart(2), false)
   partition.restartAt(2)
   assert.deepEqual([partition.place(3).offset, partition.place(3).lastEpoch], [2, -1])
-  const piece = partition.take(answer(partition, pieceOf(2, 4).batches, { logStart: 2 }), 10)
+  const piece = partition.take(answer(partition, testRecordRange(2, 4).batches, { logStart: 2 }), 10)
   assert.deepEqual([piece?.from, piece?.to, piece?.missed], [2, 4, 0])
 })

@@ -3,16 +3,16 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../client/consumer/fetch-session.ts'
 import {
-  ATTRIBUTES_AT,
+  ATTRIBUTES_FIELD_POS,
   crcAt,
   leaderEpochAt,
   maxTimestampAt,
   NO_TIMESTAMP,
   nextOffsetAt,
-  wholeBatchBytesAt,
+  completeBatchSizeAt,
 } from '../records/batch-header.ts'
 import { BadBatchError } from '../records/read.ts'
-import type { FetchedPiece } from './chunk-draft.ts'
+import type { FetchedRecordRange } from './chunk-draft.ts'
 import type { BackupPosition } from './positions.ts'
 
 const NO_EPOCH = -1
@@ -84,7 +84,7 @@ export class FollowedPartition implements FollowedPartitionId {
   }
 
   /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
-  take({ highWatermark, logStart, bytes }: SessionFetchResult, askedMs: number): FetchedPiece | undefined {
+  take({ highWatermark, logStart, bytes }: SessionFetchResult, askedMs: number): FetchedRecordRange | undefined {
     const { next: from } = this.#position
     this.#failingSinceMs = undefined
     this.waitingFor = undefined
@@ -156,9 +156,9 @@ function scan(bytes: Uint8Array, from: BackupPosition): Scanned {
   let maxTimestampMs = NO_TIMESTAMP
   let at = 0
   for (;;) {
-    const length = wholeBatchBytesAt(bytes, at)
+    const length = completeBatchSizeAt(bytes, at)
     if (length === undefined) return { length: at, next, lastEpoch, maxTimestampMs }
-    if (crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + length)) !== crcAt(bytes, at)) {
+    if (crc32c(bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + length)) !== crcAt(bytes, at)) {
       throw new BadBatchError(`a batch at or after offset ${next} has a wrong CRC`)
     }
     next = Math.max(next, nextOffsetAt(bytes, at))

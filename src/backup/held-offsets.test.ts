@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HeldOffsets } from './held-offsets.ts'
+import { PendingGroupOffsets } from './held-offsets.ts'
 
 const reading = (value: number) => ({ bytes: Uint8Array.of(value), hasShareGroups: false })
 
 test('the newest offsets snapshot that the backup has caught up with is released exactly once', () => {
-  const held = new HeldOffsets()
+  const held = new PendingGroupOffsets()
   for (const value of [1, 2, 3]) held.hold(reading(value), value * 10)
   held.hold(reading(3), 40)
   assert.deepEqual(
@@ -17,7 +17,7 @@ test('the newest offsets snapshot that the backup has caught up with is released
 })
 
 test('a lagging backup keeps a bounded number of offsets snapshots, spread over its lag', () => {
-  const held = new HeldOffsets()
+  const held = new PendingGroupOffsets()
   for (let ms = 0; ms <= 200; ms++) held.hold(reading(ms), ms)
   const kept: number[] = []
   for (let ms = 0; ms <= 200; ms++) if (held.release(ms) !== undefined) kept.push(ms)

@@ -12,7 +12,7 @@ interface Reading {
   readonly readMs: number
 }
 
-export class HeldOffsets {
+export class PendingGroupOffsets {
   /** Oldest first. The oldest is never dropped, so a backup that always lags still gets offsets. */
   readonly #readings: Reading[] = []
 

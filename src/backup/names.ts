@@ -24,10 +24,10 @@ export interface ParsedChunkId {
 
 export const backupFolderOf = (backup: string): string => `${FOLDER}${backup}/`
 /** The name prefix of the store check's probe objects. It is not a folder, because that would be mistaken for a base. */
-export const probePrefixOf = (backup: string): string => `${backupFolderOf(backup)}store-check-`
+export const storeCheckObjectPrefix = (backup: string): string => `${backupFolderOf(backup)}store-check-`
 export const backupsFolder = FOLDER
 export const chunkFolder = (base: string): string => `${base}chunks/`
-export const pageFolder = (base: string): string => `${base}pages/`
+export const indexPageFolder = (base: string): string => `${base}pages/`
 
 /** Returns the folder name for a new base, with a trailing slash. */
 export const newBaseFolder = (backup: string, nowMs: number, random: Random): string =>

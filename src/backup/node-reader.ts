@@ -10,7 +10,7 @@ import {
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
-import { requestListOffsets, EARLIEST, LATEST } from '../client/partition-offsets.ts'
+import { requestListOffsets, EARLIEST_OFFSET_TIMESTAMP, LATEST_OFFSET_TIMESTAMP } from '../client/partition-offsets.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { sleepFor } from '../env/retry.ts'
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts'
@@ -45,7 +45,7 @@ export class UnreadablePartition extends Error {
   }
 }
 
-export interface NodeReaderHost<P extends FetchablePartition> {
+export interface NodeReaderOptions<P extends FetchablePartition> {
   /** Names the job in log messages. */
   readonly job: 'backup' | 'link'
   readonly limits: Parameters<FetchSession['fetch']>[1]
@@ -83,7 +83,7 @@ interface LedPartition<P> {
 }
 
 export class NodeReader<P extends FetchablePartition> {
-  readonly #host: NodeReaderHost<P>
+  readonly #host: NodeReaderOptions<P>
   readonly #node: NodeInfo
   readonly #led = new Map<string, LedPartition<P>>()
   readonly #places = new Map<string, SessionFetchPosition>()
@@ -99,7 +99,7 @@ export class NodeReader<P extends FetchablePartition> {
   #isRunning = false
   #isClosed = false
 
-  constructor(host: NodeReaderHost<P>, node: NodeInfo) {
+  constructor(host: NodeReaderOptions<P>, node: NodeInfo) {
     this.#host = host
     this.#node = node
     this.#lane = host.cluster.openLane()
@@ -180,9 +180,10 @@ export class NodeReader<P extends FetchablePartition> {
     }
     try {
       const unsure = [...this.#led.values()].filter(({ isSure }) => !isSure)
-      for (const led of (await this.#listOffsets(unsure, LATEST, unlessMoved)).keys()) led.isSure = true
+      for (const led of (await this.#listOffsets(unsure, LATEST_OFFSET_TIMESTAMP, unlessMoved)).keys())
+        led.isSure = true
       const outOfRange = await this.#fetch(unlessMoved)
-      this.#resetOutOfRange(await this.#listOffsets(outOfRange, EARLIEST, unlessMoved))
+      this.#resetOutOfRange(await this.#listOffsets(outOfRange, EARLIEST_OFFSET_TIMESTAMP, unlessMoved))
     } finally {
       unwatch()
     }

@@ -6,9 +6,9 @@ import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { GET_BYTES_MAX, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { SecretSealer } from '../security/sealed.ts'
-import { idOfBase, listBases } from './bases.ts'
+import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import { allChunks, type IndexedChunk, openChainTail, type ChainTail } from './chain.ts'
-import type { OffsetsOfGroup, RecordPiece, ChunkByteRange } from './chunk-index.ts'
+import type { OffsetsOfGroup, ChunkRecordRange, ChunkByteRange } from './chunk-index.ts'
 import { metadataFromSnapshotParts, decodeBackupOffsets, secretsEncryptionContext } from './cluster-state.ts'
 import { chunkFolder } from './names.ts'
 import { corruptBackupError } from './object-footer.ts'
@@ -20,15 +20,15 @@ type StoreReader = Pick<ObjectStore, 'get' | 'list'>
 const METADATA_SEARCHED_MAX = 500
 
 /** A contiguous run of record batches in one backup object. */
-export interface StoredPiece extends Pick<
-  RecordPiece,
+export interface StoredRecordRange extends Pick<
+  ChunkRecordRange,
   'from' | 'to' | 'at' | 'bytes' | 'crc' | 'maxTimestampMs' | 'isTransactional'
 > {
   /** The name of the object. */
   readonly object: string
 }
 
-export interface PartitionPieces {
+export interface PartitionRecordRanges {
   readonly topicId: string
   readonly partition: number
   readonly logStart: number
@@ -38,7 +38,7 @@ export interface PartitionPieces {
    * The stored runs of record batches, in offset order. The first may start below the log start offset. If a run has batches beyond
    * its `to`, the cluster lost those records, and the next run holds the records that replaced them.
    */
-  readonly pieces: readonly StoredPiece[]
+  readonly pieces: readonly StoredRecordRange[]
   /**
    * One entry for each time the cluster lost records that were already backed up: where the partition ended before the loss. Oldest
    * first.
@@ -50,7 +50,7 @@ export interface PartitionEndBeforeLoss {
   /** The backup as of this time still has the lost records. */
   readonly atMs: number
   readonly next: number
-  readonly last: StoredPiece | undefined
+  readonly last: StoredRecordRange | undefined
 }
 
 export interface BackupSelector {
@@ -71,8 +71,8 @@ export class OpenBackup {
 
   /** Opens the newest base that was complete at `atMs`. Returns undefined if there is none. Throws ObjectStoreError. */
   static async open(store: StoreReader, { backup, atMs, copy }: BackupSelector): Promise<OpenBackup | undefined> {
-    for (const folder of (await listBases(store, backup)).toReversed()) {
-      if (copy !== undefined && idOfBase(folder) !== copy) continue
+    for (const folder of (await listBackupBases(store, backup)).toReversed()) {
+      if (copy !== undefined && backupBaseIdOf(folder) !== copy) continue
       const tail = await openChainTail(store, folder, atMs)
       if (tail !== undefined && tail.head.index.upToMs >= 0) return new OpenBackup(store, tail)
     }
@@ -81,7 +81,7 @@ export class OpenBackup {
 
   /** The id of the opened base. */
   get copy(): string {
-    return idOfBase(this.#tail.folder)
+    return backupBaseIdOf(this.#tail.folder)
   }
 
   /** The store folder that holds the base's chunks. */
@@ -187,7 +187,7 @@ export class OpenBackup {
   }
 
   /** Returns where the records of each partition of these topics are stored, keyed by `fetchPositionKey`. Unused partitions are omitted. */
-  async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionPieces>> {
+  async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionRecordRanges>> {
     const found = new Map<string, PieceCollector>()
     let previousMs = -1
     for await (const { object, index } of this.chunks()) {
@@ -208,14 +208,14 @@ export class OpenBackup {
   }
 
   #part({ chunk, ...place }: ChunkByteRange): Promise<Uint8Array> {
-    return readChecked(this.#store, { object: this.#nameOf(chunk), ...place })
+    return readRangeWithCrc(this.#store, { object: this.#nameOf(chunk), ...place })
   }
 }
 
 class PieceCollector {
   readonly #topicId: string
   readonly #partition: number
-  #pieces: StoredPiece[] = []
+  #pieces: StoredRecordRange[] = []
   readonly #beforeLosses: PartitionEndBeforeLoss[] = []
   #logStart = 0
   #next = 0
@@ -226,7 +226,7 @@ class PieceCollector {
   }
 
   /** Adds the partition's next offset range. `previousMs` is when the preceding chunk was written. Throws ObjectStoreError. */
-  add(added: RecordPiece, object: string, previousMs: number): void {
+  add(added: ChunkRecordRange, object: string, previousMs: number): void {
     const { from, to, at, bytes, crc, maxTimestampMs, isTransactional, logStart, missed } = added
     // Fail on an unexplained offset gap, because a restore would silently fill it with empty batches.
     if (from > Math.max(this.#next + missed, logStart)) {
@@ -244,7 +244,7 @@ class PieceCollector {
     this.#logStart = logStart
   }
 
-  result(): PartitionPieces {
+  result(): PartitionRecordRanges {
     return {
       topicId: this.#topicId,
       partition: this.#partition,
@@ -257,9 +257,9 @@ class PieceCollector {
 }
 
 /** Reads a byte range and verifies its CRC. Throws ObjectStoreError. */
-export async function readChecked(
+export async function readRangeWithCrc(
   store: Pick<ObjectStore, 'get'>,
-  { object, at, bytes, crc }: Pick<StoredPiece, 'object' | 'at' | 'bytes' | 'crc'>,
+  { object, at, bytes, crc }: Pick<StoredRecordRange, 'object' | 'at' | 'bytes' | 'crc'>,
 ): Promise<Uint8Array> {
   const read = await readRange(store, object, { from: at, to: at + bytes })
   if (crc32c(read) !== crc) throw corruptBackupError(object)

@@ -2,7 +2,7 @@
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ChainTail } from './chain.ts'
-import type { ChunkIndex, BackupPage } from './chunk-index.ts'
+import type { ChunkIndex, BackupIndexPage } from './chunk-index.ts'
 
 export interface BackupPosition {
   /** The first offset that is not in the backup. */
@@ -40,7 +40,7 @@ export class BackupPositions {
     }
   }
 
-  list(): BackupPage['positions'] {
+  list(): BackupIndexPage['positions'] {
     return Array.from(this.#topics, ([topicId, partitions]) => ({
       topicId,
       partitions: Array.from(partitions, ([partition, position]) => ({ partition, ...position })),

@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
-import { idOfBase, listBases } from './bases.ts'
-import type { FetchedPiece } from './chunk-draft.ts'
+import { backupBaseIdOf, listBackupBases } from './bases.ts'
+import type { FetchedRecordRange } from './chunk-draft.ts'
 import { OpenBackup } from './open-backup.ts'
 import { Pruner } from './pruner.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { openWriter, pieceOf, TOPIC_ID, writeChunk } from './testing/written-backup.ts'
+import { openWriter, testRecordRange, TOPIC_ID, writeChunk } from './testing/written-backup.ts'
 
 interface Base {
   /** Each piece is written as its own chunk. */
-  readonly pieces: readonly FetchedPiece[]
+  readonly pieces: readonly FetchedRecordRange[]
   readonly clusterId?: string
   readonly hasTopic?: boolean
   /** True if the base has a second topic with records, besides the topic of `pieces`. */
@@ -53,7 +53,7 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const { hasOther = false, deletedTopics = [] } = base
     const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
     for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
-    const others = hasOther ? [{ ...pieceOf(0, 3), topicId: OTHER_ID }] : []
+    const others = hasOther ? [{ ...testRecordRange(0, 3), topicId: OTHER_ID }] : []
     await writeChunk(writer, others, { upToMs, parts: { metadata, deletedTopics, ...(secrets && { secrets }) } })
     const first = [...store.objects.keys()].find((name) => name.startsWith(folder))!
     if (harm === 'flip') store.objects.get(first)![70]! ^= 1
@@ -66,17 +66,17 @@ async function pruned(bases: readonly Base[], keep = 1, isEnding = () => false) 
   const store = await storeWith(bases)
   const pruner = new Pruner({ store, name: 'test', keep, persist: (run) => run(), isEnding })
   const { held } = await pruner.prune()
-  const left = (await listBases(store, 'test')).map((folder) => Number(idOfBase(folder)[13]))
+  const left = (await listBackupBases(store, 'test')).map((folder) => Number(backupBaseIdOf(folder)[13]))
   return { left, reasons: held.map(({ reason }) => reason).join('\n') }
 }
 
-const OLD: Base = { pieces: [pieceOf(0, 5), pieceOf(5, 9)] }
-const LATER: Base = { pieces: [...OLD.pieces, pieceOf(9, 12)] }
+const OLD: Base = { pieces: [testRecordRange(0, 5), testRecordRange(5, 9)] }
+const LATER: Base = { pieces: [...OLD.pieces, testRecordRange(9, 12)] }
 
 test('bases that newer ones continue are deleted, including incomplete bases and after retention', async () => {
-  const begun = { pieces: [pieceOf(0, 5)], upToMs: -1 }
+  const begun = { pieces: [testRecordRange(0, 5)], upToMs: -1 }
   assert.deepEqual(await pruned([begun, OLD, LATER, LATER], 2), { left: [2, 3], reasons: '' })
-  const trimmed = { pieces: [pieceOf(20, 25, { logStart: 20 })] }
+  const trimmed = { pieces: [testRecordRange(20, 25, { logStart: 20 })] }
   assert.deepEqual(await pruned([OLD, trimmed]), { left: [1], reasons: '' })
   assert.deepEqual((await pruned([OLD, LATER], 1, () => true)).left, [0, 1])
 })
@@ -91,13 +91,13 @@ const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = 
   'is of another cluster': [OLD, { ...LATER, clusterId: 'another' }, /another cluster/],
   'has lost all topics': [OLD, { pieces: [], hasTopic: false }, /none of its topics/],
   'has lost one topic': [{ ...OLD, hasOther: true }, LATER, /topic other, which .* lacks/],
-  'has lost all records': [OLD, { pieces: [pieceOf(9, 9, { logStart: 9 })] }, /no records/],
+  'has lost all records': [OLD, { pieces: [testRecordRange(9, 9, { logStart: 9 })] }, /no records/],
   'has an empty partition': [OLD, { pieces: [] }, /cluster lost/],
-  'was rolled back': [OLD, { pieces: [pieceOf(0, 5)] }, /orders-0 below offset 9/],
-  'was rolled back and has grown': [OLD, { pieces: [pieceOf(0, 5), pieceOf(5, 20)] }, /cluster lost/],
+  'was rolled back': [OLD, { pieces: [testRecordRange(0, 5)] }, /orders-0 below offset 9/],
+  'was rolled back and has grown': [OLD, { pieces: [testRecordRange(0, 5), testRecordRange(5, 20)] }, /cluster lost/],
   'lacks what the old one had before a loss': [
-    { pieces: [...OLD.pieces, pieceOf(0, 5)] },
-    { pieces: [pieceOf(0, 5), pieceOf(5, 20)] },
+    { pieces: [...OLD.pieces, testRecordRange(0, 5)] },
+    { pieces: [testRecordRange(0, 5), testRecordRange(5, 20)] },
     /cluster lost/,
   ],
   'is incomplete': [OLD, { ...LATER, upToMs: -1 }, /^$/],
@@ -116,26 +116,26 @@ for (const [what, [old, newer, reason]] of Object.entries(NO_REPLACEMENT)) {
 }
 
 test('after a rollback the last bases from before it stay, while the later ones rotate', async () => {
-  const short = { pieces: [pieceOf(0, 5)] }
+  const short = { pieces: [testRecordRange(0, 5)] }
   assert.deepEqual((await pruned([OLD, OLD, LATER, short, short, short], 2)).left, [1, 2, 4, 5])
 })
 
 test('a process notices that its base was deleted', async () => {
   const store = new MemoryStore()
   const writer = await openWriter(store)
-  await writeChunk(writer, [pieceOf(0, 5)])
+  await writeChunk(writer, [testRecordRange(0, 5)])
   store.objects.clear()
-  await assert.rejects(writeChunk(writer, [pieceOf(5, 9)]), /was deleted while this process wrote/)
+  await assert.rejects(writeChunk(writer, [testRecordRange(5, 9)]), /was deleted while this process wrote/)
 })
 
 test('offsets missing from a base without explanation count as damage, not as a gap to fill', async () => {
-  const store = await storeWith([{ pieces: [pieceOf(0, 5), pieceOf(7, 9)] }])
+  const store = await storeWith([{ pieces: [testRecordRange(0, 5), testRecordRange(7, 9)] }])
   const backup = await OpenBackup.open(store, { backup: 'test' })
   await assert.rejects(backup!.pieces('all'), /offsets 5 to 6 .* are missing/)
 })
 
 test('a base that does not replace an old one is not verified on its behalf', async () => {
-  const store = await storeWith([OLD, { pieces: [pieceOf(0, 5)], harm: 'flip' }])
+  const store = await storeWith([OLD, { pieces: [testRecordRange(0, 5)], harm: 'flip' }])
   const options = { store, name: 'test', keep: 1, isEnding: () => false }
   const { held } = await new Pruner({ ...options, persist: (run) => run() }).prune()
   assert.match(held[0]!.reason, /cluster lost/, 'the flipped bit was not seen')

@@ -3,8 +3,8 @@
 
 import { assert } from '../base/assert.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { BaseContents } from './base-contents.ts'
-import { deleteBase, idOfBase, listBases } from './bases.ts'
+import { BackupBaseContents } from './base-contents.ts'
+import { deleteBackupBase, backupBaseIdOf, listBackupBases } from './bases.ts'
 import { openChainTail } from './chain.ts'
 import { isBackupDamage } from './object-footer.ts'
 import { OpenBackup } from './open-backup.ts'
@@ -27,7 +27,7 @@ export interface PruneResult {
 }
 
 /** The result of opening a base. `empty` means that no chunk was written. */
-type OpenedBase = BaseContents | 'empty' | { readonly damage: string }
+type OpenedBase = BackupBaseContents | 'empty' | { readonly damage: string }
 
 class PruningEnded extends Error {}
 
@@ -35,7 +35,7 @@ export class Pruner {
   readonly #options: PrunerOptions
   readonly #reading: Pick<ObjectStore, 'get' | 'list'>
   /** The first problem found in each base that was read back, or null if it is intact. */
-  readonly #problems = new Map<BaseContents, string | null>()
+  readonly #problems = new Map<BackupBaseContents, string | null>()
   /** The ids of topics reported as deleted in the backup copies opened so far. */
   readonly #deletedTopics = new Set<string>()
 
@@ -57,22 +57,22 @@ export class Pruner {
     const deleted: string[] = []
     const held: PruneResult['held'][number][] = []
     // The complete backup copies that are kept, newest first.
-    const newer: BaseContents[] = []
+    const newer: BackupBaseContents[] = []
     try {
-      const folders = await listBases(this.#reading, name)
+      const folders = await listBackupBases(this.#reading, name)
       for (const folder of folders.length > keep ? folders.toReversed() : []) {
         const found = await this.#open(folder)
-        const copy = idOfBase(folder)
+        const copy = backupBaseIdOf(folder)
         if (newer.length >= keep) {
           const reason = await this.reasonToHold(found, newer)
           if (reason === undefined) {
-            await persist(() => deleteBase(store, folder))
+            await persist(() => deleteBackupBase(store, folder))
             deleted.push(copy)
             continue
           }
           held.push({ copy, reason })
         }
-        if (found instanceof BaseContents && found.backup.upToMs >= 0) newer.push(found)
+        if (found instanceof BackupBaseContents && found.backup.upToMs >= 0) newer.push(found)
       }
     } catch (error) {
       if (!(error instanceof PruningEnded)) throw error
@@ -81,9 +81,9 @@ export class Pruner {
   }
 
   /** Returns why `old` must be kept, or undefined if enough of the `newer` bases replace it. */
-  async reasonToHold(old: OpenedBase, newer: readonly BaseContents[]): Promise<string | undefined> {
+  async reasonToHold(old: OpenedBase, newer: readonly BackupBaseContents[]): Promise<string | undefined> {
     if (old === 'empty') return undefined
-    if (!(old instanceof BaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
+    if (!(old instanceof BackupBaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
     let replacing = 0
     let reason: string | undefined
     for (const one of newer) {
@@ -95,7 +95,7 @@ export class Pruner {
     return reason
   }
 
-  async #objection(old: BaseContents, newer: BaseContents): Promise<string | undefined> {
+  async #objection(old: BackupBaseContents, newer: BackupBaseContents): Promise<string | undefined> {
     const { backup } = newer
     assert(backup.upToMs >= 0 && backup.copy > old.backup.copy, 'only a complete, newer base counts')
     // Compare first, because that costs a few requests while verifying a base reads all its bytes.
@@ -121,7 +121,7 @@ export class Pruner {
       if (tail !== undefined) {
         const backup = new OpenBackup(this.#reading, tail)
         for (const id of await backup.deletedTopics()) this.#deletedTopics.add(id)
-        return await BaseContents.read(this.#reading, backup)
+        return await BackupBaseContents.read(this.#reading, backup)
       }
       // Treat objects that form no chunk chain as damage, so that they are kept: they may be a damaged copy, or another program's files.
       const { objects } = await this.#reading.list(folder, '')

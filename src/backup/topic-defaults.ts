@@ -82,6 +82,6 @@ export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promi
 }
 
 /** Merges the defaults of one or more nodes, picking the value that loses the least data. */
-export function safestDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
+export function mergeTopicDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
   return new Map(BACKED_UP_DEFAULTS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
 }

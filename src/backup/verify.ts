@@ -5,7 +5,7 @@ import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '../security/sealed.ts'
 import type { IndexedChunk } from './chain.ts'
-import type { RecordPiece } from './chunk-index.ts'
+import type { ChunkRecordRange } from './chunk-index.ts'
 import { isBackupDamage } from './object-footer.ts'
 import { type OpenBackup, readRange } from './open-backup.ts'
 import { OpenTransactions } from './open-transactions.ts'
@@ -108,7 +108,7 @@ class ChunkCheck {
   }
 }
 
-const offsetsOf = (topicId: string, { partition, from, to }: RecordPiece): string =>
+const offsetsOf = (topicId: string, { partition, from, to }: ChunkRecordRange): string =>
   `offsets ${from} to ${to - 1} of ${topicId}-${partition}`
 
 async function contentOf(

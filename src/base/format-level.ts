@@ -12,7 +12,7 @@ export interface FeatureLevelRange {
  * The feature level that introduces each format. A level is frozen once any cluster may have reached it, so a new format needs a new
  * level.
  */
-export const Level = {
+export const FeatureLevel = {
   /** The formats of builds that predate feature levels (commit 4b2af65). */
   FIRST: 1,
   /** The metadata and each data directory record their feature level, so that a build that is too old exits or refuses to start. */
@@ -68,10 +68,10 @@ export const Level = {
   SHARE_PAUSES: 15,
 } as const
 
-export const KNOWN_LEVELS: FeatureLevelRange = { min: Level.FIRST, max: Level.LINK_REPORTS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.LINK_REPORTS }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
-export const LEVEL_FEATURE = 'chronik.version'
+export const CHRONIK_FEATURE_NAME = 'chronik.version'
 
 export const isLevelInRange = ({ min, max }: FeatureLevelRange, level: number): boolean => level >= min && level <= max
 

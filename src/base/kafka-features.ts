@@ -1,7 +1,7 @@
 // Kafka's own features (KIP-584), which clients and tools look for. They are derived from the feature level and never stored, because
 // older builds advertise every stored feature as supported, which would make a Java producer switch to a protocol that they lack.
 
-import { Level } from './format-level.ts'
+import { FeatureLevel } from './format-level.ts'
 
 export interface KafkaFeature {
   readonly name: string
@@ -11,9 +11,9 @@ export interface KafkaFeature {
 }
 
 export const KAFKA_FEATURES: readonly KafkaFeature[] = [
-  { name: 'transaction.version', version: 2, level: Level.TRANSACTIONS },
-  { name: 'group.version', version: 1, level: Level.CONSUMER_GROUPS },
-  { name: 'share.version', version: 2, level: Level.SHARE_GROUPS },
+  { name: 'transaction.version', version: 2, level: FeatureLevel.TRANSACTIONS },
+  { name: 'group.version', version: 1, level: FeatureLevel.CONSUMER_GROUPS },
+  { name: 'share.version', version: 2, level: FeatureLevel.SHARE_GROUPS },
 ]
 
 /** Returns the Kafka features that are enabled at a feature level. */

@@ -43,7 +43,7 @@ export interface LinkReport {
   readonly problems: readonly LinkProblemSummary[]
 }
 
-export interface SourceLinkProblem extends LinkProblemSummary {
+export interface LinkProblemWithSource extends LinkProblemSummary {
   readonly sourceClusterId: string
 }
 
@@ -72,7 +72,7 @@ export const linkReportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'sele
 export const isLinkReportLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean =>
   nowMs < reportedAtMs + leaseMs
 
-export const cutToLength = (text: string, lengthMax: number): string =>
+export const truncateWithEllipsis = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
 
 /**
@@ -85,7 +85,7 @@ export function summarizeLinkProblems(problems: readonly LinkProblem[]): LinkPro
       const own = problems.filter((one) => one.kind === kind && one.severity === severity)
       const general = own.filter(({ name }) => name === null)
       const groups = [general, own.filter(({ name }) => name !== null)].flatMap((some) => [
-        ...Map.groupBy(some, ({ message }) => cutToLength(message, TEXT_LENGTH_MAX)),
+        ...Map.groupBy(some, ({ message }) => truncateWithEllipsis(message, TEXT_LENGTH_MAX)),
       ])
       const others = groups.splice(MESSAGES_MAX).flatMap(([, same]) => same)
       if (others.length > 0) groups.push([OTHER_REASONS, others])
@@ -102,7 +102,7 @@ function leading(names: readonly string[], lengthMax: number): string[] {
   const kept: string[] = []
   let length = 0
   for (const name of names) {
-    const text = cutToLength(name, TEXT_LENGTH_MAX)
+    const text = truncateWithEllipsis(name, TEXT_LENGTH_MAX)
     length += text.length + 1
     if (length > lengthMax) break
     kept.push(text)
@@ -120,7 +120,7 @@ export function currentLinkProblems(
   reports: Iterable<LinkReport>,
   links: Iterable<Pick<TopicLink, 'phase' | 'sourceClusterId'>>,
   nowMs: number,
-): SourceLinkProblem[] {
+): LinkProblemWithSource[] {
   const sources = new Set<string>()
   for (const link of links) if (isLinked(link)) sources.add(link.sourceClusterId)
   return distinctLinkProblems(
@@ -129,17 +129,17 @@ export function currentLinkProblems(
 }
 
 /** Lists the problems in the reports, errors first. A problem that two links of one source both report is listed once. */
-export function distinctLinkProblems(reports: readonly LinkReport[]): SourceLinkProblem[] {
+export function distinctLinkProblems(reports: readonly LinkReport[]): LinkProblemWithSource[] {
   const all = reports.flatMap(({ sourceClusterId, problems }) =>
     problems.map((problem) => ({ sourceClusterId, ...problem })),
   )
   const distinct = new Map(all.map((problem) => [JSON.stringify(problem), problem]))
-  const rank = ({ severity }: SourceLinkProblem): number => Number(severity !== 'error')
+  const rank = ({ severity }: LinkProblemWithSource): number => Number(severity !== 'error')
   return [...distinct.values()].toSorted((a, b) => rank(a) - rank(b))
 }
 
 /** Returns the ids of the source clusters that have linked topics in `links` but no report in `reports`. */
-export function unreportedLinkSources(
+export function linkSourcesWithoutReport(
   links: readonly Pick<TopicLink, 'sourceClusterId'>[],
   reports: readonly LinkReport[],
 ): string[] {

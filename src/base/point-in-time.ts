@@ -9,7 +9,7 @@ export interface UserClock {
 }
 
 /** Milliseconds since the Unix epoch, or an error message. */
-export type PointInTime =
+export type TimeParseResult =
   | { readonly ok: true; readonly timeMs: number }
   | { readonly ok: false; readonly message: string }
 
@@ -20,7 +20,7 @@ const DAY_MS = 24 * HOUR_MS
 
 class DateParseError extends Error {}
 
-export function parsePointInTime(text: string, clock: UserClock): PointInTime {
+export function parsePointInTime(text: string, clock: UserClock): TimeParseResult {
   try {
     const timeMs =
       parseUnixTimestamp(text.trim()) ?? parseRelativeTime(text.trim(), clock) ?? parseCalendarDate(text, clock)

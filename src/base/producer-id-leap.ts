@@ -14,13 +14,13 @@ const LEAP = 2 ** 33
 const CLUSTER_SPACING = 100
 
 /** Producer ids from this value on are never assigned. They mark restored batches. */
-export const RETIRED_PRODUCER_IDS_FROM = 2 ** 52
+export const RESTORED_PRODUCER_ID_MIN = 2 ** 52
 
-/** The highest producer id that the allocator may skip to, which keeps it well below `RETIRED_PRODUCER_IDS_FROM`. */
+/** The highest producer id that the allocator may skip to, which keeps it well below `RESTORED_PRODUCER_ID_MIN`. */
 export const PRODUCER_ID_SKIP_MAX = 3 * 2 ** 50
 
 /** The lowest producer id that a cluster may assign. It is positive and derived pseudo-randomly from the cluster id. */
-export const producerIdFloor = (clusterId: string): number =>
+export const minProducerIdOfCluster = (clusterId: string): number =>
   1 + crc32c(new TextEncoder().encode(clusterId)) * CLUSTER_SPACING
 
 /**

@@ -26,7 +26,7 @@ export interface TierState {
 }
 
 /** A compare-and-set of a partition's `TierState`. It is rejected unless `before` is the current manifest. */
-export interface TierChange {
+export interface TierStateUpdate {
   readonly log: LogId
   /** The epoch of the leader that makes the change. */
   readonly epoch: LeaderEpoch

@@ -53,7 +53,7 @@ export interface PartitionLink {
   /** The source's most recent leader epochs, ascending. An epoch is stored here before its first batch is appended. */
   readonly epochs: readonly SourceEpoch[]
   /** A copied batch that serves as a fingerprint of the source's log. */
-  readonly anchor: BatchAnchor | null
+  readonly anchor: LinkBatchFingerprint | null
 }
 
 export interface SourceEpoch {
@@ -61,7 +61,7 @@ export interface SourceEpoch {
   readonly startOffset: number
 }
 
-export interface BatchAnchor {
+export interface LinkBatchFingerprint {
   readonly offset: number
   readonly crc: number
   readonly recordCount: number
@@ -74,10 +74,10 @@ export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500
 
 /** The prefix of a stop reason that is transient and clears automatically. */
-export const TRANSIENT_STOP_PREFIX = 'waiting: '
+export const TRANSIENT_STOP_REASON_PREFIX = 'waiting: '
 
 export const isLinkStoppedPermanently = ({ stopped }: PartitionLink): boolean =>
-  stopped !== null && !stopped.startsWith(TRANSIENT_STOP_PREFIX)
+  stopped !== null && !stopped.startsWith(TRANSIENT_STOP_REASON_PREFIX)
 
 export const initialPartitionLink = (index: number): PartitionLink => ({
   index,
@@ -100,8 +100,8 @@ export const isLinked = (link: Pick<TopicLink, 'phase'> | undefined): boolean =>
   link !== undefined && link.phase !== LinkPhase.promoted
 
 /** True for configs that control how this cluster stores a topic. A link sets them only at creation, and operators may change them. */
-export const isLocalConfig = (name: string): boolean =>
+export const isDestinationOwnedConfig = (name: string): boolean =>
   /^(chronik\.|remote\.|local\.retention\.)|\.throttled\.replicas$|^min\.insync\.replicas$/.test(name)
 
-export const linkedTopicMessage = (topic: string): string =>
+export const linkedTopicReadOnlyMessage = (topic: string): string =>
   `topic ${topic} is a read-only copy that a cluster link maintains: use the source cluster, or run "chronik link promote" first`

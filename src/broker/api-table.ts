@@ -8,7 +8,7 @@ import { membershipApis } from './api-tables/membership.ts'
 import { shareFetchApis } from './api-tables/share-fetch.ts'
 import { shareGroupApis } from './api-tables/share-group.ts'
 import { transactionApis } from './api-tables/transaction.ts'
-import { serveApi, type ServedApi } from './dispatcher.ts'
+import { defineServedApi, type ServedApi } from './dispatcher.ts'
 import { AlterClientQuotasHandler } from './handlers/alter-client-quotas.ts'
 import { AlterConfigsHandler } from './handlers/alter-configs.ts'
 import { AlterUserScramCredentialsHandler } from './handlers/alter-user-scram-credentials.ts'
@@ -69,9 +69,9 @@ const changedConfigs: PerResourcePermissions = { ...configs(alterConfigs), topic
 export function servedApis(services: Services): readonly ServedApi[] {
   const versions = new ApiVersionsHandler(services, () => advertised(table))
   const table: ApiTable = {
-    ApiVersions: serveApi(APIS.ApiVersions, versions, 'nothing'),
-    SaslHandshake: serveApi(APIS.SaslHandshake, new SaslHandshakeHandler(), 'nothing'),
-    SaslAuthenticate: serveApi(APIS.SaslAuthenticate, new SaslAuthenticateHandler(), 'nothing'),
+    ApiVersions: defineServedApi(APIS.ApiVersions, versions, 'nothing'),
+    SaslHandshake: defineServedApi(APIS.SaslHandshake, new SaslHandshakeHandler(), 'nothing'),
+    SaslAuthenticate: defineServedApi(APIS.SaslAuthenticate, new SaslAuthenticateHandler(), 'nothing'),
     ...recordApis(services),
     ...groupApis(services),
     ...topicApis(services),
@@ -89,27 +89,29 @@ export function servedApis(services: Services): readonly ServedApi[] {
 /** The APIs that producers and consumers use. */
 function recordApis(services: Services) {
   return {
-    Produce: serveApi(
+    Produce: defineServedApi(
       APIS.Produce,
       new ProduceHandler(services),
       { each: { topic: [write], transactionalId: [write] } },
       { minVersion: PRODUCE_VERSION_MIN },
     ),
-    Fetch: serveApi(APIS.Fetch, new FetchHandler(services), { each: { topic: [read] } }),
-    ListOffsets: serveApi(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
-    Metadata: serveApi(APIS.Metadata, new MetadataHandler(services), {
+    Fetch: defineServedApi(APIS.Fetch, new FetchHandler(services), { each: { topic: [read] } }),
+    ListOffsets: defineServedApi(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
+    Metadata: defineServedApi(APIS.Metadata, new MetadataHandler(services), {
       each: { topic: [describe, create], cluster: [describe, create] },
     }),
-    DescribeTopicPartitions: serveApi(APIS.DescribeTopicPartitions, new DescribeTopicPartitionsHandler(services), {
-      each: { topic: [describe] },
-    }),
-    InitProducerId: serveApi(APIS.InitProducerId, new InitProducerIdHandler(services), {
+    DescribeTopicPartitions: defineServedApi(
+      APIS.DescribeTopicPartitions,
+      new DescribeTopicPartitionsHandler(services),
+      { each: { topic: [describe] } },
+    ),
+    InitProducerId: defineServedApi(APIS.InitProducerId, new InitProducerIdHandler(services), {
       each: { transactionalId: [write], topic: [write], cluster: [idempotentWrite] },
     }),
-    OffsetForLeaderEpoch: serveApi(APIS.OffsetForLeaderEpoch, new OffsetForLeaderEpochHandler(services), {
+    OffsetForLeaderEpoch: defineServedApi(APIS.OffsetForLeaderEpoch, new OffsetForLeaderEpochHandler(services), {
       each: { topic: [describe], cluster: [clusterAction] },
     }),
-    FindCoordinator: serveApi(APIS.FindCoordinator, new FindCoordinatorHandler(services), {
+    FindCoordinator: defineServedApi(APIS.FindCoordinator, new FindCoordinatorHandler(services), {
       each: { group: [describe], transactionalId: [describe] },
     }),
   } satisfies Partial<ApiTable>
@@ -118,40 +120,48 @@ function recordApis(services: Services) {
 function groupApis(services: Services) {
   const groups = groupApiHandlers(services)
   return {
-    OffsetCommit: serveApi(APIS.OffsetCommit, groups.offsetCommit, { each: { group: [read], topic: [read] } }),
-    OffsetFetch: serveApi(APIS.OffsetFetch, groups.offsetFetch, { each: { group: [describe], topic: [describe] } }),
-    JoinGroup: serveApi(APIS.JoinGroup, groups.joinGroup, { each: { group: [read] } }),
-    Heartbeat: serveApi(APIS.Heartbeat, groups.heartbeat, { each: { group: [read] } }),
-    LeaveGroup: serveApi(APIS.LeaveGroup, groups.leaveGroup, { each: { group: [read] } }),
-    SyncGroup: serveApi(APIS.SyncGroup, groups.syncGroup, { each: { group: [read] } }),
-    DescribeGroups: serveApi(APIS.DescribeGroups, groups.describeGroups, { each: { group: [describe] } }),
-    ListGroups: serveApi(APIS.ListGroups, groups.listGroups, { each: { group: [describe], cluster: [describe] } }),
-    DeleteGroups: serveApi(APIS.DeleteGroups, groups.deleteGroups, { each: { group: [remove] } }),
-    OffsetDelete: serveApi(APIS.OffsetDelete, groups.offsetDelete, { each: { group: [remove], topic: [read] } }),
+    OffsetCommit: defineServedApi(APIS.OffsetCommit, groups.offsetCommit, { each: { group: [read], topic: [read] } }),
+    OffsetFetch: defineServedApi(APIS.OffsetFetch, groups.offsetFetch, {
+      each: { group: [describe], topic: [describe] },
+    }),
+    JoinGroup: defineServedApi(APIS.JoinGroup, groups.joinGroup, { each: { group: [read] } }),
+    Heartbeat: defineServedApi(APIS.Heartbeat, groups.heartbeat, { each: { group: [read] } }),
+    LeaveGroup: defineServedApi(APIS.LeaveGroup, groups.leaveGroup, { each: { group: [read] } }),
+    SyncGroup: defineServedApi(APIS.SyncGroup, groups.syncGroup, { each: { group: [read] } }),
+    DescribeGroups: defineServedApi(APIS.DescribeGroups, groups.describeGroups, { each: { group: [describe] } }),
+    ListGroups: defineServedApi(APIS.ListGroups, groups.listGroups, {
+      each: { group: [describe], cluster: [describe] },
+    }),
+    DeleteGroups: defineServedApi(APIS.DeleteGroups, groups.deleteGroups, { each: { group: [remove] } }),
+    OffsetDelete: defineServedApi(APIS.OffsetDelete, groups.offsetDelete, { each: { group: [remove], topic: [read] } }),
   } satisfies Partial<ApiTable>
 }
 
 /** Topic administration and configs. */
 function topicApis(services: Services) {
   return {
-    CreateTopics: serveApi(APIS.CreateTopics, new CreateTopicsHandler(services), {
+    CreateTopics: defineServedApi(APIS.CreateTopics, new CreateTopicsHandler(services), {
       each: { topic: [create, describeConfigs], cluster: [create] },
     }),
-    DeleteTopics: serveApi(APIS.DeleteTopics, new DeleteTopicsHandler(services), {
+    DeleteTopics: defineServedApi(APIS.DeleteTopics, new DeleteTopicsHandler(services), {
       each: { topic: [remove, describe], cluster: [remove] },
     }),
-    DeleteRecords: serveApi(APIS.DeleteRecords, new DeleteRecordsHandler(services), { each: { topic: [remove] } }),
-    CreatePartitions: serveApi(APIS.CreatePartitions, new CreatePartitionsHandler(services), {
+    DeleteRecords: defineServedApi(APIS.DeleteRecords, new DeleteRecordsHandler(services), {
+      each: { topic: [remove] },
+    }),
+    CreatePartitions: defineServedApi(APIS.CreatePartitions, new CreatePartitionsHandler(services), {
       each: { topic: [alter] },
     }),
-    DescribeConfigs: serveApi(APIS.DescribeConfigs, new DescribeConfigsHandler(services), {
+    DescribeConfigs: defineServedApi(APIS.DescribeConfigs, new DescribeConfigsHandler(services), {
       each: configs(describeConfigs),
     }),
-    AlterConfigs: serveApi(APIS.AlterConfigs, new AlterConfigsHandler(services), { each: changedConfigs }),
-    IncrementalAlterConfigs: serveApi(APIS.IncrementalAlterConfigs, new IncrementalAlterConfigsHandler(services), {
-      each: changedConfigs,
-    }),
-    ListConfigResources: serveApi(APIS.ListConfigResources, new ListConfigResourcesHandler(services), {
+    AlterConfigs: defineServedApi(APIS.AlterConfigs, new AlterConfigsHandler(services), { each: changedConfigs }),
+    IncrementalAlterConfigs: defineServedApi(
+      APIS.IncrementalAlterConfigs,
+      new IncrementalAlterConfigsHandler(services),
+      { each: changedConfigs },
+    ),
+    ListConfigResources: defineServedApi(APIS.ListConfigResources, new ListConfigResourcesHandler(services), {
       request: describeConfigs,
     }),
   } satisfies Partial<ApiTable>
@@ -159,33 +169,33 @@ function topicApis(services: Services) {
 
 function clusterApis(services: Services) {
   return {
-    DescribeAcls: serveApi(APIS.DescribeAcls, new DescribeAclsHandler(services), { request: describe }),
-    CreateAcls: serveApi(APIS.CreateAcls, new CreateAclsHandler(services), { request: alter }),
-    DeleteAcls: serveApi(APIS.DeleteAcls, new DeleteAclsHandler(services), { request: alter }),
-    DescribeLogDirs: serveApi(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), { request: describe }),
-    ElectLeaders: serveApi(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
-    DescribeClientQuotas: serveApi(APIS.DescribeClientQuotas, new DescribeClientQuotasHandler(services), {
+    DescribeAcls: defineServedApi(APIS.DescribeAcls, new DescribeAclsHandler(services), { request: describe }),
+    CreateAcls: defineServedApi(APIS.CreateAcls, new CreateAclsHandler(services), { request: alter }),
+    DeleteAcls: defineServedApi(APIS.DeleteAcls, new DeleteAclsHandler(services), { request: alter }),
+    DescribeLogDirs: defineServedApi(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), { request: describe }),
+    ElectLeaders: defineServedApi(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
+    DescribeClientQuotas: defineServedApi(APIS.DescribeClientQuotas, new DescribeClientQuotasHandler(services), {
       request: describeConfigs,
     }),
-    AlterClientQuotas: serveApi(APIS.AlterClientQuotas, new AlterClientQuotasHandler(services), {
+    AlterClientQuotas: defineServedApi(APIS.AlterClientQuotas, new AlterClientQuotasHandler(services), {
       request: alterConfigs,
     }),
-    DescribeUserScramCredentials: serveApi(
+    DescribeUserScramCredentials: defineServedApi(
       APIS.DescribeUserScramCredentials,
       new DescribeUserScramCredentialsHandler(services),
       { request: describe },
     ),
-    AlterUserScramCredentials: serveApi(
+    AlterUserScramCredentials: defineServedApi(
       APIS.AlterUserScramCredentials,
       new AlterUserScramCredentialsHandler(services),
       { request: alter },
     ),
-    DescribeQuorum: serveApi(APIS.DescribeQuorum, new DescribeQuorumHandler(services), { request: describe }),
-    UpdateFeatures: serveApi(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), { request: alter }),
-    DescribeCluster: serveApi(APIS.DescribeCluster, new DescribeClusterHandler(services), {
+    DescribeQuorum: defineServedApi(APIS.DescribeQuorum, new DescribeQuorumHandler(services), { request: describe }),
+    UpdateFeatures: defineServedApi(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), { request: alter }),
+    DescribeCluster: defineServedApi(APIS.DescribeCluster, new DescribeClusterHandler(services), {
       each: { cluster: [describe] },
     }),
-    DescribeProducers: serveApi(APIS.DescribeProducers, new DescribeProducersHandler(services), {
+    DescribeProducers: defineServedApi(APIS.DescribeProducers, new DescribeProducersHandler(services), {
       each: { topic: [read] },
     }),
   } satisfies Partial<ApiTable>
@@ -194,14 +204,24 @@ function clusterApis(services: Services) {
 /** Operations on a principal's own tokens need no ACL. */
 function tokenApis(services: Services) {
   return {
-    CreateDelegationToken: serveApi(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {
+    CreateDelegationToken: defineServedApi(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {
       each: { user: [AclOperation.createTokens] },
     }),
-    RenewDelegationToken: serveApi(APIS.RenewDelegationToken, new RenewDelegationTokenHandler(services), 'nothing'),
-    ExpireDelegationToken: serveApi(APIS.ExpireDelegationToken, new ExpireDelegationTokenHandler(services), 'nothing'),
-    DescribeDelegationToken: serveApi(APIS.DescribeDelegationToken, new DescribeDelegationTokenHandler(services), {
-      each: { delegationToken: [describe], user: [AclOperation.describeTokens] },
-    }),
+    RenewDelegationToken: defineServedApi(
+      APIS.RenewDelegationToken,
+      new RenewDelegationTokenHandler(services),
+      'nothing',
+    ),
+    ExpireDelegationToken: defineServedApi(
+      APIS.ExpireDelegationToken,
+      new ExpireDelegationTokenHandler(services),
+      'nothing',
+    ),
+    DescribeDelegationToken: defineServedApi(
+      APIS.DescribeDelegationToken,
+      new DescribeDelegationTokenHandler(services),
+      { each: { delegationToken: [describe], user: [AclOperation.describeTokens] } },
+    ),
   } satisfies Partial<ApiTable>
 }
 

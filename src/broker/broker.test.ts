@@ -7,7 +7,7 @@ import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { batchOf, fetchRequest, fetchValues, produce, produceRequest, rigFor, valuesIn } from './testing/requests.ts'
-import { awaitFollowers } from './testing/rig.ts'
+import { simulateStalledFollowers } from './testing/rig.ts'
 
 test('ApiVersions lists the served APIs; an unknown version gets a version 0 response', async (t) => {
   const rig = await rigFor(t)
@@ -114,7 +114,7 @@ test('a produce whose commit takes too long times out', async (t) => {
   const client = await rig.connect()
   await rig.createTopic('slow', { configs: { 'min.insync.replicas': '1' } })
   const log = rig.host.get(rig.broker.partitions.get('slow', 0)!.log.id)!
-  awaitFollowers(log)
+  simulateStalledFollowers(log)
   const answer = await produce(client, 'slow', batchOf(['a']), { timeoutMs: 30 })
   assert.equal(answer.errorCode, ErrorCode.REQUEST_TIMED_OUT)
   assert.equal(rig.broker.stats().waiting, 0)
@@ -125,7 +125,7 @@ test('on timeout, the partitions that have committed are reported as successful'
   const client = await rig.connect()
   await rig.createTopic('both', { partitions: 2, configs: { 'min.insync.replicas': '1' } })
   const slow = rig.host.get(rig.broker.partitions.get('both', 1)!.log.id)!
-  awaitFollowers(slow)
+  simulateStalledFollowers(slow)
   const request = produceRequest('both', batchOf(['a']), { timeoutMs: 30 })
   request.topicData[0]!.partitionData.push({ index: 1, records: batchOf(['b']) })
   const { responses } = await client.send(APIS.Produce, 9, request)

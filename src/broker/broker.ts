@@ -28,20 +28,20 @@ import { Dispatcher } from './dispatcher.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { Housekeeping } from './housekeeping.ts'
 import type { ListenerEncryption } from './listener-encryption.ts'
-import { LeaderBalance } from './leader-balance.ts'
+import { LeaderBalancer } from './leader-balance.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
 import { ListenerLogins } from './login/listener-logins.ts'
 import { createLoginFactory } from './login/logins.ts'
 import { openRegistry } from './open-registry.ts'
-import { openShare, notifyShareOfMetadataChange } from './open-share.ts'
-import { PasswordChecks } from './login/password-checks.ts'
+import { createShareManager, notifyShareOfMetadataChange } from './open-share.ts'
+import { PasswordVerifier } from './login/password-checks.ts'
 import { RevokedSessionCloser } from './login/revocations.ts'
-import { endsRestore, openTransactions } from './open-transactions.ts'
-import { type RemoteLogOf, Partitions } from './partitions.ts'
+import { completesTopicRestore, openTransactions } from './open-transactions.ts'
+import { type RemoteLogFactory, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
-import { type RequestBudgets, requestBudgets } from './connection/request-budget.ts'
+import { type RequestBudgets, createRequestBudgets } from './connection/request-budget.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
 import { TokenSecrets } from './token-secrets.ts'
@@ -67,7 +67,7 @@ export interface BrokerOptions {
   /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
-  readonly olderRecordsOf?: RemoteLogOf | undefined
+  readonly olderRecordsOf?: RemoteLogFactory | undefined
   /** Absent: no metrics are collected. */
   readonly metrics?: Metrics | undefined
 }
@@ -90,7 +90,7 @@ export class Broker {
   /** Partition leadership as this node sees it. */
   readonly cluster: ClusterView
   /** Verifies passwords one at a time, whichever interface they arrive on. */
-  readonly passwords: PasswordChecks
+  readonly passwords: PasswordVerifier
   readonly transactions: TransactionCoordinator
   readonly #services: Services
   readonly #listeners: readonly ClientListener[]
@@ -98,7 +98,7 @@ export class Broker {
   readonly #internalListener: ClientListener
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
-  readonly #balance: LeaderBalance
+  readonly #balance: LeaderBalancer
   readonly #logins: ListenerLogins
   readonly #revocations: RevokedSessionCloser
   readonly #budgets: RequestBudgets
@@ -114,9 +114,9 @@ export class Broker {
     this.transactions = this.#services.transactions
     this.share = this.#services.share
     this.registry = this.#services.registry
-    this.#balance = new LeaderBalance({ env, host, metadata: controller })
+    this.#balance = new LeaderBalancer({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
-    this.#budgets = requestBudgets(config['chronik.inflight.bytes.max'])
+    this.#budgets = createRequestBudgets(config['chronik.inflight.bytes.max'])
     const apis = [...servedApis(this.#services), ...linkApis(this.#services)]
     const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
     const dispatcher = new Dispatcher({ apis, authorizer, log: env.log, metrics: counting })
@@ -147,7 +147,7 @@ export class Broker {
     }
     this.#logins = new ListenerLogins(env, controller)
     const users = () => controller.image
-    this.passwords = new PasswordChecks(env, users)
+    this.passwords = new PasswordVerifier(env, users)
     const logins = {
       env,
       users,
@@ -183,7 +183,7 @@ export class Broker {
     this.#stopListening = this.#services.controller.onChange((change) => {
       this.#services.fetchSessions.onMetadataChanged()
       if (change.brokerConfigsChanged) this.#housekeeping.configsChanged()
-      if (endsRestore(change)) this.transactions.checkLocalOrphans()
+      if (completesTopicRestore(change)) this.transactions.checkLocalOrphans()
       if (change.clientQuotasChanged) this.#throttling.changed()
       // A waiting fetch may have lost its Read ACL. End it, so that the next fetch is authorized again.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
@@ -291,7 +291,7 @@ function openServices(
     partitions,
     cluster,
     ...waits,
-    share: openShare({ ...options, ...waits, partitions, cluster }),
+    share: createShareManager({ ...options, ...waits, partitions, cluster }),
     registry: openRegistry({ ...options, partitions }),
     fetchSessions: new FetchSessions({
       clock: env.clock,

@@ -13,7 +13,7 @@ import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/leader/in-sync.ts'
 import type { LogHost } from '../replicated-log/replicated-log.ts'
-import { VoterChangeElections } from './switching-partitions.ts'
+import { VoterChangeElectionTracker } from './switching-partitions.ts'
 
 export interface NodeAddress {
   readonly nodeId: number
@@ -33,7 +33,7 @@ const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
 export class ClusterView {
   readonly nodeId: NodeId
   readonly metadata: MetadataView
-  readonly switching: VoterChangeElections
+  readonly switching: VoterChangeElectionTracker
   readonly #host: LogHost
 
   constructor(options: {
@@ -45,7 +45,7 @@ export class ClusterView {
     this.nodeId = options.nodeId
     this.metadata = options.metadata
     this.#host = options.host
-    this.switching = new VoterChangeElections(options.clock, (node) => this.isUp(node))
+    this.switching = new VoterChangeElectionTracker(options.clock, (node) => this.isUp(node))
   }
 
   /** The nodes to advertise to clients of this listener, sorted by id. */

@@ -15,7 +15,7 @@ import { encodeResponse } from '../protocol/requests.ts'
 import { allowsOnCluster, type Authorizer } from '../security/authorizer.ts'
 import type { RequiredPermissions } from '../security/acl-operations.ts'
 import {
-  Accepted,
+  AcceptedRequest,
   CLOSE_CONNECTION,
   NO_REPLY,
   type HandlerReturn,
@@ -24,7 +24,7 @@ import {
 } from './handler.ts'
 import type { ConnectionQuotas } from './quotas/client-quotas.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
-import type { CountedRequest, RequestMetrics } from './request-metrics.ts'
+import type { RequestMetricsRecorder, RequestMetrics } from './request-metrics.ts'
 import { isRedirect } from './connection/misrouted-client.ts'
 
 /** What the connection does once all earlier responses have been written. */
@@ -49,7 +49,7 @@ export interface HandlerResult {
 
 export interface DispatchResult extends HandlerResult {
   /** Undefined if metrics are disabled. */
-  readonly counted: CountedRequest | undefined
+  readonly counted: RequestMetricsRecorder | undefined
 }
 
 interface DispatchHooks {
@@ -127,10 +127,10 @@ interface ApiSchemas<Request, Response> {
  */
 const NON_PRODUCE_REQUEST_BYTES_MAX = 8 * 1024 * 1024
 
-export const NO_ANSWER: ConnectionReply = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }
-const CLOSE: ConnectionReply = { ...NO_ANSWER, kind: 'close' }
+export const EMPTY_CONNECTION_REPLY: ConnectionReply = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }
+const CLOSE: ConnectionReply = { ...EMPTY_CONNECTION_REPLY, kind: 'close' }
 
-export function serveApi<Request, Response>(
+export function defineServedApi<Request, Response>(
   api: ApiSchemas<Request, Response>,
   handler: ApiHandler<Request, Response>,
   needs: RequiredPermissions,
@@ -154,7 +154,7 @@ export function serveApi<Request, Response>(
       const { version, charge } = context
       const request = api.request.read(body, version)
       const encode = (outcome: HandlerOutcome<Response>): ConnectionReply => {
-        if (outcome === NO_REPLY) return NO_ANSWER
+        if (outcome === NO_REPLY) return EMPTY_CONNECTION_REPLY
         if (outcome === CLOSE_CONNECTION) return CLOSE
         if (errors.length > 0) errors.length = 0
         findErrors(outcome, note)
@@ -185,7 +185,7 @@ export function serveApi<Request, Response>(
           return { answer: answer(handler.failed(request, refused, context)), accepted: true }
         }
         const handled = handler.handle(context, request)
-        const accepted = handled instanceof Accepted
+        const accepted = handled instanceof AcceptedRequest
         if (!accepted && !(handled instanceof Promise)) {
           return { answer: answer(handled), accepted: true }
         }
@@ -195,7 +195,7 @@ export function serveApi<Request, Response>(
         if (accepted) handled.onceCompleted(complete, failed)
         else {
           void handled.then((late) => {
-            if (!(late instanceof Accepted)) return complete(late)
+            if (!(late instanceof AcceptedRequest)) return complete(late)
             late.onceCompleted(complete, failed)
             return onAccepted?.()
           }, failed)
@@ -217,7 +217,7 @@ function encodeWithThrottle<Response>(
   if (outcome === CLOSE_CONNECTION) return CLOSE
   charge.resume()
   const throttleMs = charge.settle({ hasResponse: outcome !== NO_REPLY })
-  if (outcome === NO_REPLY) return { ...NO_ANSWER, throttleMs }
+  if (outcome === NO_REPLY) return { ...EMPTY_CONNECTION_REPLY, throttleMs }
   // Nearly every response has `throttleTimeMs`; the codec ignores it in the others.
   const answer = encode(throttleMs === 0 ? outcome : { ...outcome, throttleTimeMs: throttleMs })
   charge.end()

@@ -7,7 +7,7 @@ import { API_VERSIONS_KEY } from '../protocol/api-keys.ts'
 import { APIS } from '../protocol/apis.ts'
 import type { AnyApi } from '../protocol/message.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
-import { generateRandomMessage, type Values } from '../protocol/testing/generate.ts'
+import { generateRandomMessage, type GeneratedStruct } from '../protocol/testing/generate.ts'
 import { mulberry32, type Random } from '../protocol/testing/random.ts'
 import { openRig } from './testing/rig.ts'
 
@@ -20,7 +20,7 @@ const PRODUCE_VERSION_MIN = 3
 function withRealNames(value: unknown, random: Random, real: { name: string; id: string }): unknown {
   if (Array.isArray(value)) return value.map((item) => withRealNames(item, random, real))
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value
-  const out: Values = {}
+  const out: GeneratedStruct = {}
   for (const [key, item] of Object.entries(value)) {
     const often = random() < 0.7
     if (often && ['name', 'topic', 'topicName', 'resourceName'].includes(key)) out[key] = real.name
@@ -33,7 +33,7 @@ function withRealNames(value: unknown, random: Random, real: { name: string; id:
 }
 
 /** Overrides fields that would make the broker wait, send no response or work for long. Other tests cover those. */
-function tamed(api: AnyApi, request: Values): Values {
+function tamed(api: AnyApi, request: GeneratedStruct): GeneratedStruct {
   if (api === APIS.Produce) return { ...request, acks: -1, timeoutMs: 100 }
   if (api === APIS.Fetch || api === APIS.ShareFetch) return { ...request, maxWaitMs: 0 }
   if (api === APIS.ApiVersions) return { ...request, clientSoftwareName: 'a' }
@@ -55,8 +55,8 @@ test('every API responds to random requests of every version', async (t) => {
       for (let i = 0; i < REQUESTS_PER_VERSION; i++) {
         if (!rig.controller.image.topics.has('real')) await rig.createTopic('real')
         const { name, id } = rig.controller.image.topics.get('real')!
-        const generated = generateRandomMessage(api.request, version, random, SIZE) as Values
-        const named = withRealNames(generated, random, { name, id }) as Values
+        const generated = generateRandomMessage(api.request, version, random, SIZE) as GeneratedStruct
+        const named = withRealNames(generated, random, { name, id }) as GeneratedStruct
         const correlationId = 1000 + answers
         const header = { correlationId, clientId: 'random' }
         const frame = encodeRequest(api, version, header, tamed(api, named))
@@ -102,7 +102,7 @@ test('a handler failure produces an error response in every version', async (t) 
       for (let i = 0; i < 3; i++) {
         const request = tamed(
           api,
-          generateRandomMessage(api.request, version, random, { ...SIZE, arrayMin: 1 }) as Values,
+          generateRandomMessage(api.request, version, random, { ...SIZE, arrayMin: 1 }) as GeneratedStruct,
         )
         failing = true
         const header = { correlationId: ++correlationId, clientId: 'random' }

@@ -8,7 +8,10 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { LogHost } from '../replicated-log/replicated-log.ts'
 
-export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'leaderOf' | 'get'>): GroupMetadataPort {
+export function createGroupMetadataPort(
+  controller: MetadataView,
+  host: Pick<LogHost, 'leaderOf' | 'get'>,
+): GroupMetadataPort {
   const topic = (name: string) => controller.image.topics.get(name)
   let changed = controller.image
   return {

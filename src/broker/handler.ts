@@ -20,7 +20,7 @@ type Completion<Response> = (
 ) => void
 
 /** A request that is accepted and will complete later. The connection's next request may start. */
-export class Accepted<Response> {
+export class AcceptedRequest<Response> {
   readonly onceCompleted: Completion<Response>
   constructor(onceCompleted: Completion<Response>) {
     this.onceCompleted = onceCompleted
@@ -28,13 +28,13 @@ export class Accepted<Response> {
 }
 
 /**
- * A handler's result. A promise blocks the connection's next request until it resolves, as in Kafka. It may resolve to `Accepted` if
+ * A handler's result. A promise blocks the connection's next request until it resolves, as in Kafka. It may resolve to `AcceptedRequest` if
  * the request has to wait before it can be accepted.
  */
 export type HandlerReturn<Response> =
   | HandlerOutcome<Response>
-  | Promise<HandlerOutcome<Response> | Accepted<Response>>
-  | Accepted<Response>
+  | Promise<HandlerOutcome<Response> | AcceptedRequest<Response>>
+  | AcceptedRequest<Response>
 
 /** The client, connection and API version of a request. */
 export interface RequestContext extends Requester {

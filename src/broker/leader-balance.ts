@@ -4,7 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
-import { groupOf } from '../controller/reassignment/groups.ts'
+import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
 import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
@@ -14,20 +14,20 @@ const CONCURRENT_TRANSFERS_MAX = 4
 /** Most logs need no transfer and finish at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
 
-export interface LeaderBalanceOptions {
+export interface LeaderBalancerOptions {
   readonly env: { readonly timers: Timers; readonly log: Logger }
   readonly host: LogHost
   readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'onChange'>
 }
 
-export class LeaderBalance {
-  readonly #options: LeaderBalanceOptions
+export class LeaderBalancer {
+  readonly #options: LeaderBalancerOptions
   #stopListening: (() => void) | undefined
   #timer: Timer | undefined
   #checking = false
   #closed = false
 
-  constructor(options: LeaderBalanceOptions) {
+  constructor(options: LeaderBalancerOptions) {
     this.#options = options
   }
 
@@ -100,7 +100,7 @@ export class LeaderBalance {
     if (log.id === METADATA_LOG_ID) return []
     if (!metadata.brokerConfigs()['auto.leader.rebalance.enable']) return []
     // Take the preferred replica from the metadata, because a reassignment can reorder replicas without changing the Raft configuration.
-    const group = groupOf(metadata.image, log.id)
+    const group = raftMembershipOf(metadata.image, log.id)
     if (group === undefined || group.reassignment !== undefined) return []
     const preferred = group.voters[0]?.nodeId
     if (preferred === host.nodeId) return []

@@ -1,6 +1,6 @@
 // Connects the schema registry to this node's metadata, partitions and RPCs.
 
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import { internalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
@@ -40,8 +40,8 @@ function registryCluster({ host, controller }: Parts): RegistryCluster {
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     createTopic: async () => {
       const { image } = controller
-      if (levelOf(image) < Level.SCHEMA_REGISTRY) {
-        return `The schema registry needs ${LEVEL_FEATURE} ${Level.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
+      if (levelOf(image) < FeatureLevel.SCHEMA_REGISTRY) {
+        return `The schema registry needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
       }
       if (image.topics.get(SCHEMAS_TOPIC)?.isInternal === false) {
         return `The schema registry needs the topic name ${SCHEMAS_TOPIC}, which a user's topic has.`

@@ -13,14 +13,14 @@ import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
 import { PartitionShareSource, type ShareSourceServices } from './share-source.ts'
 
-export interface OpenShareOptions
+export interface CreateShareManagerOptions
   extends ShareSourceServices, Pick<Services, 'env' | 'host' | 'controller' | 'longPolls'> {
   readonly calls?: ShareCluster['calls']
   readonly metrics?: Metrics | undefined
 }
 
 /** Creates the share manager. Call this before the partitions are opened, so that its coordinator receives the state topic's replicas. */
-export function openShare(options: OpenShareOptions): ShareManager {
+export function createShareManager(options: CreateShareManagerOptions): ShareManager {
   const { env, longPolls, metrics, partitions } = options
   const share = new ShareManager({
     env,
@@ -40,7 +40,7 @@ export function notifyShareOfMetadataChange(share: ShareManager, change: Metadat
   if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
 }
 
-function shareCluster(options: OpenShareOptions): ShareCluster {
+function shareCluster(options: CreateShareManagerOptions): ShareCluster {
   const { controller, host, partitions, calls } = options
   const describe = (topic: TopicImage | undefined): ShareTopic | undefined => {
     if (topic === undefined) return undefined

@@ -1,6 +1,6 @@
 // Connects the transaction coordinator to this node's metadata, partitions and RPCs.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import { internalTopic } from '../controller/internal-topics.ts'
@@ -15,7 +15,7 @@ import {
 import { groupPartition } from '../groups/group-partition.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { LocalParticipant, TransactionCluster } from '../transactions/transaction-cluster.ts'
+import type { LocalTransactionalPartition, TransactionCluster } from '../transactions/transaction-cluster.ts'
 import { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
@@ -36,7 +36,7 @@ export function openTransactions(parts: Parts): TransactionCoordinator {
 }
 
 /** True if the change completes a topic's restore, which may leave open transactions that no coordinator knows of. */
-export function endsRestore({ before, topicsChanged }: MetadataChange): boolean {
+export function completesTopicRestore({ before, topicsChanged }: MetadataChange): boolean {
   return topicsChanged.some((topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic))
 }
 
@@ -51,7 +51,7 @@ function transactionCluster(parts: Parts): TransactionCluster {
     nodeId: host.nodeId,
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
-    isEnabled: () => levelOf(controller.image) >= Level.TRANSACTIONS,
+    isEnabled: () => levelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     statePartitionCount: () => stateTopic()?.partitions.length,
     // Kafka hashes transactional ids as it hashes group ids.
@@ -86,7 +86,7 @@ function transactionCluster(parts: Parts): TransactionCluster {
   }
 }
 
-function participantOf(partition: Partition): LocalParticipant {
+function participantOf(partition: Partition): LocalTransactionalPartition {
   const { topic, topicId, index, isReadOnly, transactions, log } = partition
   return { topic, topicId, index, isReadOnly, transactions, isLeader: log.role.kind === 'leader' }
 }

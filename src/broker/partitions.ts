@@ -4,7 +4,7 @@
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { stackOfError } from '../base/error-text.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
   directoryOf,
@@ -44,7 +44,7 @@ interface LocalTopic {
 }
 
 /** Returns the tiered storage part of a log, which holds the records that are no longer on local disk. */
-export type RemoteLogOf = (log: ReplicatedLog) => RemoteLog
+export type RemoteLogFactory = (log: ReplicatedLog) => RemoteLog
 
 /** A coordinator, which keeps its state in the replicas of an internal topic that are on this node. */
 export interface InternalTopicOwner {
@@ -60,7 +60,7 @@ export interface PartitionsOptions {
   /** Notified of the local `__consumer_offsets` partitions and of deleted topics. */
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
-  readonly olderRecordsOf?: RemoteLogOf | undefined
+  readonly olderRecordsOf?: RemoteLogFactory | undefined
 }
 
 export class Partitions {
@@ -69,7 +69,7 @@ export class Partitions {
   readonly #host: LogHost
   readonly #metadata: MetadataView
   readonly #groups: PartitionsOptions['groups']
-  readonly #remoteLogOf: RemoteLogOf | undefined
+  readonly #remoteLogOf: RemoteLogFactory | undefined
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
@@ -285,7 +285,7 @@ export class Partitions {
     try {
       // Removal writes a tombstone, which needs this feature level. The data directory reaches it shortly after the metadata, so
       // retry later.
-      if (this.#host.formatLevel < Level.MEMBERSHIP) return this.#reconcileLater(topic, index)
+      if (this.#host.formatLevel < FeatureLevel.MEMBERSHIP) return this.#reconcileLater(topic, index)
       await this.#logChanges.run(() => this.#removeIfProven(topic, index))
     } catch (error) {
       this.#logFailure('a moved replica could not be deleted; retrying', topic.image, index, error)

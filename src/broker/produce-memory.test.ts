@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { batchOf, produce, rigFor } from './testing/requests.ts'
-import { awaitFollowers } from './testing/rig.ts'
+import { simulateStalledFollowers } from './testing/rig.ts'
 
 const MIB = 1024 * 1024
 
@@ -16,7 +16,7 @@ test('a timed-out produce releases its bytes although its commit is still pendin
   const rig = await rigFor(t)
   await rig.createTopic('topic', { configs: { 'min.insync.replicas': '1' } })
   const log = rig.host.get(rig.broker.partitions.get('topic', 0)!.log.id)!
-  awaitFollowers(log)
+  simulateStalledFollowers(log)
   const client = await rig.connect()
   const producer = { producerId: 5, producerEpoch: 0, baseSequence: 0 }
   const batch = batchOf(['x'.repeat(1_000_000)], { producer })

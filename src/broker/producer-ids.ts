@@ -3,7 +3,7 @@
 
 import type { ControllerCommands } from '../controller/command-table.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
-import { isProducerIdBlockStale, producerIdFloor, PRODUCER_ID_SKIP_MAX } from '../base/producer-id-leap.ts'
+import { isProducerIdBlockStale, minProducerIdOfCluster, PRODUCER_ID_SKIP_MAX } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
 export type ProducerIdResult =
@@ -45,7 +45,7 @@ export class ProducerIds {
   async #allocate(): Promise<ErrorCode> {
     try {
       // Start above a minimum derived from the cluster id, because producers of a previous, lost cluster may still be using its ids.
-      const usedBelow = producerIdFloor(this.#controller.image.clusterId)
+      const usedBelow = minProducerIdOfCluster(this.#controller.image.clusterId)
       const { errorCode, first, count } = await this.#controller.allocateProducerIds({ usedBelow })
       // Whatever the cause, return this code, as Kafka does, because clients retry it. On COORDINATOR_NOT_AVAILABLE a Java producer
       // would look up the coordinator of its null transactional id, which throws in its sender thread.

@@ -4,7 +4,7 @@
 import { assert } from '../base/assert.ts'
 import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import { PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { errorName } from '../protocol/error-codes.ts'
@@ -75,10 +75,10 @@ export class RequestMetrics {
   }
 
   /** Call when a request starts. `bytes` is the size of its frame. */
-  begin(key: number, request: { readonly bytes: number; readonly arrivedMs: number }): CountedRequest {
+  begin(key: number, request: { readonly bytes: number; readonly arrivedMs: number }): RequestMetricsRecorder {
     const api = this.#byApi.get(key)
     assert(api !== undefined, 'every served API is counted')
-    return new CountedRequest(api, request, this.#timesOf(api, request.arrivedMs))
+    return new RequestMetricsRecorder(api, request, this.#timesOf(api, request.arrivedMs))
   }
 
   #timesOf({ stages }: ApiMetrics, arrivedMs: number): StageTimes | undefined {
@@ -91,11 +91,11 @@ export class RequestMetrics {
 }
 
 interface Families {
-  readonly requests: LabelledInstruments<Counter>
-  readonly requestBytes: LabelledInstruments<Counter>
-  readonly responseBytes: LabelledInstruments<Counter>
-  readonly durations: LabelledInstruments<Histogram>
-  readonly errors: LabelledInstruments<Counter>
+  readonly requests: LabelledMetric<Counter>
+  readonly requestBytes: LabelledMetric<Counter>
+  readonly responseBytes: LabelledMetric<Counter>
+  readonly durations: LabelledMetric<Histogram>
+  readonly errors: LabelledMetric<Counter>
 }
 
 /** The instruments of one API. */
@@ -119,7 +119,7 @@ export class ApiMetrics {
 }
 
 /** Tracks the metrics of one in-flight request. */
-export class CountedRequest {
+export class RequestMetricsRecorder {
   readonly #api: ApiMetrics
   readonly #bytes: number
   readonly #arrivedMs: number

@@ -6,10 +6,10 @@ import { commitErrorCode } from '../partition/errors.ts'
 import type { PartitionFetchResult, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
 import { onceAcknowledgeable } from '../partition/produce.ts'
-import { countSkipped } from '../partition/transactions/skipped.ts'
+import { countSkippedOffsets } from '../partition/transactions/skipped.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
-import type { ShareOutcome, ShareSource, SourceRead } from '../share/ports.ts'
+import type { ShareOutcome, ShareSourceReplica, ShareReadResult } from '../share/ports.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import type { Services } from './services.ts'
 
@@ -17,7 +17,7 @@ export type ShareSourceServices = Pick<Services, 'partitions' | 'cluster' | 'dea
 
 const APPEND_TIMEOUT_MS = 10_000
 
-export class PartitionShareSource implements ShareSource {
+export class PartitionShareSource implements ShareSourceReplica {
   readonly #partition: Partition
   readonly #services: ShareSourceServices
 
@@ -40,7 +40,7 @@ export class PartitionShareSource implements ShareSource {
     return this.#partition.log.logStart
   }
 
-  get eraStarts(): ShareSource['eraStarts'] {
+  get eraStarts(): ShareSourceReplica['eraStarts'] {
     const { epochs, role, logEnd } = this.#partition.log
     const entries = [...epochs.entries, { epoch: role.epoch, start: logEnd.offset }]
     const eras = Map.groupBy(entries, ({ epoch }) => epochEraOf(epoch))
@@ -59,10 +59,10 @@ export class PartitionShareSource implements ShareSource {
   }
 
   countSkipped(from: number, readCommitted: boolean): Promise<number> {
-    return countSkipped(this.#partition, from, readCommitted)
+    return countSkippedOffsets(this.#partition, from, readCommitted)
   }
 
-  read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead> {
+  read(from: number, maxBytes: number, readCommitted: boolean): ShareReadResult | Promise<ShareReadResult> {
     const bounds = { maxBytes, minOneBatch: true }
     const answer = this.#partition.fetch({
       fetchOffset: asOffset(from),
@@ -74,7 +74,7 @@ export class PartitionShareSource implements ShareSource {
     return answer instanceof Promise ? answer.then((read) => sourceReadOf(read, bounds)) : sourceReadOf(answer, bounds)
   }
 
-  offsetAt(timestampMs: number): ReturnType<ShareSource['offsetAt']> {
+  offsetAt(timestampMs: number): ReturnType<ShareSourceReplica['offsetAt']> {
     return this.#partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
   }
 
@@ -107,7 +107,7 @@ export class PartitionShareSource implements ShareSource {
   }
 }
 
-function sourceReadOf(answer: PartitionFetchResult, bounds: FetchBounds): SourceRead {
+function sourceReadOf(answer: PartitionFetchResult, bounds: FetchBounds): ShareReadResult {
   const { error: errorCode, records, readRemote } = answer
   const read = { errorCode, records, aborted: answer.aborted ?? [] }
   if (readRemote === undefined) return read

@@ -4,12 +4,12 @@
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
-import { groupOf } from '../controller/reassignment/groups.ts'
+import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { hasVoter, replicaHoldersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../env/env.ts'
 import { LostGroupDetector } from '../replication/loss/lost-groups.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import { hasTooFewVotersToRecover, suspectsIn } from '../replication/loss/suspect-replicas.ts'
+import { hasTooFewVotersToRecover, listSuspectReplicas } from '../replication/loss/suspect-replicas.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { Store, StoredLog } from '../storage/store.ts'
 import type { Broker } from './broker.ts'
@@ -64,7 +64,7 @@ export class SuspectReplicaMonitor {
 
   /** Counts the replicas that may have lost acknowledged data, and how many of them cannot recover. Undefined if there are none. */
   view(): { readonly replicas: number; readonly stuck: number } | undefined {
-    const suspects = suspectsIn(this.#options.store)
+    const suspects = listSuspectReplicas(this.#options.store)
     if (suspects.length === 0) return undefined
     return { replicas: suspects.length, stuck: suspects.filter(this.#isStuck).length }
   }
@@ -81,7 +81,7 @@ export class SuspectReplicaMonitor {
     if (store.suspect && this.#allReplicasExist()) await store.trust()
     if (++this.#checks % CHECKS_PER_PEER_QUERY === 0) await this.#findLostGroups()
     if (this.#closed) return
-    const suspects = suspectsIn(store)
+    const suspects = listSuspectReplicas(store)
     this.#logStatus(suspects.length, suspects.filter(hasTooFewVotersToRecover))
     if (suspects.length === 0 && !store.suspect) return
     this.#timer = env.timers.after(CHECK_MS, () => this.#checkNow())
@@ -89,11 +89,11 @@ export class SuspectReplicaMonitor {
 
   async #findLostGroups(): Promise<void> {
     const { env, store, node } = this.#options
-    const leaderless = suspectsIn(store).filter(
+    const leaderless = listSuspectReplicas(store).filter(
       (log) => !hasTooFewVotersToRecover(log) && node.leaderOf(log.id) === undefined,
     )
     const before = this.#lost.size
-    const recorded = (id: LogId) => groupOf(this.#options.controller.image, id)?.voters
+    const recorded = (id: LogId) => raftMembershipOf(this.#options.controller.image, id)?.voters
     this.#lost = await this.#groups.among(leaderless, recorded)
     if (this.#lost.size <= before) return
     env.log.error(

@@ -10,7 +10,7 @@ import type { Clock } from '../env/env.ts'
 
 const ELECTION_MS_MAX = 1_000
 
-export class VoterChangeElections {
+export class VoterChangeElectionTracker {
   readonly #clock: Clock
   readonly #isUp: (node: NodeId) => boolean
   /** By reassignment step: when its partition was first seen without a leader. */

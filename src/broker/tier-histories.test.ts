@@ -19,13 +19,13 @@ import { TierCleaner, type TieredReplica as CleanedReplica } from '../tiering/cl
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import type { TierLimits } from '../tiering/tier-limits.ts'
 import { TierUploader } from '../tiering/copy/copying.ts'
-import { MemoryObjects, type InjectedStoreFailure } from '../tiering/testing/memory-objects.ts'
-import { type ChangeFate, TierRegisterDouble } from '../tiering/testing/tier-register-double.ts'
+import { InMemoryObjectStore, type InjectedStoreFailure } from '../tiering/testing/memory-objects.ts'
+import { type TierChangeDelivery, TierStateStoreDouble } from '../tiering/testing/tier-register-double.ts'
 import { type TieredReplica, TieredReplicas } from '../tiering/testing/tiered-replicas.ts'
-import { decodeManifest, decodePage } from '../tiering/manifest-codec.ts'
+import { decodeManifest, decodeManifestPage } from '../tiering/manifest-codec.ts'
 import type { TieredSegment } from '../tiering/manifest.ts'
 import { positionAt } from '../tiering/tier-drafts.ts'
-import { TierLists } from '../tiering/tier-list.ts'
+import { ManifestCache } from '../tiering/tier-list.ts'
 
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 4)
 const TOPIC_ID = 'dG9waWMtaWQtb2YtMTZiIQ'
@@ -49,8 +49,8 @@ class World {
   readonly #random: Prng
   readonly #time = new FakeClock()
   readonly #group = new TieredReplicas(LOG, [300, 450, 700])
-  readonly #register = new TierRegisterDouble()
-  readonly #store = new MemoryObjects()
+  readonly #register = new TierStateStoreDouble()
+  readonly #store = new InMemoryObjectStore()
   readonly #nodes: readonly Node[]
   /** Collects the errors that nodes log. */
   readonly #log = new FakeLogger('error')
@@ -78,7 +78,7 @@ class World {
     replica.beforeRead = () => this.#step()
     const env = { ...this.#time, random: this.#random, log: this.#log }
     const store = this.#store
-    const lists = new TierLists(store, { itemsMax: 20 })
+    const lists = new ManifestCache(store, { itemsMax: 20 })
     const older: Pick<RemoteLog, 'oldest' | 'state'> = {
       get state() {
         return stateOf(LOG)
@@ -190,7 +190,7 @@ class World {
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }
   }
 
-  async #fate(isMore: boolean): Promise<ChangeFate> {
+  async #fate(isMore: boolean): Promise<TierChangeDelivery> {
     await this.#step()
     if (this.#isDeleted && isMore) return 'lost'
     if (this.#isCalm || this.#random.chance(0.7)) return 'answered'
@@ -280,7 +280,7 @@ class World {
     const { objects } = this.#store
     const { pages, segments } = decodeManifest(objects.get(name)!, name)
     const paged = pages.flatMap((page) => {
-      const all = decodePage(objects.get(page.name)!, page.name)
+      const all = decodeManifestPage(objects.get(page.name)!, page.name)
       return all.filter(({ from }) => from >= page.from)
     })
     const isSame = ({ from, to, records, extras }: TieredSegment): boolean => {
@@ -297,7 +297,7 @@ class World {
 }
 
 async function oldestOf(
-  lists: TierLists,
+  lists: ManifestCache,
   manifest: string,
   wanted: (segment: SegmentInfo) => boolean,
 ): Promise<readonly SegmentInfo[]> {

@@ -9,7 +9,7 @@ import type { LeaderEpoch, LogId } from '../base/brand.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { ConfigurationReport } from '../controller/reassignment/commands.ts'
-import { groupOf } from '../controller/reassignment/groups.ts'
+import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { areSameVoters } from '../controller/reassignment/membership.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -95,7 +95,7 @@ export class VoterChangeDriver {
 
   #isDue(group: RaftGroup): boolean {
     if (!group.raft.established) return false
-    const recorded = groupOf(this.#options.controller.image, group.id)
+    const recorded = raftMembershipOf(this.#options.controller.image, group.id)
     if (recorded === undefined) return false
     if (this.#moving.has(group) || recorded.reassignment?.step !== undefined) return true
     // Voters that differ although no step is pending mean that the metadata lost a completed reassignment, so the leader must report them.
@@ -121,7 +121,7 @@ export class VoterChangeDriver {
   }
 
   #reconcile(group: RaftGroup): void {
-    const recorded = groupOf(this.#options.controller.image, group.id)
+    const recorded = raftMembershipOf(this.#options.controller.image, group.id)
     const step = recorded?.reassignment?.step
     this.#caughtUpIn.set(group, group.raft.term)
     group.peers.setStep(step)

@@ -4,9 +4,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 
 /** Maps each file name to its entries. */
-export type Evidence = Readonly<Record<string, readonly unknown[]>>
+export type DebugArtifacts = Readonly<Record<string, readonly unknown[]>>
 
-export function keepEvidence(directory: string, files: Evidence): void {
+export function writeDebugArtifacts(directory: string, files: DebugArtifacts): void {
   mkdirSync(directory, { recursive: true })
   for (const [name, entries] of Object.entries(files)) {
     const text = entries.map((entry) => `${JSON.stringify(entry)}\n`).join('')

@@ -1,13 +1,13 @@
 // The expected outcomes of a scenario's phases. An unmet expectation fails the run, so expectations must hold even on a busy machine.
 
-import type { PhaseFigures } from './phases.ts'
-import { count, formatSpan } from './report/words.ts'
+import type { PhaseStats } from './phases.ts'
+import { count, formatPreciseDuration } from './report/words.ts'
 
 export interface Expectation {
   /** The expectation as a complete sentence. */
   readonly text: string
   /** Returns a sentence that says what happened instead, or undefined if the expectation was met. */
-  readonly judge: (figures: PhaseFigures) => string | undefined
+  readonly judge: (figures: PhaseStats) => string | undefined
 }
 
 /** The longest that writes may stall for a leader election, on any machine. */
@@ -19,7 +19,7 @@ export const writesContinue: Expectation = {
   text: `A majority is up: every record is acknowledged, and writes stall for at most ${PAUSE_MS_MAX / 1000} s.`,
   judge: (figures) => {
     if (figures.unavailableMs > PAUSE_MS_MAX) {
-      return `Nothing was acknowledged for ${formatSpan(figures.unavailableMs)}.`
+      return `Nothing was acknowledged for ${formatPreciseDuration(figures.unavailableMs)}.`
     }
     return allAcknowledged(figures)
   },
@@ -38,7 +38,7 @@ export const writesMayStall: Expectation = {
   judge: () => undefined,
 }
 
-function allAcknowledged({ attempted, acknowledged }: PhaseFigures): string | undefined {
+function allAcknowledged({ attempted, acknowledged }: PhaseStats): string | undefined {
   const missing = attempted - acknowledged
   if (missing === 0) return undefined
   return `${count(missing, 'record')} of ${count(attempted, 'record')} ${missing === 1 ? 'was' : 'were'} not acknowledged.`

@@ -5,7 +5,7 @@ import type { ClientEnv } from '../client/client-env.ts'
 import type { NetAddress } from '../env/network.ts'
 import { withClusterAt } from './clients/addresses.ts'
 import { nowMs } from './clients/load.ts'
-import { runOk } from './processes/process.ts'
+import { runOrThrow } from './processes/process.ts'
 import { nodeFaults, type NodeFaultName, type RepairName } from './node-faults.ts'
 import type { ExternalClusterOptions } from './options.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
@@ -58,7 +58,7 @@ export class ExternalCluster implements ChaosCluster {
     // Run the command through the shell, with two extra arguments.
     const line = `${this.#faultCommand} "$@"`
     const args = ['-c', line, 'fault-command', name, String(node)]
-    await runOk('/bin/sh', args, { timeoutMs: COMMAND_MS_MAX })
+    await runOrThrow('/bin/sh', args, { timeoutMs: COMMAND_MS_MAX })
   }
 
   lastWords(): string {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
 import { failoversOf } from './failovers.ts'
 import type { InjectedFault } from './journal.ts'
@@ -36,7 +36,7 @@ const log = [
   seen(1_250, 3, 1, 3, 2),
 ]
 
-const acknowledged = (partition: number, sentMs: number, settledMs: number): Delivery => ({
+const acknowledged = (partition: number, sentMs: number, settledMs: number): ProduceAttempt => ({
   n: sentMs,
   partition,
   sentMs,
@@ -82,7 +82,7 @@ test('a killed node leads nothing, even if other nodes still report it as leader
 })
 
 test('the timeline counts each record at the time of its outcome', () => {
-  const failed: Delivery = { ...acknowledged(0, 10, 150), outcome: 'fail' }
+  const failed: ProduceAttempt = { ...acknowledged(0, 10, 150), outcome: 'fail' }
   const {
     everyMs,
     acknowledged: ok,

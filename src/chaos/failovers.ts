@@ -1,16 +1,16 @@
 // Computes failover times from the metadata log and the deliveries that were recorded during the run.
 
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
 import type { InjectedFault } from './journal.ts'
-import type { Failover, FailoverKind } from './report-data.ts'
+import type { FailoverTiming, FailoverKind } from './report-data.ts'
 
 /** Computes the failover times of each fault. `deliveries` must be sorted by `sentMs`. */
 export function failoversOf(
   breaks: readonly InjectedFault[],
   log: readonly LeaderObservation[],
-  deliveries: readonly Delivery[],
-): Failover[] {
+  deliveries: readonly ProduceAttempt[],
+): FailoverTiming[] {
   return breaks.flatMap((one, fault) => {
     const figures: readonly (readonly [FailoverKind, number | undefined])[] = [
       ['new leader', newLeaderMs(one, log)],
@@ -45,7 +45,7 @@ function newLeaderMs(
 /** The time until every partition led by the failed node had acknowledged a record sent after the fault. */
 function nextAcknowledgementMs(
   { orphans, fromMs, toMs = Infinity }: InjectedFault,
-  deliveries: readonly Delivery[],
+  deliveries: readonly ProduceAttempt[],
 ): number | undefined {
   const first = new Map<number, number>()
   for (const { partition, sentMs, settledMs = Infinity, outcome } of deliveries) {

@@ -2,7 +2,7 @@
 
 import { cpus, loadavg, totalmem } from 'node:os'
 import { VERSION } from '../base/version.ts'
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
 import type { Anomaly } from './history/anomaly.ts'
 import { adjustForLosses } from './disaster/permitted-loss.ts'
@@ -17,7 +17,7 @@ import type { ChaosOptions } from './options.ts'
 import { phasesOf } from './phases.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
 import type { FinalReadResult } from './read-back.ts'
-import type { Findings, Machine, ReportedAnomaly, ChaosEnd } from './report-data.ts'
+import type { ChaosFindings, Machine, ReportedAnomaly, ChaosEndReason } from './report-data.ts'
 import { reportMetrics } from './report/metrics.ts'
 import { leaderSpans, timelineOf } from './timeline.ts'
 import { totalsOf } from './totals.ts'
@@ -31,9 +31,9 @@ export interface RunObservations {
   readonly startedMs: number
   readonly endedMs: number
   readonly rounds: number
-  readonly end: ChaosEnd
+  readonly end: ChaosEndReason
   readonly journal: RunJournal
-  readonly deliveries: readonly Delivery[]
+  readonly deliveries: readonly ProduceAttempt[]
   /** One metadata change log per cluster. */
   readonly metadata: readonly (readonly LeaderObservation[])[]
   readonly losses: readonly ClusterLoss[]
@@ -42,7 +42,7 @@ export interface RunObservations {
   readonly pipeline?: Pick<Pipeline, 'anomalies' | 'figures'> | undefined
 }
 
-export function machineNow(): Machine {
+export function currentMachineInfo(): Machine {
   return {
     cores: cpus().length,
     memoryBytes: totalmem(),
@@ -51,7 +51,7 @@ export function machineNow(): Machine {
   }
 }
 
-export function findingsOf(found: RunObservations): Findings {
+export function buildChaosFindings(found: RunObservations): ChaosFindings {
   const { options, startedMs, endedMs, journal, reading, metadata, losses } = found
   const { scenario, given } = options
   const deliveries = found.deliveries.toSorted((a, b) => a.sentMs - b.sentMs)

@@ -15,7 +15,7 @@ export interface LocalChaosClusterOptions {
   readonly directory: string
   readonly nodes: number
   readonly portBase: number
-  /** See `ProcessesOptions`. */
+  /** See `ClusterProcessesOptions`. */
   readonly firstId?: number
   /** Whether traffic between nodes goes through proxies, so that links can be cut. */
   readonly proxied: boolean

@@ -1,6 +1,6 @@
 // The faults that can be injected into a node, and their repairs. The names are also the arguments of `--fault-command`.
 
-import type { DownSpan, FaultKind } from './report-data.ts'
+import type { NodeDowntime, FaultKind } from './report-data.ts'
 
 interface Kind {
   readonly kind: FaultKind
@@ -9,7 +9,7 @@ interface Kind {
   /** The repair that undoes the fault, or null if the fault is permanent. */
   readonly mend: RepairName | null
   /** How the report labels the node's downtime, or null if the node keeps running. */
-  readonly down: DownSpan['how'] | null
+  readonly down: NodeDowntime['how'] | null
   /** True if the node keeps running but is not notified that it has lost leadership. */
   readonly deposed?: boolean
 }

@@ -10,7 +10,7 @@ import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
 import { EXTRA_NODES, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
-import { load } from './scenarios/load.ts'
+import { loadOnlyScenario } from './scenarios/load.ts'
 
 /** The raw option values from commander. */
 export interface ChaosArguments {
@@ -76,7 +76,7 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
     throw usageError('--fault-command requires --bootstrap')
   }
   if (given.bootstrap !== undefined && given.faultCommand === undefined) {
-    if (name === undefined) return load
+    if (name === undefined) return loadOnlyScenario
     throw usageError(
       `${name} needs --fault-command to inject faults into an existing cluster; or omit ${name} to run the load without faults`,
     )

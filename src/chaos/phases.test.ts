@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { CallOutcome } from './history/history.ts'
 import { everythingAcknowledged, writesContinue, nothingAcknowledged } from './expectations.ts'
-import { phasesOf, unavailableMs } from './phases.ts'
+import { phasesOf, longestAckGapMs } from './phases.ts'
 
-function delivery(n: number, sentMs: number, settledMs?: number, outcome: CallOutcome = 'ok'): Delivery {
+function delivery(n: number, sentMs: number, settledMs?: number, outcome: CallOutcome = 'ok'): ProduceAttempt {
   const settled = settledMs === undefined ? undefined : outcome
   const text = outcome === 'ok' ? '' : 'produce: NOT_ENOUGH_REPLICAS after 30 ms'
   return { n, partition: 0, sentMs, settledMs, outcome: settled, offset: n, text }
@@ -15,14 +15,14 @@ const span = (fromMs: number, toMs: number) => ({ fromMs, toMs })
 
 test('the longest gap counts only while a record waits', () => {
   const sent = [delivery(0, 0, 5), delivery(1, 100, 130), delivery(2, 110, 190), delivery(3, 300)]
-  assert.equal(unavailableMs(span(0, 310), sent), 60)
-  assert.equal(unavailableMs(span(0, 400), sent), 100)
-  assert.equal(unavailableMs(span(150, 290), sent), 40)
+  assert.equal(longestAckGapMs(span(0, 310), sent), 60)
+  assert.equal(longestAckGapMs(span(0, 400), sent), 100)
+  assert.equal(longestAckGapMs(span(150, 290), sent), 40)
 })
 
 test('a failed record does not end a gap', () => {
   const sent = [delivery(0, 0, 50, 'fail'), delivery(1, 10, 80)]
-  assert.equal(unavailableMs(span(0, 100), sent), 80)
+  assert.equal(longestAckGapMs(span(0, 100), sent), 80)
 })
 
 test('all rounds of a phase are reported together, but each is checked separately', () => {

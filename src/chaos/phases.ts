@@ -1,9 +1,9 @@
 // Computes the statistics of each phase. A record counts towards the phase in which it was sent, even if it completed later.
 
 import { partitionPoint } from '../base/binary-search.ts'
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { Expectation } from './expectations.ts'
-import type { LatencyFigures, Phase } from './report-data.ts'
+import type { ProduceLatencyStats, Phase } from './report-data.ts'
 
 /** One round of a phase. Times are Unix times in milliseconds. */
 export interface PhaseSpan {
@@ -13,7 +13,7 @@ export interface PhaseSpan {
   readonly toMs: number
 }
 
-export interface PhaseFigures {
+export interface PhaseStats {
   readonly attempted: number
   readonly acknowledged: number
   /** How many of the acknowledged records were acknowledged before the phase ended. */
@@ -22,7 +22,11 @@ export interface PhaseFigures {
 }
 
 /** Returns the phases in order of first occurrence. `deliveries` must be sorted by `sentMs`. */
-export function phasesOf(spans: readonly PhaseSpan[], deliveries: readonly Delivery[], startedMs: number): Phase[] {
+export function phasesOf(
+  spans: readonly PhaseSpan[],
+  deliveries: readonly ProduceAttempt[],
+  startedMs: number,
+): Phase[] {
   return [...Map.groupBy(spans, ({ name }) => name)].map(([name, rounds]) => {
     const sent = rounds.map((span) => sentIn(deliveries, span))
     const figures = rounds.map((span, i) => figuresOf(span, sent[i] ?? [], deliveries))
@@ -51,29 +55,33 @@ export function phasesOf(spans: readonly PhaseSpan[], deliveries: readonly Deliv
   })
 }
 
-function sentIn(deliveries: readonly Delivery[], { fromMs, toMs }: PhaseSpan): Delivery[] {
+function sentIn(deliveries: readonly ProduceAttempt[], { fromMs, toMs }: PhaseSpan): ProduceAttempt[] {
   return deliveries.slice(firstSentAt(deliveries, fromMs), firstSentAt(deliveries, toMs))
 }
 
 /** The index of the first delivery that was sent at or after `atMs`. */
-function firstSentAt(deliveries: readonly Delivery[], atMs: number): number {
+function firstSentAt(deliveries: readonly ProduceAttempt[], atMs: number): number {
   return partitionPoint(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
 }
 
-function figuresOf(span: PhaseSpan, sent: readonly Delivery[], deliveries: readonly Delivery[]): PhaseFigures {
+function figuresOf(
+  span: PhaseSpan,
+  sent: readonly ProduceAttempt[],
+  deliveries: readonly ProduceAttempt[],
+): PhaseStats {
   const acknowledged = sent.filter(({ outcome }) => outcome === 'ok')
   return {
     attempted: sent.length,
     acknowledged: acknowledged.length,
     acknowledgedMeanwhile: acknowledged.filter(({ settledMs = 0 }) => settledMs < span.toMs).length,
-    unavailableMs: unavailableMs(span, deliveries),
+    unavailableMs: longestAckGapMs(span, deliveries),
   }
 }
 
 /** The longest stretch within the span during which records were pending but none was acknowledged. */
-export function unavailableMs(
+export function longestAckGapMs(
   { fromMs, toMs }: Pick<PhaseSpan, 'fromMs' | 'toMs'>,
-  deliveries: readonly Delivery[],
+  deliveries: readonly ProduceAttempt[],
 ): number {
   const events = deliveries.flatMap(({ sentMs, settledMs = Infinity, outcome }) => {
     if (sentMs >= toMs || settledMs < fromMs) return []
@@ -90,7 +98,7 @@ export function unavailableMs(
   return longest
 }
 
-export function latencyOf(acknowledged: readonly Delivery[]): LatencyFigures | null {
+export function latencyOf(acknowledged: readonly ProduceAttempt[]): ProduceLatencyStats | null {
   if (acknowledged.length === 0) return null
   const sorted = acknowledged
     .map(({ sentMs, settledMs = sentMs }) => Math.max(0, settledMs - sentMs))
@@ -100,7 +108,7 @@ export function latencyOf(acknowledged: readonly Delivery[]): LatencyFigures | n
 }
 
 /** Counts unacknowledged records by error, using Kafka's error name if the client reports one. */
-function errorsOf(deliveries: readonly Delivery[]): Record<string, number> {
+function errorsOf(deliveries: readonly ProduceAttempt[]): Record<string, number> {
   const errors: Record<string, number> = {}
   for (const { outcome, text } of deliveries) {
     if (outcome === 'ok') continue

@@ -4,14 +4,14 @@ import { nowMs } from './clients/load.ts'
 import type { CallOutcome } from './history/history.ts'
 import { nodeFaults } from './node-faults.ts'
 import type { ChaosOptions } from './options.ts'
-import type { ScenarioStageParts } from './stage.ts'
+import type { ScenarioDependencies } from './stage.ts'
 
 const EVERY_MS = 250
 /** The estimated time for startup and the final read. */
 const AROUND_MS = 4_000
 
 export class RunProgressReporter {
-  readonly #parts: ScenarioStageParts
+  readonly #parts: ScenarioDependencies
   readonly #options: ChaosOptions
   readonly #startedMs: number
   readonly #round: () => number
@@ -20,7 +20,7 @@ export class RunProgressReporter {
   #atMs = nowMs()
 
   constructor(
-    parts: ScenarioStageParts,
+    parts: ScenarioDependencies,
     options: ChaosOptions,
     startedMs: number,
     /** Returns the number of completed rounds. */

@@ -4,9 +4,9 @@ import { messageOfError } from '../base/error-text.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import { nowMs } from './clients/load.ts'
 import { loadClients } from './clients/load-clients.ts'
-import { recordLibrdkafka, recordFinalRead } from './clients/recorded-reading.ts'
+import { recordLibrdkafkaRead, recordFinalRead } from './clients/recorded-reading.ts'
 import type { TopicLocation, PartitionContents } from './clients/whole-log.ts'
-import type { Recorder } from './history/recorder.ts'
+import type { HistoryRecorder } from './history/recorder.ts'
 import { firstRecordDifference } from './compare.ts'
 import type { ReadBack } from './report-data.ts'
 
@@ -16,7 +16,11 @@ export interface FinalReadResult {
   readonly readBack: readonly ReadBack[]
 }
 
-export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<FinalReadResult> {
+export async function readBack(
+  env: ClientEnv,
+  recorder: HistoryRecorder,
+  where: TopicLocation,
+): Promise<FinalReadResult> {
   const startedMs = nowMs()
   let whole: readonly PartitionContents[]
   try {
@@ -29,7 +33,7 @@ export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicL
 }
 
 async function byLibrdkafka(
-  recorder: Recorder,
+  recorder: HistoryRecorder,
   where: TopicLocation,
   whole: readonly PartitionContents[],
 ): Promise<ReadBack> {
@@ -38,7 +42,7 @@ async function byLibrdkafka(
   if (missing !== undefined) return { client, result: 'skipped', text: `${missing}.` }
   const startedMs = nowMs()
   try {
-    const theirs = await recordLibrdkafka(recorder, where, whole)
+    const theirs = await recordLibrdkafkaRead(recorder, where, whole)
     const text = firstRecordDifference(
       whole.map(({ records }) => records),
       theirs,

@@ -32,27 +32,27 @@ export interface ChaosReport {
   readonly startedMs: number
   readonly durationMs: number
   readonly machine: Machine
-  readonly end: ChaosEnd
+  readonly end: ChaosEndReason
   readonly verdict: ChaosVerdict
-  readonly totals: Totals
+  readonly totals: ChaosRecordTotals
   /** In order of first occurrence. */
   readonly phases: readonly Phase[]
   /** In chronological order. Other fields refer to a fault by its index in this array. */
   readonly faults: readonly Fault[]
-  readonly failovers: readonly Failover[]
+  readonly failovers: readonly FailoverTiming[]
   readonly anomalies: readonly ReportedAnomaly[]
   /** The final reads of the log, one per client. The first is checked for anomalies, and the others are compared with the first. */
   readonly readBack: readonly ReadBack[]
   readonly timeline: Timeline
   /** How many partitions each node led over time. The spans of one node do not overlap. */
   readonly leaders: readonly LeaderSpan[]
-  readonly nodesDown: readonly DownSpan[]
+  readonly nodesDown: readonly NodeDowntime[]
   readonly metrics: readonly MetricSample[]
   /** Present only for the `exactly-once` scenario. */
-  readonly pipeline?: PipelineFigures
+  readonly pipeline?: PipelineStats
 }
 
-export interface PipelineFigures {
+export interface PipelineStats {
   /** The output topic. */
   readonly topic: string
   /** The number of committed transactions, as reported by the workers. */
@@ -66,7 +66,7 @@ export interface PipelineFigures {
 }
 
 /** A report without its verdict, which `chaosVerdict` derives from these findings. */
-export type Findings = Omit<ChaosReport, 'verdict'>
+export type ChaosFindings = Omit<ChaosReport, 'verdict'>
 
 export interface Machine {
   readonly cores: number
@@ -78,7 +78,7 @@ export interface Machine {
 }
 
 /** How the run ended. Each `text` is a complete sentence. */
-export type ChaosEnd =
+export type ChaosEndReason =
   | { readonly how: 'complete' }
   /** A user or a signal stopped the run early. The records acknowledged until then may still have been checked. */
   | { readonly how: 'interrupted'; readonly text: string }
@@ -98,7 +98,7 @@ export interface ChaosVerdict {
 }
 
 /** Record counts. Invariant: attempted = acknowledged + failed + indeterminate. */
-export interface Totals {
+export interface ChaosRecordTotals {
   readonly attempted: number
   readonly acknowledged: number
   /** Records that were definitely not written. */
@@ -131,7 +131,7 @@ export interface Phase {
   /** The number of unacknowledged records per error, keyed by Kafka's or the client's error name. */
   readonly errors: Readonly<Record<string, number>>
   /** Produce latency over all records of all rounds, or null if none was acknowledged. */
-  readonly latencyMs: LatencyFigures | null
+  readonly latencyMs: ProduceLatencyStats | null
   /** The longest time without any acknowledgement while records were waiting for one, in the worst round. */
   readonly unavailableMs: number
   /** What should happen, as a sentence: `Writes go on after at most 5 s.` */
@@ -140,7 +140,7 @@ export interface Phase {
   readonly unmet: readonly string[]
 }
 
-export interface LatencyFigures {
+export interface ProduceLatencyStats {
   readonly p50: number
   readonly p99: number
   readonly max: number
@@ -189,7 +189,7 @@ export type FailoverKind =
   /** From the cluster's destruction until the restore was complete. */
   | 'all restored'
 
-export interface Failover {
+export interface FailoverTiming {
   readonly what: FailoverKind
   readonly ms: number
   /** The index of the fault that caused this failover. */
@@ -236,7 +236,7 @@ export interface LeaderSpan {
   readonly partitions: number
 }
 
-export interface DownSpan {
+export interface NodeDowntime {
   readonly node: number
   readonly fromMs: number
   readonly toMs: number | null

@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test } from 'node:test'
 import { Failure } from '../base/failure.ts'
-import { prepareReports, workDirectory } from './run-command.ts'
+import { ensureReportDirectory, createWorkDirectory } from './run-command.ts'
 
 test('if the temporary directory is not writable, the error names the variable to set', () => {
   assert.throws(
-    () => workDirectory(path.join(import.meta.filename, 'below')),
+    () => createWorkDirectory(path.join(import.meta.filename, 'below')),
     (error) => error instanceof Failure && /ENOTDIR.*in TMPDIR$/.test(error.message),
   )
 })
@@ -19,11 +19,11 @@ test('an unwritable report directory is rejected, and a missing one is created',
     const file = path.join(directory, 'file')
     writeFileSync(file, '')
     const isUsage = (error: unknown) => error instanceof Failure && error.exitCode === 2
-    await assert.rejects(prepareReports(path.join(file, 'reports')), isUsage)
-    await assert.rejects(prepareReports(file), isUsage)
-    if (process.platform === 'linux') await assert.rejects(prepareReports('/proc/x'), isUsage)
+    await assert.rejects(ensureReportDirectory(path.join(file, 'reports')), isUsage)
+    await assert.rejects(ensureReportDirectory(file), isUsage)
+    if (process.platform === 'linux') await assert.rejects(ensureReportDirectory('/proc/x'), isUsage)
     const absent = path.join(directory, 'a', 'b')
-    await prepareReports(absent)
+    await ensureReportDirectory(absent)
     assert.ok(existsSync(absent))
   } finally {
     rmSync(directory, { recursive: true })

@@ -10,7 +10,7 @@ import { nodeEnv } from '../env/node/node-env.ts'
 import type { ParsedChaosOptions, ChaosArguments } from './parse-options.ts'
 import type { Terminal } from './live/terminal.ts'
 import { liveView } from './live/view.ts'
-import { keepEvidence } from './evidence.ts'
+import { writeDebugArtifacts } from './evidence.ts'
 import type { ChaosReport } from './report-data.ts'
 import { renderHtml } from './report/html.ts'
 import { renderText } from './report/text.ts'
@@ -22,8 +22,8 @@ const COLUMNS = 100
 
 /** Runs the scenario and throws `Failure` unless it passes. */
 export async function runChaosCommand(asked: ParsedChaosOptions, given: ChaosArguments): Promise<void> {
-  if (given.report !== undefined) await prepareReports(given.report)
-  const directory = workDirectory(tmpdir())
+  if (given.report !== undefined) await ensureReportDirectory(given.report)
+  const directory = createWorkDirectory(tmpdir())
   const remove = (): void => rmSync(directory, { recursive: true, force: true })
   process.once('exit', remove)
   const stopping = new RunCancellation()
@@ -47,7 +47,7 @@ export async function runChaosCommand(asked: ParsedChaosOptions, given: ChaosArg
   // Keep the logs of any run that did not pass, unless it was only interrupted.
   const isToExplain = outcome === 'failed' || (!ok && report.end.how !== 'interrupted')
   if (given.keep === true || isToExplain) {
-    keepEvidence(directory, run.evidence)
+    writeDebugArtifacts(directory, run.evidence)
     say(`the nodes' data and logs, and the history of all operations, are in ${directory}`)
     process.off('exit', remove)
   }
@@ -57,7 +57,7 @@ export async function runChaosCommand(asked: ParsedChaosOptions, given: ChaosArg
 }
 
 /** Creates the temporary directory for the nodes' data and logs. */
-export function workDirectory(temporary: string): string {
+export function createWorkDirectory(temporary: string): string {
   try {
     return mkdtempSync(path.join(temporary, 'chronik-chaos-'))
   } catch (error) {
@@ -67,7 +67,7 @@ export function workDirectory(temporary: string): string {
 }
 
 /** Checks before the run that the report directory is writable, so that a long run is not wasted. */
-export async function prepareReports(directory: string): Promise<void> {
+export async function ensureReportDirectory(directory: string): Promise<void> {
   const { disk } = nodeEnv({ log: { level: 'silent' } })
   try {
     // Avoid Node's recursive mkdir, which loops forever where directories cannot be created, as in /proc.

@@ -2,12 +2,12 @@
 
 import type { ClientEnv } from '../client/client-env.ts'
 import { createTopic } from '../client/admin/topics.ts'
-import { configsOfTopic, storeSettings } from './disaster/store.ts'
+import { configsOfTopic, prepareObjectStoreFlags } from './disaster/store.ts'
 import { withClusterAt } from './clients/addresses.ts'
 import { LoadDriver } from './clients/driver.ts'
 import { loadClients } from './clients/load-clients.ts'
 import { MetadataMonitor } from './clients/monitor.ts'
-import type { Recorder } from './history/recorder.ts'
+import type { HistoryRecorder } from './history/recorder.ts'
 import { ExternalCluster } from './external-cluster.ts'
 import type { ChaosOptions } from './options.ts'
 import { LocalChaosCluster, type LocalChaosClusterOptions } from './local-cluster.ts'
@@ -62,7 +62,7 @@ export class RunResources {
   }
 
   async open(
-    recorder: Recorder,
+    recorder: HistoryRecorder,
   ): Promise<{ readonly subject: ChaosCluster; readonly monitor: MetadataMonitor; readonly driver: LoadDriver }> {
     const subject = await this.#find()
     await this.#makeTopic(subject)
@@ -79,7 +79,7 @@ export class RunResources {
   }
 
   /** Starts a load driver and resolves when it is ready to send. The topic must exist. */
-  async openDriver(subject: ChaosCluster, recorder: Recorder): Promise<LoadDriver> {
+  async openDriver(subject: ChaosCluster, recorder: HistoryRecorder): Promise<LoadDriver> {
     const driver = this.#makeDriver(subject, recorder)
     this.#drivers.push(driver)
     await this.#stopping.before(driver.ready())
@@ -115,7 +115,7 @@ export class RunResources {
       smallDisks: scenario.smallDisks,
       recordsBytes: this.#recordBytes * this.#records,
       settings: [
-        ...(scenario.backedUp === true ? storeSettings(this.#options) : []),
+        ...(scenario.backedUp === true ? prepareObjectStoreFlags(this.#options) : []),
         ...(scenario.founders === undefined ? [] : scalingSettings(this.#options)),
       ],
     })
@@ -146,7 +146,7 @@ export class RunResources {
     return scenario.smallDisks === undefined ? wanted : recordBytesThatFit(wanted, this.#records)
   }
 
-  #makeDriver(subject: ChaosCluster, recorder: Recorder): LoadDriver {
+  #makeDriver(subject: ChaosCluster, recorder: HistoryRecorder): LoadDriver {
     const { acks, client: name, topic, partitions, scenario } = this.#options
     const client = loadClients[name]
     const kept = acks === 'all' ? {} : { acks, idempotent: false, ordered: false }

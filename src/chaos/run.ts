@@ -9,11 +9,11 @@ import { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
 import { waitUntilSettled } from './processes/settled.ts'
 import { recordConcurrentRead } from './clients/recorded-reading.ts'
-import { Recorder } from './history/recorder.ts'
-import { Disaster } from './disaster/disaster.ts'
+import { HistoryRecorder } from './history/recorder.ts'
+import { DisasterRecoveryDrill } from './disaster/disaster.ts'
 import { connectStaleClient } from './stale-client.ts'
-import type { Evidence } from './evidence.ts'
-import { findingsOf, machineNow } from './findings.ts'
+import type { DebugArtifacts } from './evidence.ts'
+import { buildChaosFindings, currentMachineInfo } from './findings.ts'
 import { RunJournal } from './journal.ts'
 import { RunResources } from './run-resources.ts'
 import type { ChaosOptions } from './options.ts'
@@ -21,9 +21,9 @@ import { LocalChaosCluster } from './local-cluster.ts'
 import { Pipeline, PipelineStalled } from './pipeline/pipeline.ts'
 import { RunProgressReporter } from './progress-reporter.ts'
 import { readBack, type FinalReadResult } from './read-back.ts'
-import type { Findings, LiveView, ChaosEnd } from './report-data.ts'
-import { Operator } from './scaling/operator.ts'
-import { NotRecovered, ScenarioStage, type ScenarioStageParts } from './stage.ts'
+import type { ChaosFindings, LiveView, ChaosEndReason } from './report-data.ts'
+import { ClusterScaler } from './scaling/operator.ts'
+import { NotRecovered, ScenarioContext, type ScenarioDependencies } from './stage.ts'
 import { RunCancelled, RunCancellation } from './cancellation.ts'
 import { kafkaAddresses } from './chaos-cluster.ts'
 import { realTime } from './processes/process.ts'
@@ -38,11 +38,11 @@ export class ChaosRun {
   readonly #stopping: RunCancellation
   readonly #env = nodeEnv({ log: { level: 'silent' } })
   readonly #startedMs = nowMs()
-  readonly #recorder = new Recorder(() => nowMs() - this.#startedMs)
+  readonly #recorder = new HistoryRecorder(() => nowMs() - this.#startedMs)
   readonly #journal = new RunJournal()
   readonly #opening: RunResources
   #tail: TailingConsumer | undefined
-  #disaster: Disaster | undefined
+  #disaster: DisasterRecoveryDrill | undefined
   #pipeline: Pipeline | undefined
   #reading: FinalReadResult | undefined
   #rounds = 0
@@ -58,9 +58,9 @@ export class ChaosRun {
    * Runs the scenario. Cluster failures are returned as findings, not thrown. Throws `Failure` if the scenario cannot run on this
    * machine. All child processes have exited when this method returns.
    */
-  async run(): Promise<Findings> {
-    const machine = machineNow()
-    let [end, endedMs]: [ChaosEnd | undefined, number] = [undefined, 0]
+  async run(): Promise<ChaosFindings> {
+    const machine = currentMachineInfo()
+    let [end, endedMs]: [ChaosEndReason | undefined, number] = [undefined, 0]
     try {
       end = await this.#everything()
     } finally {
@@ -70,7 +70,7 @@ export class ChaosRun {
       await this.#pipeline?.close()
       await this.#opening.close()
     }
-    return findingsOf({
+    return buildChaosFindings({
       options: this.#options,
       machine,
       nodes: this.#opening.nodesMax,
@@ -89,20 +89,20 @@ export class ChaosRun {
   }
 
   /** The checked history and the nodes' metadata changes, for debugging. Available after `run`. */
-  get evidence(): Evidence {
+  get evidence(): DebugArtifacts {
     return {
       'history.jsonl': this.#recorder.history(),
       'metadata.jsonl': this.#opening.monitors.flatMap(({ log }) => log),
     }
   }
 
-  async #everything(): Promise<ChaosEnd> {
+  async #everything(): Promise<ChaosEndReason> {
     let progress: RunProgressReporter | undefined
     try {
       this.#view.phase('starting')
       const parts = await this.#open()
       progress = new RunProgressReporter(parts, this.#options, this.#startedMs, () => this.#rounds)
-      await new ScenarioStage(parts).waitForFullIsr()
+      await new ScenarioContext(parts).waitForFullIsr()
       await this.#pipeline?.open()
       const end = await this.#breakThings(parts)
       if (this.#disaster?.isUnrestored === true) return end
@@ -125,7 +125,7 @@ export class ChaosRun {
   }
 
   /** Stops the tailing consumers. Returns a `not-recovered` result if any had failed, otherwise undefined. */
-  async #endTail(): Promise<ChaosEnd | undefined> {
+  async #endTail(): Promise<ChaosEndReason | undefined> {
     try {
       await this.#tail?.close()
       await this.#disaster?.close()
@@ -135,7 +135,7 @@ export class ChaosRun {
     }
   }
 
-  async #open(): Promise<ScenarioStageParts> {
+  async #open(): Promise<ScenarioDependencies> {
     const open = await this.#opening.open(this.#recorder)
     const { topic, partitions, seed } = this.#options
     const [env, recorder] = [this.#env, this.#recorder]
@@ -147,14 +147,14 @@ export class ChaosRun {
       this.#pipeline = new Pipeline({ env, options, bootstrap: where.bootstrap, view, stopping })
     }
     let believers = 0
-    const parts: ScenarioStageParts = {
+    const parts: ScenarioDependencies = {
       ...open,
       load: undefined,
       drivers: this.#opening.drivers,
       disaster: undefined,
       operator:
         subject instanceof LocalChaosCluster
-          ? new Operator({ env, options, subject, monitor, journal: this.#journal, view, stopping })
+          ? new ClusterScaler({ env, options, subject, monitor, journal: this.#journal, view, stopping })
           : undefined,
       pipeline: this.#pipeline,
       readEverything: () => recordConcurrentRead(env, recorder, where),
@@ -173,7 +173,7 @@ export class ChaosRun {
     return parts
   }
 
-  #prepareDisaster(parts: ScenarioStageParts): Disaster {
+  #prepareDisaster(parts: ScenarioDependencies): DisasterRecoveryDrill {
     const [env, recorder, options, opening] = [this.#env, this.#recorder, this.#options, this.#opening]
     const moved = async (): Promise<void> => {
       await waitUntilSettled(this.#tail?.close())
@@ -181,16 +181,16 @@ export class ChaosRun {
       const bootstrap = kafkaAddresses(parts.subject)
       this.#tail = new TailingConsumer(env, recorder, { bootstrap, topic, partitions })
     }
-    this.#disaster = new Disaster({ env, recorder, options, opening, parts, moved })
+    this.#disaster = new DisasterRecoveryDrill({ env, recorder, options, opening, parts, moved })
     return this.#disaster
   }
 
   /** Runs the scenario's rounds, then stops the load and waits for in-flight records, even if a round failed. */
-  async #breakThings(parts: ScenarioStageParts): Promise<ChaosEnd> {
-    const stage = new ScenarioStage(parts)
+  async #breakThings(parts: ScenarioDependencies): Promise<ChaosEndReason> {
+    const stage = new ScenarioContext(parts)
     const { scenario, repeat } = this.#options
     if (scenario.stepwise !== true) parts.load = parts.driver.start(parts.driver.rate)
-    let end: ChaosEnd = { how: 'complete' }
+    let end: ChaosEndReason = { how: 'complete' }
     try {
       for (; this.#rounds < repeat; this.#rounds++) {
         await scenario.run(stage, scenario.roundMs)
@@ -203,7 +203,7 @@ export class ChaosRun {
     await stage.settled()
     if (end.how === 'interrupted' && parts.disaster?.isUnrestored !== true) {
       // Repair the cluster even after an interrupt, because the user still wants to know whether anything was lost.
-      const last = new ScenarioStage({ ...parts, stopping: new RunCancellation() })
+      const last = new ScenarioContext({ ...parts, stopping: new RunCancellation() })
       await last.mend()
       await last.waitForFullIsr()
     }
@@ -212,7 +212,7 @@ export class ChaosRun {
   }
 }
 
-function endOf(error: unknown): ChaosEnd {
+function endOf(error: unknown): ChaosEndReason {
   const text = messageOfError(error)
   if (error instanceof RunCancelled) return { how: 'interrupted', text }
   if (error instanceof NotRecovered || error instanceof PipelineStalled)

@@ -1,7 +1,7 @@
-// The definition of a scenario. A scenario injects and repairs faults through its `ScenarioStage` while the load runs. The run handles
+// The definition of a scenario. A scenario injects and repairs faults through its `ScenarioContext` while the load runs. The run handles
 // everything else: load, history, figures and the final read.
 
-import type { ScenarioStage } from './stage.ts'
+import type { ScenarioContext } from './stage.ts'
 
 /** A scenario that scales its cluster uses up to this many nodes more than `--nodes`. */
 export const EXTRA_NODES = 2
@@ -11,7 +11,7 @@ export interface Scenario {
   /** A one-sentence description. */
   readonly what: string
   /** Runs one round; `--repeat` runs several on the same cluster. Any faults still active after a round are repaired. */
-  readonly run: (stage: ScenarioStage, roundMs: number) => Promise<void>
+  readonly run: (stage: ScenarioContext, roundMs: number) => Promise<void>
   /** True if the scenario sends records itself in each phase (`stage.send`). Otherwise the load is continuous. */
   readonly stepwise?: boolean
   /** True if the user sets the round's duration with `--minutes`. */

@@ -8,7 +8,7 @@ import type { MetricSample } from './report-data.ts'
 const ANSWER_MS_MAX = 1_000
 
 /** Returns one sample for each node that responds. `atMs` is Unix time. */
-export async function scrape(
+export async function scrapeNodeMetrics(
   nodes: ReadonlyMap<number, NetAddress>,
 ): Promise<Pick<MetricSample, 'atMs' | 'node' | 'values'>[]> {
   const samples = await Promise.all(

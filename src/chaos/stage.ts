@@ -6,22 +6,22 @@ import type { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
 import type { LoadDriver, RunningLoad } from './clients/driver.ts'
 import type { MetadataMonitor } from './clients/monitor.ts'
-import type { Disaster } from './disaster/disaster.ts'
+import type { DisasterRecoveryDrill } from './disaster/disaster.ts'
 import { nodeFaults, type NodeFaultName, type RepairName } from './node-faults.ts'
 import type { Expectation } from './expectations.ts'
 import type { InjectedFault, RunJournal } from './journal.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
 import type { LiveView, MetricSample } from './report-data.ts'
 import { joinWithAnd } from './report/words.ts'
-import type { Operator } from './scaling/operator.ts'
-import { scrape } from './scrape.ts'
+import type { ClusterScaler } from './scaling/operator.ts'
+import { scrapeNodeMetrics } from './scrape.ts'
 import type { RunCancellation } from './cancellation.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 
 /** Thrown when the cluster does not recover after its faults were repaired. */
 export class NotRecovered extends Error {}
 
-export interface ScenarioStageParts {
+export interface ScenarioDependencies {
   /** The cluster under test. A restore into a new cluster replaces this field, `monitor`, `driver` and `load`. */
   subject: ChaosCluster
   monitor: MetadataMonitor
@@ -37,13 +37,13 @@ export interface ScenarioStageParts {
   readonly partitions: readonly number[]
   readonly stopping: RunCancellation
   /** Set only for scenarios that back up the cluster. */
-  disaster: Disaster | undefined
+  disaster: DisasterRecoveryDrill | undefined
   /** Set for scenarios that scale their cluster. */
-  readonly operator: Operator | undefined
+  readonly operator: ClusterScaler | undefined
   /** Set only for transactional scenarios. */
   readonly pipeline: Pipeline | undefined
   readonly readEverything: () => Promise<void>
-  /** Connects a client that keeps treating `node` as the leader. See `believe`. */
+  /** Connects a client that keeps treating `node` as the leader. See `connectStaleClient`. */
   readonly believe: (node: number, partitions: readonly number[]) => Promise<() => Promise<void>>
 }
 
@@ -58,14 +58,14 @@ const RECOVERY_MS_MAX = 60_000
 /** The delay between injecting a fault and scraping the metrics that the report labels `during`. */
 const DURING_MS = 700
 
-export class ScenarioStage {
+export class ScenarioContext {
   readonly chance: Prng
-  readonly #parts: ScenarioStageParts
+  readonly #parts: ScenarioDependencies
   readonly #corruptibleNodes: readonly number[]
   readonly #startedMs = nowMs()
   readonly #backgroundTasks = new Set<Promise<void>>()
 
-  constructor(parts: ScenarioStageParts) {
+  constructor(parts: ScenarioDependencies) {
     this.#parts = parts
     this.chance = parts.chance
     this.#corruptibleNodes = this.shuffled().slice(0, this.ids.length - this.majority)
@@ -114,7 +114,7 @@ export class ScenarioStage {
     return [...new Set(this.#parts.journal.open.map(({ node }) => node))]
   }
 
-  get disaster(): Disaster {
+  get disaster(): DisasterRecoveryDrill {
     const { disaster } = this.#parts
     if (disaster === undefined) throw new Error('internal error: this scenario runs without a backup')
     return disaster
@@ -126,7 +126,7 @@ export class ScenarioStage {
     return pipeline
   }
 
-  get operator(): Operator {
+  get operator(): ClusterScaler {
     const { operator } = this.#parts
     if (operator === undefined) throw new Error('internal error: this cluster cannot be scaled')
     return operator
@@ -288,7 +288,7 @@ export class ScenarioStage {
   async #samples(wanted: boolean): Promise<Omit<MetricSample, 'fault' | 'label'>[]> {
     if (!wanted) return []
     const { http, running } = this.#parts.subject
-    return scrape(new Map([...http].filter(([id]) => running.includes(id))))
+    return scrapeNodeMetrics(new Map([...http].filter(([id]) => running.includes(id))))
   }
 
   #keep(

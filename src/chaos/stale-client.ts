@@ -5,14 +5,14 @@ import type { ClientEnv } from '../client/client-env.ts'
 import { RequestError } from '../client/client-error.ts'
 import type { NetAddress } from '../env/network.ts'
 import { SingleNodeClient } from './clients/direct.ts'
-import type { Recorder } from './history/recorder.ts'
+import type { HistoryRecorder } from './history/recorder.ts'
 
 const BROKER_MS_MAX = 5_000
 
 /** Connects to the node and returns a function that sends one produce and one fetch per partition and awaits the responses. */
 export async function connectStaleClient(
   env: ClientEnv,
-  recorder: Recorder,
+  recorder: HistoryRecorder,
   to: { readonly address: NetAddress; readonly topic: string; readonly name: string },
   partitions: readonly number[],
 ): Promise<() => Promise<void>> {

@@ -6,8 +6,8 @@ import type { ClientEnv } from '../client/client-env.ts'
 import { Consumer } from '../client/consumer/consumer.ts'
 import { addressesOf } from './clients/addresses.ts'
 import type { TopicLocation } from './clients/whole-log.ts'
-import type { Recorder } from './history/recorder.ts'
-import { crcOf, tokenOf } from './history/tokens.ts'
+import type { HistoryRecorder } from './history/recorder.ts'
+import { crcOf, recordIdOfValue } from './history/tokens.ts'
 
 const NAME = 'tail'
 const POLL_MS = 500
@@ -15,11 +15,11 @@ const POLL_MS = 500
 export class TailingConsumer {
   readonly #cluster: Cluster
   readonly #consumer: Consumer
-  readonly #recorder: Recorder
+  readonly #recorder: HistoryRecorder
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: Recorder, { bootstrap, topic, partitions }: TopicLocation) {
+  constructor(env: ClientEnv, recorder: HistoryRecorder, { bootstrap, topic, partitions }: TopicLocation) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: NAME })
     this.#consumer = new Consumer(this.#cluster)
     this.#recorder = recorder
@@ -35,7 +35,7 @@ export class TailingConsumer {
       const begun = this.#recorder.begin(NAME)
       const found = await this.#consumer.poll(POLL_MS)
       const records = found.map(({ topic, partition, offset, key, value }) => {
-        return { topic, partition, offset, value: tokenOf(value), crc: crcOf(key, value) }
+        return { topic, partition, offset, value: recordIdOfValue(value), crc: crcOf(key, value) }
       })
       this.#recorder.end(begun, records.length === 0 ? undefined : { kind: 'poll', records })
     }

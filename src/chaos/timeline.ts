@@ -1,6 +1,6 @@
 // Computes a run's time series: acknowledgements and failures per time slice, and each node's leader count.
 
-import type { Delivery } from './clients/driver.ts'
+import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
 import { nodeFaults } from './node-faults.ts'
 import type { InjectedFault } from './journal.ts'
@@ -11,10 +11,10 @@ const SLICES_MAX = 600
 const SLICE_MS = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000] as const
 
 /** Buckets the deliveries into time slices by completion time. `startedMs` is Unix time, like the deliveries' times. */
-export function timelineOf(deliveries: readonly Delivery[], startedMs: number, durationMs: number): Timeline {
+export function timelineOf(deliveries: readonly ProduceAttempt[], startedMs: number, durationMs: number): Timeline {
   const everyMs = SLICE_MS.find((ms) => durationMs / ms <= SLICES_MAX) ?? 60_000
   const count = Math.max(1, Math.ceil(durationMs / everyMs))
-  const slices: Delivery[][] = Array.from({ length: count }, () => [])
+  const slices: ProduceAttempt[][] = Array.from({ length: count }, () => [])
   for (const delivery of deliveries) {
     if (delivery.settledMs === undefined) continue
     const at = Math.floor((delivery.settledMs - startedMs) / everyMs)

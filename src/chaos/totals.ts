@@ -3,7 +3,7 @@
 import type { Anomaly } from './history/anomaly.ts'
 import type { History } from './history/history.ts'
 import type { PartitionContents } from './clients/whole-log.ts'
-import type { Totals } from './report-data.ts'
+import type { ChaosRecordTotals } from './report-data.ts'
 
 /**
  * Counts records by outcome. `whole` is the final log, or undefined if it could not be read. `forgone` holds the values that a
@@ -14,7 +14,7 @@ export function totalsOf(
   whole: readonly PartitionContents[] | undefined,
   anomalies: readonly Anomaly[],
   forgone: ReadonlySet<string> = new Set(),
-): Totals {
+): ChaosRecordTotals {
   const sent = history.flatMap((op) => (op.kind === 'produce' ? op.records : []))
   const having = (outcome: string) => sent.filter((record) => record.outcome === outcome)
   const copies = new Map<string, number>()

@@ -5,7 +5,7 @@ import { AclResource, CLUSTER_RESOURCE_NAME } from '../security/acl-operations.t
 import { unmatchableAclProblem } from '../security/unmatchable-acl.ts'
 import { usageError } from '../base/failure.ts'
 
-export interface ResourceOptions {
+export interface AclResourceOptions {
   readonly topic?: string
   readonly group?: string
   readonly transactionalId?: string
@@ -13,7 +13,7 @@ export interface ResourceOptions {
   readonly prefix?: boolean
 }
 
-export interface PermissionOptions {
+export interface AclPermissionOptions {
   readonly allow?: string
   readonly deny?: string
 }
@@ -23,14 +23,14 @@ export const principalOf = (user: string): string => `User:${user}`
 type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
 /** Returns undefined if the options name no resource. */
-export function resourcePatternOf(given: ResourceOptions): Pattern | undefined {
+export function resourcePatternOf(given: AclResourceOptions): Pattern | undefined {
   const [one, another] = resourcePatternsOf(given)
   if (another !== undefined) throw usageError('an ACL applies to one resource; give only one')
   return one
 }
 
 /** Returns one pattern for each resource that the options name. */
-export function resourcePatternsOf(given: ResourceOptions): readonly Pattern[] {
+export function resourcePatternsOf(given: AclResourceOptions): readonly Pattern[] {
   const named = [
     { resourceType: AclResource.topic, name: given.topic },
     { resourceType: AclResource.group, name: given.group },
@@ -44,7 +44,7 @@ export function resourcePatternsOf(given: ResourceOptions): readonly Pattern[] {
   return named.map(({ resourceType, name }) => ({ resourceType, resourceName: name, patternType }))
 }
 
-export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AclBinding, 'operation' | 'permission'>[] {
+export function permissionsOf({ allow, deny }: AclPermissionOptions): Pick<AclBinding, 'operation' | 'permission'>[] {
   const all = (text: string | undefined, permission: number, place: string) =>
     (text?.split(',') ?? []).map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
   return [...all(allow, Permission.allow, '--allow'), ...all(deny, Permission.deny, '--deny')]

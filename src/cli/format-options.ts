@@ -14,4 +14,4 @@ export function formatOption(part: 'key' | 'value'): Option {
 }
 
 /** Converts `\t` to a tab, because a shell passes `'\t'` as two characters. */
-export const separatorOf = (text: string | undefined): string | undefined => (text === '\\t' ? '\t' : text)
+export const unescapeSeparator = (text: string | undefined): string | undefined => (text === '\\t' ? '\t' : text)

@@ -15,12 +15,12 @@ import { terminalAskSecret } from './terminal/ask-secret.ts'
 import type { CliContext, Output } from './cli-context.ts'
 import { usageError } from '../base/failure.ts'
 import { absolutePath } from './paths.ts'
-import { withTerminalText } from './terminal/terminal-text.ts'
+import { withSanitizedOutput } from './terminal/terminal-text.ts'
 
 export function realCliContext(): CliContext {
   const input = new StandardInput()
   const absolute = (path: string): string => absolutePath(path, { workingDirectory: process.cwd() })
-  return withTerminalText<CliContext>({
+  return withSanitizedOutput<CliContext>({
     environment: process.env,
     env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     absolute,

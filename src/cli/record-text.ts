@@ -9,8 +9,8 @@ import { encodePrimitive, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../bas
 import { localClock } from '../env/node/dates.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { Failure } from '../base/failure.ts'
-import type { DecodedParts, RecordPart } from '../schemas/records/decoder.ts'
-import type { KeyValueFormats, DecodedPrimitiveParts } from '../schemas/records/primitives.ts'
+import type { DecodedKeyAndValue, RecordPart } from '../schemas/records/decoder.ts'
+import type { KeyValueFormats, DecodedPrimitiveKeyAndValue } from '../schemas/records/primitives.ts'
 import { decodeValidUtf8 } from './text-encoding.ts'
 
 /** The defaults for every record, which a JSON record can override. */
@@ -30,9 +30,9 @@ export interface InputRecord extends ProducerRecord {
 
 /** A record to print. A key or value that was decoded with a schema has been replaced by its JSON. */
 export interface PrintedRecord extends ConsumedRecord {
-  readonly decoded?: DecodedParts
+  readonly decoded?: DecodedKeyAndValue
   /** The results of --key-format and --value-format. A part decoded this way has been replaced by its text. */
-  readonly primitives?: DecodedPrimitiveParts
+  readonly primitives?: DecodedPrimitiveKeyAndValue
 }
 
 export function withLineNumber(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {

@@ -3,7 +3,7 @@
 // times out closes the connection, because every later response would queue behind it.
 
 import { messageOfError } from '../base/error-text.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import type { Timer } from '../env/env.ts'
 import type { ConnectTls } from '../env/tls.ts'
@@ -246,8 +246,8 @@ export class BrokerConnection {
     if (body.errorCode !== 0) {
       throw new Error(`ApiVersions: ${errorName(body.errorCode)}: ${errorMessage(body.errorCode)}`)
     }
-    const levels = body.supportedFeatures.find(({ name }) => name === LEVEL_FEATURE)
-    const unlisted = (levels?.maxVersion ?? 0) >= Level.LINK ? Object.values(LINK_API_KEYS) : []
+    const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
+    const unlisted = (levels?.maxVersion ?? 0) >= FeatureLevel.LINK ? Object.values(LINK_API_KEYS) : []
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
       ...unlisted.map(({ key }) => [key, { min: 0, max: 0 }] as const),

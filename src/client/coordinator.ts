@@ -5,7 +5,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { KafkaError, RequestError, throwIfError } from './client-error.ts'
 import type { Cluster, RequestLane } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
-import { retrying, type RetryLimits } from './retrying.ts'
+import { retryKafkaRequest, type RetryLimits } from './retrying.ts'
 
 const KEY_TYPES = { group: 0, transaction: 1 } as const
 /** The first FindCoordinator version that takes several keys in one request. */
@@ -66,7 +66,7 @@ export class Coordinator {
 
   /** Runs `attempt` against the coordinator with retries, and looks it up again if it has moved or is unreachable. */
   call<T>(limits: RetryLimits, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
-    return retrying(this.#cluster, limits, async () => {
+    return retryKafkaRequest(this.#cluster, limits, async () => {
       try {
         return await attempt(await this.connection())
       } catch (error) {

@@ -6,7 +6,7 @@ import { listOffsets } from '../protocol/messages/list-offsets.ts'
 import { KafkaError } from './client-error.ts'
 import type { Cluster, NodeInfo } from './cluster.ts'
 import { type Isolation, ISOLATION_CODES } from './consumer/consumer-options.ts'
-import { retrying } from './retrying.ts'
+import { retryKafkaRequest } from './retrying.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -26,8 +26,8 @@ export interface FoundOffset extends TopicPartition {
 }
 
 /** ListOffsets' special timestamps for the end and the start of the log. */
-export const LATEST = -1
-export const EARLIEST = -2
+export const LATEST_OFFSET_TIMESTAMP = -1
+export const EARLIEST_OFFSET_TIMESTAMP = -2
 /** ListOffsets' special timestamp for the local log start offset (KIP-405). */
 const EARLIEST_LOCAL = -4
 
@@ -54,7 +54,7 @@ export async function findOffsets(
   isolation: Isolation = 'read_uncommitted',
 ): Promise<FoundOffset[]> {
   const found = new Map<string, FoundOffset>()
-  await retrying(cluster, { timeoutMs }, async (progressed) => {
+  await retryKafkaRequest(cluster, { timeoutMs }, async (progressed) => {
     const missing = partitions
       .filter((wanted) => !found.has(clientPartitionKey(wanted)))
       .map(({ topic, partition, at, lagFrom }) => ({ topic, partition, timestamp: timestampOf(at), lagFrom }))
@@ -153,7 +153,7 @@ export function byTopic<T extends TopicPartition>(partitions: readonly T[]): [st
 }
 
 function timestampOf(at: OffsetPlace): number {
-  if (at === 'beginning') return EARLIEST
+  if (at === 'beginning') return EARLIEST_OFFSET_TIMESTAMP
   if (at === 'local') return EARLIEST_LOCAL
-  return at === 'end' ? LATEST : at.timestampMs
+  return at === 'end' ? LATEST_OFFSET_TIMESTAMP : at.timestampMs
 }

@@ -22,7 +22,7 @@ export interface RetryLimits {
  * Calls `attempt` until it succeeds, fails with a non-retriable error, or times out, and then throws the last failure. An attempt
  * that has completed part of the work calls `progressed`, which restarts the timeout.
  */
-export function retrying<T>(
+export function retryKafkaRequest<T>(
   cluster: Cluster,
   limits: RetryLimits,
   attempt: (progressed: () => void) => Promise<T>,

@@ -10,7 +10,7 @@ import { produce } from '../protocol/messages/produce.ts'
 import { buildBatch } from '../records/build.ts'
 import { KafkaError } from './client-error.ts'
 import { Cluster } from './cluster.ts'
-import { retrying } from './retrying.ts'
+import { retryKafkaRequest } from './retrying.ts'
 import { FakeBroker } from './testing/fake-broker.ts'
 
 const ADDRESS = { host: 'broker', port: 9092 }
@@ -72,7 +72,7 @@ test('pipelined requests do not time out while earlier ones are answered', async
 test('retries continue after a long first attempt and while there is progress, and stop without progress', async () => {
   const { simulation, cluster } = await slowWorld(1)
   let attempts = 0
-  const failing = retrying(cluster, { timeoutMs: TIMEOUT_MS }, async (progressed) => {
+  const failing = retryKafkaRequest(cluster, { timeoutMs: TIMEOUT_MS }, async (progressed) => {
     attempts += 1
     await sleepFor(cluster.env.timers, 2 * TIMEOUT_MS)
     if (attempts > 1 && attempts < 5) progressed()

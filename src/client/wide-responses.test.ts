@@ -7,8 +7,8 @@ import { Reader } from '../protocol/reader.ts'
 import type { TypeNode } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
 import { TRANSACTIONAL_BIT } from '../records/batch-header.ts'
-import { BOUNDARY_VALUES, foreignBatch, nearestSafe } from '../records/testing/boundary-values.ts'
-import { AbortedFilter } from './consumer/aborted-filter.ts'
+import { BOUNDARY_VALUES, buildUncheckedBatch, clampToSafeInteger } from '../records/testing/boundary-values.ts'
+import { AbortedBatchFilter } from './consumer/aborted-filter.ts'
 
 function strictFields(node: TypeNode, path: string): string[] {
   if (node.kind === 'array') return strictFields(node.element, path)
@@ -29,16 +29,17 @@ test('every boundary value is read as the nearest safe integer, or exactly', () 
     writer.int64Exact(value)
     const bytes = Buffer.concat(writer.finish())
     assert.equal(bytes.readBigInt64BE(), value)
-    assert.equal(new Reader(bytes).int64Clamped(), nearestSafe(value))
+    assert.equal(new Reader(bytes).int64Clamped(), clampToSafeInteger(value))
     assert.equal(BigInt(new Reader(bytes).int64Exact()), value)
   }
 })
 
 test('an aborted transaction does not hide the records of a producer whose id rounds to the same number', () => {
   const producerId = 2n ** 62n
-  const filter = new AbortedFilter([{ producerId, firstOffset: 0 }])
+  const filter = new AbortedBatchFilter([{ producerId, firstOffset: 0 }])
   const records = [{ timestamp: 0n, key: 0, valueBytes: 0 }]
-  const batchOf = (id: bigint): Uint8Array => foreignBatch({ records, producerId: id, attributes: TRANSACTIONAL_BIT })
+  const batchOf = (id: bigint): Uint8Array =>
+    buildUncheckedBatch({ records, producerId: id, attributes: TRANSACTIONAL_BIT })
   assert.equal(filter.isAborted(batchOf(producerId + 1n), 0), false)
   assert.equal(filter.isAborted(batchOf(producerId), 0), true)
 })

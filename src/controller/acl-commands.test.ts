@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
@@ -20,7 +20,7 @@ test('no ACL is written below its feature level or beyond the limits', async () 
   assert.equal(refused?.errorCode, ErrorCode.UNSUPPORTED_VERSION)
   assert.match(refused.errorMessage ?? '', /chronik cluster upgrade/)
   assert.equal(commands.state.accessRules.size, 0)
-  commands.state = applyRecord(commands.state, { type: 'level', level: Level.ACCESS_RULES })
+  commands.state = applyRecord(commands.state, { type: 'level', level: FeatureLevel.ACCESS_RULES })
   assert.equal((await commands.createAccessRules([rule]))[0]?.errorCode, ErrorCode.NONE)
   assert.equal(commands.state.accessRules.size, 1)
   const named = (resourceName: string) => ({ ...rule, resourceName })

@@ -1,6 +1,6 @@
 // Controller commands that create and delete ACLs. One command may cover thousands of ACLs, so they are processed in chunks.
 
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import {
   type AclBinding,
@@ -16,11 +16,11 @@ import {
   commandResult,
   type MetadataDecision,
   defineCustomCommand,
-  DONE,
-  failed,
+  COMMAND_OK,
+  commandError,
   resultOfFailedOutcome,
   RESULT_FIELDS,
-  submit,
+  submitDecision,
 } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
 import { levelOf } from './metadata/metadata-image.ts'
@@ -53,7 +53,7 @@ type DeleteAclsResult = json.Infer<typeof deleteAclsResult>
 /** Adds or removes ACLs. Adding an existing ACL or removing a missing one is not an error. */
 const setAcls = (isThere: boolean) =>
   defineBatchCommand({
-    since: Level.ACCESS_RULES,
+    since: FeatureLevel.ACCESS_RULES,
     args: json.tuple(json.array(aclBinding)),
     result: commandResult,
     refuse: (error) => error,
@@ -63,7 +63,7 @@ const setAcls = (isThere: boolean) =>
 export const aclCommands = {
   createAccessRules: setAcls(true),
   deleteAccessRules: defineCustomCommand({
-    since: Level.ACCESS_RULES,
+    since: FeatureLevel.ACCESS_RULES,
     args: json.tuple(json.array(aclFilter)),
     result: json.array(deleteAclsResult),
     refuse: (error, [filters]) => filters.map(() => ({ ...error, rules: [] })),
@@ -72,7 +72,7 @@ export const aclCommands = {
 }
 
 async function deleteMatching(host: CommandHost, filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
-  const found = await submit(host, ({ accessRules }) => ({
+  const found = await submitDecision(host, ({ accessRules }) => ({
     changes: [],
     response: filters.map((filter) =>
       aclFilterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [],
@@ -86,9 +86,9 @@ async function deleteMatching(host: CommandHost, filters: readonly AclBindingFil
     const rules = found.response[i] ?? []
     const own = results.slice(from, (from += rules.length))
     const problem = aclFilterProblem(filter)
-    if (problem !== undefined) return { ...failed('INVALID_REQUEST', `${problem}.`), rules: [] }
-    const refused = own.find(({ errorCode }) => errorCode !== DONE.errorCode)
-    return refused === undefined ? { ...DONE, rules } : { ...refused, rules: [] }
+    if (problem !== undefined) return { ...commandError('INVALID_REQUEST', `${problem}.`), rules: [] }
+    const refused = own.find(({ errorCode }) => errorCode !== COMMAND_OK.errorCode)
+    return refused === undefined ? { ...COMMAND_OK, rules } : { ...refused, rules: [] }
   })
 }
 
@@ -98,26 +98,26 @@ function decide(
   isThere: boolean,
   { broker, bounds }: CommandContext,
 ): MetadataDecision<CommandResult[]> {
-  if (levelOf(state) < Level.ACCESS_RULES) {
-    const text = `The cluster cannot store ACLs before ${LEVEL_FEATURE} is ${Level.ACCESS_RULES}: run "chronik cluster upgrade".`
-    return { changes: [], response: rules.map(() => failed('UNSUPPORTED_VERSION', text)) }
+  if (levelOf(state) < FeatureLevel.ACCESS_RULES) {
+    const text = `The cluster cannot store ACLs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.ACCESS_RULES}: run "chronik cluster upgrade".`
+    return { changes: [], response: rules.map(() => commandError('UNSUPPORTED_VERSION', text)) }
   }
   const changes: MetadataRecord[] = []
   const max = broker['chronik.acls.max']
   let after = state.accessRules
   const response = rules.map((rule) => {
     const problem = isThere ? (aclBindingProblem(rule) ?? aclLengthProblem(rule)) : undefined
-    if (problem !== undefined) return failed('INVALID_REQUEST', `${problem}.`)
+    if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
     if (after.has(rule) !== isThere) {
       if (isThere && after.size >= max) {
         bounds.refused('an ACL', 'chronik.acls.max', max)
         const text = `The cluster has reached its limit of ${max} ACLs. Delete some, use prefixed ACLs, or raise chronik.acls.max.`
-        return failed('POLICY_VIOLATION', text)
+        return commandError('POLICY_VIOLATION', text)
       }
       changes.push({ type: 'accessRule', isThere, ...rule })
       after = isThere ? after.with(rule) : after.without(rule)
     }
-    return DONE
+    return COMMAND_OK
   })
   return { changes, response }
 }

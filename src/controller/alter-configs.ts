@@ -7,20 +7,20 @@ import { topicConfigs } from '../base/config/topic-configs.ts'
 import {
   configDefinitionOf,
   compactionLagProblem,
-  refuseDynamicBrokerConfig,
+  dynamicBrokerConfigProblem,
   validateBrokerConfigs,
   validateTopicConfigs,
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
-import { Level } from '../base/format-level.ts'
-import { isLinked, isLocalConfig, linkedTopicMessage } from '../base/topic-link.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { isLinked, isDestinationOwnedConfig, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import {
   type CommandResult,
   ConfigOperation,
-  DONE,
-  failed,
+  COMMAND_OK,
+  commandError,
   ResourceType,
   RESULT_FIELDS,
   validateOnlyOption,
@@ -55,7 +55,7 @@ const alterConfigsResult = json.object({ ...RESULT_FIELDS, ...RESOURCE_FIELDS })
 export type AlterConfigsResult = json.Infer<typeof alterConfigsResult>
 
 const BY_RESOURCE = {
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   result: alterConfigsResult,
   refuse: (error: CommandResult, { resourceType, resourceName }: NamedResource) => ({
     ...error,
@@ -98,12 +98,12 @@ export function decideAlterConfigs(
   state: MetadataState,
   resources: readonly AlterConfigsResource[],
   context: BatchContext,
-): Decision<MetadataRecord, AlterConfigsResult[]> {
+): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   return decideEach(state, resources, context, (resource, { current }) => {
     const wanted = new Map<string, string | null>()
     for (const name of current.keys()) wanted.set(name, null)
     for (const { name, value } of resource.configs) {
-      if (value === null) return failed('INVALID_CONFIG', `Null value not supported for ${name}.`)
+      if (value === null) return commandError('INVALID_CONFIG', `Null value not supported for ${name}.`)
       wanted.set(name, value)
     }
     return wanted
@@ -114,7 +114,7 @@ function decideIncrementalAlterConfigs(
   state: MetadataState,
   resources: readonly IncrementalAlterConfigsResource[],
   context: BatchContext,
-): Decision<MetadataRecord, AlterConfigsResult[]> {
+): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   return decideEach(state, resources, context, (resource, target) => {
     const wanted = new Map<string, string | null>()
     for (const change of resource.configs) {
@@ -133,12 +133,12 @@ function changed(
 ): string | null | CommandResult {
   if (configOperation === ConfigOperation.delete) return null
   if (configOperation > ConfigOperation.subtract || configOperation < ConfigOperation.set) {
-    return failed('INVALID_REQUEST', `Unknown operation ${configOperation} for ${name}.`)
+    return commandError('INVALID_REQUEST', `Unknown operation ${configOperation} for ${name}.`)
   }
-  if (value === null) return failed('INVALID_REQUEST', `Null value not supported for ${name}.`)
+  if (value === null) return commandError('INVALID_REQUEST', `Null value not supported for ${name}.`)
   if (configOperation === ConfigOperation.set) return value
   if (!isList(name)) {
-    return failed('INVALID_CONFIG', `Can't append to or subtract from ${name}: it is not a list.`)
+    return commandError('INVALID_CONFIG', `Can't append to or subtract from ${name}: it is not a list.`)
   }
   const items = (current.get(name) ?? defaultOf(name) ?? '').split(',').filter((item) => item !== '')
   const given = value.split(',')
@@ -160,15 +160,15 @@ function decideEach<R extends NamedResource>(
   resources: readonly R[],
   context: BatchContext,
   wantedOf: (resource: R, target: Resource) => Wanted | CommandResult,
-): Decision<MetadataRecord, AlterConfigsResult[]> {
+): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   const changes: MetadataRecord[] = []
   let configuredGroups = state.groupConfigs.size
   const decideOne = (resource: R): CommandResult => {
     const { configs } = resource
     if (context.twice.has(resourceKey(resource)))
-      return failed('INVALID_REQUEST', 'The request names this resource twice.')
+      return commandError('INVALID_REQUEST', 'The request names this resource twice.')
     if (new Set(configs.map(({ name }) => name)).size !== configs.length) {
-      return failed('INVALID_REQUEST', 'The request names a config of this resource twice.')
+      return commandError('INVALID_REQUEST', 'The request names a config of this resource twice.')
     }
     const target = resourceOf(state, resource, context)
     if ('errorCode' in target) return target
@@ -185,7 +185,7 @@ function decideEach<R extends NamedResource>(
     for (const [name, value] of wanted) {
       if ((target.current.get(name) ?? null) !== value) changes.push(target.record(name, value))
     }
-    return DONE
+    return COMMAND_OK
   }
   const response = resources.map((resource) => ({
     ...decideOne(resource),
@@ -208,11 +208,11 @@ function checkWanted(target: Resource, wanted: Wanted): CommandResult | undefine
   for (const [name, value] of wanted) {
     if ((target.current.get(name) ?? null) === value) continue
     const locked = target.lockedBecause(name)
-    if (locked !== undefined) return failed('INVALID_CONFIG', locked)
+    if (locked !== undefined) return commandError('INVALID_CONFIG', locked)
     if (value !== null) texts.push([name, value])
   }
   const problem = target.validate(texts, new Map([...target.current, ...wanted]))
-  return problem === undefined ? undefined : failed('INVALID_CONFIG', problem)
+  return problem === undefined ? undefined : commandError('INVALID_CONFIG', problem)
 }
 
 function resourceOf(
@@ -226,7 +226,7 @@ function resourceOf(
   if (resourceType === ResourceType.topic) {
     const topic = state.topics.get(resourceName)
     if (topic === undefined) {
-      return failed('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${resourceName}'.`)
+      return commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${resourceName}'.`)
     }
     return {
       current: topic.configs,
@@ -234,8 +234,8 @@ function resourceOf(
       defaultOf: (name) => describeTopicConfigs(initial.brokerLayers, [name])[0]?.value ?? undefined,
       isList: (name) => configDefinitionOf(topicConfigs, name)?.type === 'list',
       lockedBecause: (name) =>
-        isLinked(state.links.get(topic.id)) && !isLocalConfig(name)
-          ? `${name} can't be changed: ${linkedTopicMessage(topic.name)}`
+        isLinked(state.links.get(topic.id)) && !isDestinationOwnedConfig(name)
+          ? `${name} can't be changed: ${linkedTopicReadOnlyMessage(topic.name)}`
           : fixedConfigProblem(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
@@ -247,10 +247,10 @@ function resourceOf(
     }
   }
   if (resourceType !== ResourceType.broker) {
-    return failed('INVALID_REQUEST', `Resources of type ${resourceType} have no configs in Chronik.`)
+    return commandError('INVALID_REQUEST', `Resources of type ${resourceType} have no configs in Chronik.`)
   }
   if (resourceName !== '' && !state.brokers.has(resourceName)) {
-    return failed('INVALID_REQUEST', `There is no broker '${resourceName}'.`)
+    return commandError('INVALID_REQUEST', `There is no broker '${resourceName}'.`)
   }
   return {
     current: state.brokerConfigs.get(resourceName) ?? new Map<string, string>(),
@@ -279,7 +279,7 @@ function validateDynamic(
   broker: BrokerConfigs,
 ): string | undefined {
   for (const [name, text] of texts) {
-    const problem = refuseDynamicBrokerConfig(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
+    const problem = dynamicBrokerConfigProblem(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
     if (problem !== undefined) return problem
   }
   return undefined

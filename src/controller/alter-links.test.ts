@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { LINK_REPORTS_MAX, LINK_REPORT_LENGTH_MAX } from '../base/link-report.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
@@ -40,14 +40,14 @@ function controllerAt(level: number) {
 }
 
 test('a report is rejected below its feature level or above its size limit', () => {
-  assert.equal(controllerAt(Level.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
-  const controller = controllerAt(Level.LINK_REPORTS)
+  assert.equal(controllerAt(FeatureLevel.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
+  const controller = controllerAt(FeatureLevel.LINK_REPORTS)
   assert.equal(controller.report('east', 'a', 0, 'm'.repeat(LINK_REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
   assert.deepEqual(controller.selections(), [])
 })
 
 test("a report removes its source's expired reports, and the oldest one above the limit", () => {
-  const controller = controllerAt(Level.LINK_REPORTS)
+  const controller = controllerAt(FeatureLevel.LINK_REPORTS)
   controller.report('east', 'expired', 0)
   controller.report('west', 'other source', 0)
   controller.report('east', 'live', 900)

@@ -1,6 +1,6 @@
 // Decides AlterLinks. A topic can be linked only at creation, and its phase only advances: linked, promoting, promoted.
 
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import {
   isLinkReportLive,
   LINK_REPORTS_MAX,
@@ -10,7 +10,7 @@ import {
   linkReportLength,
 } from '../base/link-report.ts'
 import {
-  isLocalConfig,
+  isDestinationOwnedConfig,
   LinkPhase,
   type PartitionLink,
   SOURCE_EPOCHS_MAX,
@@ -21,9 +21,9 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { LinkAction, linkChange } from '../protocol/messages/link.ts'
 import type { DecodedValue, TypeNode } from '../protocol/schema.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { decideAlterConfigs } from './alter-configs.ts'
-import { type CommandResult, commandResult, DONE, failed, ResourceType } from './commands.ts'
+import { type CommandResult, commandResult, COMMAND_OK, commandError, ResourceType } from './commands.ts'
 import { decideCreateTopics } from './create-topics.ts'
 import { decideCreatePartitions } from './delete-topics.ts'
 import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
@@ -36,16 +36,16 @@ import { splitIntoLinkRecords } from './records/topic-link.ts'
 /** `report` is optional, because nodes of earlier versions omit it when they forward the command. */
 export type LinkChange = Omit<DecodedValue<typeof linkChange>, 'report'> &
   Partial<Pick<DecodedValue<typeof linkChange>, 'report'>>
-type Decided = Decision<MetadataRecord, CommandResult>
+type Decided = CommandDecision<MetadataRecord, CommandResult>
 
 const CLUSTER_ID_LENGTH_MAX = 255
 const SELECTION_LENGTH_MAX = 255
-const UNCHANGED: Decided = { changes: [], response: DONE }
+const UNCHANGED: Decided = { changes: [], response: COMMAND_OK }
 
 export const linkCommands = {
   /** Fails with FENCED_STATE_EPOCH if the topic was deleted or promoted, or another link process took it over. */
   alterLinks: defineBatchCommand({
-    since: Level.LINK,
+    since: FeatureLevel.LINK,
     args: json.tuple(json.array(jsonTypeOf(linkChange) as json.Type<LinkChange>)),
     result: commandResult,
     refuse: (error) => error,
@@ -81,7 +81,7 @@ export function decideAlterLinks(
   state: MetadataState,
   asked: readonly LinkChange[],
   context: BatchContext,
-): Decision<MetadataRecord, CommandResult[]> {
+): CommandDecision<MetadataRecord, CommandResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
   const response = asked.map((change) => {
@@ -95,10 +95,10 @@ export function decideAlterLinks(
 }
 
 function decideOne(state: MetadataState, change: LinkChange, context: BatchContext): Decided {
-  if (levelOf(state) < Level.LINK) {
+  if (levelOf(state) < FeatureLevel.LINK) {
     return refused(
       'UNSUPPORTED_VERSION',
-      `A cluster link needs ${LEVEL_FEATURE} ${Level.LINK}: run "chronik cluster upgrade".`,
+      `A cluster link needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK}: run "chronik cluster upgrade".`,
     )
   }
   const { action, name, topicId, partitions } = change
@@ -173,8 +173,8 @@ function create(state: MetadataState, change: LinkChange, context: BatchContext)
  */
 function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
-  if (levelOf(state) < Level.LINK_REPORTS) {
-    return refused('INVALID_REQUEST', `A link's report needs ${LEVEL_FEATURE} ${Level.LINK_REPORTS}.`)
+  if (levelOf(state) < FeatureLevel.LINK_REPORTS) {
+    return refused('INVALID_REQUEST', `A link's report needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK_REPORTS}.`)
   }
   if (
     report === null ||
@@ -194,7 +194,7 @@ function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Bat
   const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({ ...one, type: 'linkReport', isRemoved })
   const removed = others.filter((one) => !kept.includes(one))
   const changes = removed.map((one) => recordOf({ ...one, problems: [] }, true))
-  return { changes: [...changes, recordOf(added, false)], response: DONE }
+  return { changes: [...changes, recordOf(added, false)], response: COMMAND_OK }
 }
 
 /** Updates a linked topic's partition count and configs. Partitions are added even if a config is rejected, so that copying continues. */
@@ -211,15 +211,15 @@ function update(
   const grown = decideCreatePartitions(unlinked, growth, context)
   const current = Array.from(topic.configs, ([key, value]) => ({ name: key, value }))
   const configs = [
-    ...current.filter((config) => isLocalConfig(config.name)),
-    ...change.configs.filter((config) => !isLocalConfig(config.name)),
+    ...current.filter((config) => isDestinationOwnedConfig(config.name)),
+    ...change.configs.filter((config) => !isDestinationOwnedConfig(config.name)),
   ]
   const resource = { resourceType: ResourceType.topic, resourceName: name, configs }
   const altered = decideAlterConfigs(unlinked, [resource], context)
   const results = [...grown.response, ...altered.response]
   return {
     changes: [...grown.changes, ...altered.changes],
-    response: results.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? DONE,
+    response: results.find(({ errorCode }) => errorCode !== ErrorCode.NONE) ?? COMMAND_OK,
   }
 }
 
@@ -257,9 +257,9 @@ function stored(topicId: string, link: Omit<TopicLink, 'partitions'>, changed: r
   const changes = splitIntoLinkRecords(changed).map(
     (partitions) => ({ ...link, type: 'topicLink', topicId, partitions }) as const,
   )
-  return { changes, response: DONE }
+  return { changes, response: COMMAND_OK }
 }
 
-function refused(...error: Parameters<typeof failed>): Decided {
-  return { changes: [], response: failed(...error) }
+function refused(...error: Parameters<typeof commandError>): Decided {
+  return { changes: [], response: commandError(...error) }
 }

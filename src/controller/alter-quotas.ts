@@ -1,10 +1,10 @@
 // Decides AlterClientQuotas (KIP-546), following Kafka's ClientQuotaControlManager.
 
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '../security/client-quota.ts'
-import { type CommandResult, commandResult, DONE, failed, validateOnlyOption } from './commands.ts'
+import { type CommandResult, commandResult, COMMAND_OK, commandError, validateOnlyOption } from './commands.ts'
 import { type BatchContext, defineBatchCommand } from './batch-command.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
@@ -22,7 +22,7 @@ export type QuotaAlteration = json.Infer<typeof quotaAlteration>
 export const quotaCommands = {
   /** Each alteration is atomic. */
   alterClientQuotas: defineBatchCommand({
-    since: Level.QUOTAS,
+    since: FeatureLevel.QUOTAS,
     args: json.tuple(json.array(quotaAlteration), validateOnlyOption),
     result: commandResult,
     refuse: (error) => error,
@@ -35,17 +35,17 @@ function decideAlterQuotas(
   state: MetadataState,
   alterations: readonly QuotaAlteration[],
   { twice, broker }: BatchContext,
-): Decision<MetadataRecord, CommandResult[]> {
+): CommandDecision<MetadataRecord, CommandResult[]> {
   const records: MetadataRecord[] = []
   const quotasMax = broker['chronik.quotas.max']
   let count = state.clientQuotas.size
   const response = alterations.map((alteration): CommandResult => {
     const { entity, changes } = alteration
     const problem = problemOf(alteration)
-    if (problem !== undefined) return failed('INVALID_REQUEST', `${problem}.`)
+    if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
     const key = quotaEntityKey(entity)
-    if (twice.has(key)) return failed('INVALID_REQUEST', 'The request changes these quotas twice.')
-    if (levelOf(state) < Level.QUOTAS) return failed('UNSUPPORTED_VERSION', TOO_EARLY)
+    if (twice.has(key)) return commandError('INVALID_REQUEST', 'The request changes these quotas twice.')
+    if (levelOf(state) < FeatureLevel.QUOTAS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     const before = state.clientQuotas.get(key)?.values ?? new Map<string, number>()
     const after = new Map(before)
     for (const { name, value, remove } of changes) {
@@ -53,18 +53,18 @@ function decideAlterQuotas(
       else after.set(name, value)
     }
     const isSame = after.size === before.size && [...after].every(([name, value]) => before.get(name) === value)
-    if (isSame) return DONE
+    if (isSame) return COMMAND_OK
     if (before.size === 0 && ++count > quotasMax) {
       const text = `The cluster has reached its limit of ${quotasMax} quota entities (chronik.quotas.max).`
-      return failed('POLICY_VIOLATION', text)
+      return commandError('POLICY_VIOLATION', text)
     }
     records.push({ type: 'clientQuota', ...quotaRecordFields(entity, after) })
-    return DONE
+    return COMMAND_OK
   })
   return { changes: records, response }
 }
 
-const TOO_EARLY = `The cluster cannot store quotas before ${LEVEL_FEATURE} is ${Level.QUOTAS}: run "chronik cluster upgrade".`
+const TOO_EARLY = `The cluster cannot store quotas before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.QUOTAS}: run "chronik cluster upgrade".`
 
 function problemOf({ entity, changes }: QuotaAlteration): string | undefined {
   const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))

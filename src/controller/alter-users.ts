@@ -1,9 +1,9 @@
 // Decides AlterUserScramCredentials (KIP-554). Follows Kafka's ScramControlManager, except that one request may set both mechanisms
 // for a user.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type DelegationToken, isSamePrincipal } from '../security/delegation-token.ts'
 import {
   SCRAM_ITERATIONS,
@@ -12,7 +12,14 @@ import {
   type ScramMechanism,
   scramMechanismOf,
 } from '../security/sasl/scram-credential.ts'
-import { type CommandContext, type CommandResult, defineCommand, DONE, failed, RESULT_FIELDS } from './commands.ts'
+import {
+  type CommandContext,
+  type CommandResult,
+  defineCommand,
+  COMMAND_OK,
+  commandError,
+  RESULT_FIELDS,
+} from './commands.ts'
 import { levelOf, type UserImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
@@ -48,13 +55,13 @@ export const userCommands = {
    * had users.
    */
   alterUsers: defineCommand({
-    since: Level.USERS,
+    since: FeatureLevel.USERS,
     args: json.tuple(json.array(userChange), json.optional(json.object({ firstOnly: json.optional(json.boolean) }))),
     result: json.array(json.object({ ...RESULT_FIELDS, user: json.string })),
     refuse: (error, [changes]) => usersOf(changes).map((user) => ({ ...error, user })),
     decide: (state, [changes, { firstOnly } = {}], context) =>
       firstOnly && hasHadUsers(state)
-        ? { changes: [], response: usersOf(changes).map((user) => ({ ...DONE, user })) }
+        ? { changes: [], response: usersOf(changes).map((user) => ({ ...COMMAND_OK, user })) }
         : decideAlterUsers(state, changes, context),
   }),
 }
@@ -68,7 +75,7 @@ function decideAlterUsers(
   state: MetadataState,
   changes: readonly UserChange[],
   { broker, randomBytes }: CommandContext,
-): Decision<MetadataRecord, (CommandResult & { readonly user: string })[]> {
+): CommandDecision<MetadataRecord, (CommandResult & { readonly user: string })[]> {
   const usersMax = broker['chronik.users.max']
   const records: MetadataRecord[] = []
   let count = state.users.size
@@ -79,14 +86,14 @@ function decideAlterUsers(
       changes.filter((change) => change.user === user),
     )
     if ('errorCode' in after) return after
-    if (levelOf(state) < Level.USERS) return failed('UNSUPPORTED_VERSION', TOO_EARLY)
+    if (levelOf(state) < FeatureLevel.USERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     if (before === undefined && ++count > usersMax) {
       const text = `The cluster has reached its limit of ${usersMax} users (chronik.users.max).`
-      return failed('POLICY_VIOLATION', text)
+      return commandError('POLICY_VIOLATION', text)
     }
     records.push({ type: 'user', name: user, credentials: credentialRecordFields(after) })
     if (after.size === 0) records.push(...tokenDeletionRecords(tokensOf(state, user)))
-    return DONE
+    return COMMAND_OK
   }
   const response = usersOf(changes).map((user) => ({ ...decideOne(user), user }))
   const isFirst = records.length > 0 && state.decoySeed === undefined
@@ -112,28 +119,28 @@ function altered(before: UserImage | undefined, changes: readonly UserChange[]):
   const after = new Map(before)
   const changed = new Set<ScramMechanism>()
   for (const { user, mechanism: number, credential } of changes) {
-    if (user === '') return failed('UNACCEPTABLE_CREDENTIAL', 'A user must have a name.')
+    if (user === '') return commandError('UNACCEPTABLE_CREDENTIAL', 'A user must have a name.')
     const mechanism = scramMechanismOf(number)
     if (mechanism === undefined) {
-      return failed('UNSUPPORTED_SASL_MECHANISM', `There is no SCRAM mechanism ${number}.`)
+      return commandError('UNSUPPORTED_SASL_MECHANISM', `There is no SCRAM mechanism ${number}.`)
     }
     if (changed.has(mechanism)) {
-      return failed('DUPLICATE_RESOURCE', `The request changes ${mechanism} of this user twice.`)
+      return commandError('DUPLICATE_RESOURCE', `The request changes ${mechanism} of this user twice.`)
     }
     changed.add(mechanism)
     if (credential === null) {
       if (after.delete(mechanism)) continue
-      return failed('RESOURCE_NOT_FOUND', `This user has no ${mechanism} credential.`)
+      return commandError('RESOURCE_NOT_FOUND', `This user has no ${mechanism} credential.`)
     }
     const { iterations } = credential
     const bytes = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
     const salt = bytes(credential.salt)
     const problem = unacceptable(user, { iterations, salt })
-    if (problem !== undefined) return failed('UNACCEPTABLE_CREDENTIAL', problem)
+    if (problem !== undefined) return commandError('UNACCEPTABLE_CREDENTIAL', problem)
     const [storedKey, serverKey] = [bytes(credential.storedKey), bytes(credential.serverKey)]
     const { keyBytes } = SCRAM_MECHANISMS[mechanism]
     if (storedKey.length !== keyBytes || serverKey.length !== keyBytes) {
-      return failed('UNACCEPTABLE_CREDENTIAL', `${mechanism} keys must have ${keyBytes} bytes.`)
+      return commandError('UNACCEPTABLE_CREDENTIAL', `${mechanism} keys must have ${keyBytes} bytes.`)
     }
     after.set(mechanism, { iterations, salt, storedKey, serverKey })
   }

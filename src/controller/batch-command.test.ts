@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from '../env/node/node-clock.ts'
 import { errorName } from '../protocol/error-codes.ts'
-import { type CommandResult, failed } from './commands.ts'
+import { type CommandResult, commandError } from './commands.ts'
 import type { CreateTopic, CreateTopicResult } from './create-topics.ts'
 import { COMMANDS } from './command-table.ts'
 import { decideInChunks } from './batch-command.ts'
@@ -84,7 +84,7 @@ test('a partly applied request never gets an error that makes the client resend 
       weightOf: () => 1,
       decide: (some) => {
         const leads = pieces++ < leadsFor
-        const error = leads ? failed('NONE', '') : failed('NOT_CONTROLLER', '')
+        const error = leads ? commandError('NONE', '') : commandError('NOT_CONTROLLER', '')
         return Promise.resolve(refuse(error, some))
       },
       refuse,

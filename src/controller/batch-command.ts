@@ -12,9 +12,9 @@ import {
   type CommandHost,
   type CommandResult,
   type MetadataDecision,
-  failed,
+  commandError,
   resultOfFailedOutcome,
-  submit,
+  submitDecision,
 } from './commands.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 
@@ -85,7 +85,7 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
       weightOf,
       refuse,
       decide: async (piece) => {
-        const outcome = await submit(host, (state) => decidePiece(state, piece))
+        const outcome = await submitDecision(host, (state) => decidePiece(state, piece))
         return outcome.kind === 'done' ? outcome.response : refuse(resultOfFailedOutcome(outcome), piece)
       },
     })
@@ -144,6 +144,6 @@ function reconcileChunkResults<Item, Result extends CommandResult>(
 ): Result[] {
   const refused = ({ errorCode }: CommandResult): boolean => errorCode === ErrorCode.NOT_CONTROLLER
   if (results.every(refused)) return results
-  const late = failed('REQUEST_TIMED_OUT', 'The controller changed before the request was complete: retry it.')
+  const late = commandError('REQUEST_TIMED_OUT', 'The controller changed before the request was complete: retry it.')
   return results.flatMap((result, i) => (refused(result) ? refuse(late, items.slice(i, i + 1)) : [result]))
 }

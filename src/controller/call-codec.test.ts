@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
-import { failed } from './commands.ts'
+import { commandError } from './commands.ts'
 import type { LinkChange } from './alter-links.ts'
 
 const CALL =
@@ -42,7 +42,7 @@ test('alterLinks keeps the bytes of level 14', () => {
     partitions: [partition],
   }
   const call = { name: 'alterLinks', args: [[change]] } as const
-  const answer = { result: [failed('FENCED_STATE_EPOCH', 'm')], offset: 17 }
+  const answer = { result: [commandError('FENCED_STATE_EPOCH', 'm')], offset: 17 }
   assert.equal(Buffer.from(encodeCall(call)).toString(), CALL)
   assert.deepEqual(decodeCall(Buffer.from(CALL)), call)
   assert.equal(Buffer.from(encodeCommandResponse(answer)).toString(), ANSWER)

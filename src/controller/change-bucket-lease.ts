@@ -1,21 +1,21 @@
 // Decides renewals of the cluster's lease on the tiered storage bucket. If several nodes renew the same lease, only one succeeds.
 
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, commandResult, defineCommand, DONE, failed } from './commands.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
+import { type CommandResult, commandResult, defineCommand, COMMAND_OK, commandError } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** How many recent lease ids are kept, so that a lease marker in the bucket is still recognized if it is a few renewals behind. */
 const IDS_MAX = 8
-const TOO_EARLY = `The bucket lease needs ${LEVEL_FEATURE} ${Level.BUCKET_LEASE}: run "chronik cluster upgrade".`
+const TOO_EARLY = `The bucket lease needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.BUCKET_LEASE}: run "chronik cluster upgrade".`
 
 export const bucketLeaseCommands = {
   /** Returns INVALID_UPDATE_VERSION if the active lease is not the one named in `replaces`. */
   changeBucketLease: defineCommand({
-    since: Level.BUCKET_LEASE,
+    since: FeatureLevel.BUCKET_LEASE,
     args: json.tuple(json.object({ replaces: json.nullable(json.string), generation: json.integer, id: json.string })),
     result: commandResult,
     refuse: (error) => error,
@@ -26,15 +26,15 @@ export const bucketLeaseCommands = {
 function decideBucketLease(
   state: Pick<MetadataImage, 'bucketLease' | 'features'>,
   { replaces, generation, id }: BucketLeaseChange,
-): Decision<MetadataRecord, CommandResult> {
-  if (levelOf(state) < Level.BUCKET_LEASE) {
-    return { changes: [], response: failed('UNSUPPORTED_VERSION', TOO_EARLY) }
+): CommandDecision<MetadataRecord, CommandResult> {
+  if (levelOf(state) < FeatureLevel.BUCKET_LEASE) {
+    return { changes: [], response: commandError('UNSUPPORTED_VERSION', TOO_EARLY) }
   }
   const { generation: current = 0, ids: known = [] } = state.bucketLease ?? {}
   if ((known[0] ?? null) !== replaces || generation <= current) {
-    const response = failed('INVALID_UPDATE_VERSION', 'Another node has renewed the bucket lease.')
+    const response = commandError('INVALID_UPDATE_VERSION', 'Another node has renewed the bucket lease.')
     return { changes: [], response }
   }
   const ids = generation === current + 1 ? [id, ...known].slice(0, IDS_MAX) : [id]
-  return { changes: [{ type: 'bucketLease', generation, ids }], response: DONE }
+  return { changes: [{ type: 'bucketLease', generation, ids }], response: COMMAND_OK }
 }

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../base/brand.ts'
-import type { TierChange, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ResourceType } from './commands.ts'
-import type { GuardedTierChange } from './change-tiers.ts'
+import type { ConditionalTierChange } from './change-tiers.ts'
 import { logIdOf } from './metadata/metadata-image.ts'
 import { openController } from './testing/controller-double.ts'
 
@@ -19,7 +19,7 @@ const tier = (manifest: string, end = 100): Omit<TierState, 'epoch'> => ({
   bytes: 1000,
   end: { epoch: asLeaderEpoch(1), offset: asOffset(end) },
 })
-const change = (log: LogId, before: string | null, to: string | null, epoch = 1): TierChange => ({
+const change = (log: LogId, before: string | null, to: string | null, epoch = 1): TierStateUpdate => ({
   log,
   before,
   epoch: asLeaderEpoch(epoch),
@@ -29,7 +29,7 @@ const change = (log: LogId, before: string | null, to: string | null, epoch = 1)
 async function open() {
   const rig = await openController({ staticConfigs: { 'chronik.object.store': 'file:///objects' } })
   const { controller } = rig
-  const ask = async (...changes: GuardedTierChange[]): Promise<string[]> =>
+  const ask = async (...changes: ConditionalTierChange[]): Promise<string[]> =>
     (await controller.changeTiers(changes)).map(({ errorCode }) => errorName(errorCode))
   const create = async (name: string): Promise<LogId> => {
     const asked = { name, numPartitions: 2, replicationFactor: 1, assignments: [] }

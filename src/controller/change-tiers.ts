@@ -1,11 +1,11 @@
 // Decides changes to a log's tiered storage state. Each change names the manifest that it replaces. Manifest names are unique, so a
 // late or duplicate change finds a different manifest active, and is either rejected or recognized as already applied.
 
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import type { TierChange, TierState } from '../base/tier-state.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, commandResult, DONE, failed } from './commands.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
+import { type CommandResult, commandResult, COMMAND_OK, commandError } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
@@ -14,12 +14,12 @@ import { tierRecordFields, partitionOfLog } from './records/tier.ts'
 import { isTiered } from './tiering-rules.ts'
 
 /** A tier change with the context needed to detect late or duplicate delivery. */
-export interface GuardedTierChange extends TierChange {
+export interface ConditionalTierChange extends TierStateUpdate {
   /** The log's entry in `MetadataImage.formerManifests` when the change was first submitted. If absent, it is not compared. */
   readonly former?: string | null | undefined
 }
 
-const seenTierChange: json.Type<GuardedTierChange> = json.object({
+const seenTierChange: json.Type<ConditionalTierChange> = json.object({
   log: json.logId,
   epoch: json.leaderEpoch,
   before: json.nullable(json.string),
@@ -39,7 +39,7 @@ const seenTierChange: json.Type<GuardedTierChange> = json.object({
 export const tierCommands = {
   /** Idempotent. After a definite error (not `isUndecided`), the caller must reread the tiered storage state instead of retrying. */
   changeTiers: defineBatchCommand({
-    since: Level.TIERS,
+    since: FeatureLevel.TIERS,
     args: json.tuple(json.array(seenTierChange)),
     result: commandResult,
     refuse: (error) => error,
@@ -49,8 +49,8 @@ export const tierCommands = {
 
 function decideChangeTiers(
   state: MetadataState,
-  changes: readonly GuardedTierChange[],
-): Decision<MetadataRecord, CommandResult[]> {
+  changes: readonly ConditionalTierChange[],
+): CommandDecision<MetadataRecord, CommandResult[]> {
   const records: MetadataRecord[] = []
   let after = state
   const response = changes.map((change) => {
@@ -58,19 +58,19 @@ function decideChangeTiers(
     if ('errorCode' in decided) return decided
     records.push(decided)
     after = applyRecord(after, decided)
-    return DONE
+    return COMMAND_OK
   })
   return { changes: records, response }
 }
 
-function decideOne(state: MetadataState, change: GuardedTierChange): MetadataRecord | CommandResult {
+function decideOne(state: MetadataState, change: ConditionalTierChange): MetadataRecord | CommandResult {
   const { log, before, to, epoch } = change
-  if (levelOf(state) < Level.TIERS) return failed('UNSUPPORTED_VERSION', TOO_EARLY)
+  if (levelOf(state) < FeatureLevel.TIERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
   const now = state.tiers.get(log)
   const ends = to?.endedAt !== undefined && now !== undefined && now.endedAt === undefined
-  if (to === null ? now === undefined : now?.manifest === to.manifest && !ends) return DONE
+  if (to === null ? now === undefined : now?.manifest === to.manifest && !ends) return COMMAND_OK
   if (now !== undefined && epoch < now.epoch) {
-    return failed(
+    return commandError(
       'FENCED_LEADER_EPOCH',
       `A newer leader (epoch ${now.epoch}) has already changed the partition's tiered storage manifest.`,
     )
@@ -81,7 +81,7 @@ function decideOne(state: MetadataState, change: GuardedTierChange): MetadataRec
       ? before === null && (change.former === undefined || change.former === former)
       : before === now.manifest
   if (!isSeen) {
-    return failed(
+    return commandError(
       'INVALID_UPDATE_VERSION',
       "The tiered storage manifest to be replaced is not the partition's active manifest.",
     )
@@ -94,19 +94,19 @@ function decideOne(state: MetadataState, change: GuardedTierChange): MetadataRec
     return { type: 'tier', ...tierRecordFields(log, last, null) }
   }
   if (topic === undefined || partition >= topic.partitions.length) {
-    return failed('UNKNOWN_TOPIC_ID', 'There is no such partition, or its topic is deleted.')
+    return commandError('UNKNOWN_TOPIC_ID', 'There is no such partition, or its topic is deleted.')
   }
   if (isMore(to, now) && !isTiered(topic.configs)) {
     const text = `Topic ${topic.name} does not have remote.storage.enable=true, so no more of its segments are uploaded.`
-    return failed('INVALID_CONFIG', text)
+    return commandError('INVALID_CONFIG', text)
   }
   const goesOn = isTiered(topic.configs)
-  if (ends && goesOn) return failed('INVALID_CONFIG', `Topic ${topic.name} is tiered again.`)
+  if (ends && goesOn) return commandError('INVALID_CONFIG', `Topic ${topic.name} is tiered again.`)
   const endedAt = goesOn ? undefined : (now?.endedAt ?? to.endedAt)
   return { type: 'tier', ...tierRecordFields(log, to.manifest, { ...to, epoch, endedAt }) }
 }
 
-const TOO_EARLY = `Tiered storage needs ${LEVEL_FEATURE} ${Level.TIERS}: run "chronik cluster upgrade".`
+const TOO_EARLY = `Tiered storage needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TIERS}: run "chronik cluster upgrade".`
 
 /**
  * Whether the change adds data to tiered storage, as opposed to trimming it. Without segments, `end` only tracks the log start

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeCommandResponse, encodeCommandResponse, encodeCall } from './call-codec.ts'
-import { DONE } from './commands.ts'
+import { COMMAND_OK } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] })
@@ -46,7 +46,7 @@ test('an unreadable response leaves the outcome unknown', async () => {
 
 test('a result of the wrong type leaves the outcome unknown', async () => {
   const { controller, log } = await clusterRig(() =>
-    Promise.resolve(encodeCommandResponse({ result: DONE, offset: 0 })),
+    Promise.resolve(encodeCommandResponse({ result: COMMAND_OK, offset: 0 })),
   )
   log.loseLeadership({ leader: asNodeId(2) })
   const { errorCode, errorMessage, count } = await controller.allocateProducerIds()

@@ -3,19 +3,19 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { messageOfError } from '../base/error-text.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
 import { type ArgsOf, type CommandName, COMMANDS, type ResultOf, type RunCommand } from './command-table.ts'
-import { type CommandResult, failed } from './commands.ts'
+import { type CommandResult, commandError } from './commands.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
 /** The transport for controller calls between nodes. */
-export interface ControllerLink {
+export interface ControllerTransport {
   /** Whether this node can reach `node`. */
   isUp(node: NodeId): boolean
   readonly buildOf: NodeBuildLookup
@@ -29,7 +29,7 @@ interface ForwarderOptions {
   readonly runLocally: RunCommand
   readonly nodeId: NodeId
   readonly env: { readonly clock: Clock; readonly timers: Timers }
-  readonly link: ControllerLink
+  readonly link: ControllerTransport
 }
 
 /** How long a command waits for an active controller. */
@@ -46,7 +46,7 @@ export class CommandForwarder {
   readonly #runLocally: RunCommand
   readonly #nodeId: NodeId
   readonly #env: ForwarderOptions['env']
-  readonly #link: ControllerLink
+  readonly #link: ControllerTransport
 
   constructor({ controller, runLocally, nodeId, env, link }: ForwarderOptions) {
     this.#controller = controller
@@ -88,21 +88,24 @@ export class CommandForwarder {
       why = messageOfError(error)
     }
     // The command may have taken effect, or may still do so, so it must not be retried on the client's behalf.
-    const unconfirmed = failed('REQUEST_TIMED_OUT', `The change was not confirmed and may still take effect: ${why}.`)
+    const unconfirmed = commandError(
+      'REQUEST_TIMED_OUT',
+      `The change was not confirmed and may still take effect: ${why}.`,
+    )
     return { done: true, result: command.refuse(unconfirmed, args) }
   }
 
   /** Returns an error unless the controller's build is known to support the command. */
   #checkControllerSupport(leader: NodeId, name: CommandName): CommandResult | undefined {
     const level = COMMANDS[name].since
-    if (level === Level.FIRST) return undefined
+    if (level === FeatureLevel.FIRST) return undefined
     const build = this.#link.buildOf(leader)
     if (build === undefined) {
-      return failed('NOT_CONTROLLER', `Node ${leader} has not reported its version yet.`)
+      return commandError('NOT_CONTROLLER', `Node ${leader} has not reported its version yet.`)
     }
     if (build.levels.max >= level) return undefined
     const text = `Node ${leader} is the controller, and its version of Chronik does not support this operation. Upgrade that node first.`
-    return failed('UNSUPPORTED_VERSION', text)
+    return commandError('UNSUPPORTED_VERSION', text)
   }
 
   async #serve(body: Uint8Array): Promise<Uint8Array> {

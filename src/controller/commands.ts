@@ -8,12 +8,12 @@ import type { BoundLog } from '../env/bound-log.ts'
 import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
-import type { CommandOutcome, Decision, ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
+import type { CommandOutcome, CommandDecision, ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { forOlderBuilds } from './metadata/older-configs.ts'
+import { downgradeConfigRecord } from './metadata/older-configs.ts'
 import type { PlacementNode } from './placement.ts'
 import type { TieringRules } from './tiering-rules.ts'
 
@@ -32,9 +32,9 @@ export const commandResult: json.Type<CommandResult> = json.object(RESULT_FIELDS
 /** The optional last argument of a command that supports a dry run. */
 export const validateOnlyOption = json.optional(json.object({ validateOnly: json.optional(json.boolean) }))
 
-export const DONE: CommandResult = { errorCode: ErrorCode.NONE, errorMessage: null }
+export const COMMAND_OK: CommandResult = { errorCode: ErrorCode.NONE, errorMessage: null }
 
-export function failed(error: keyof typeof ErrorCode, errorMessage: string): CommandResult {
+export function commandError(error: keyof typeof ErrorCode, errorMessage: string): CommandResult {
   return { errorCode: ErrorCode[error], errorMessage }
 }
 
@@ -47,10 +47,10 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
 /** Converts a failed outcome to a Kafka error. An unknown outcome must never look like a definite failure (law R9). */
 export function resultOfFailedOutcome(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
   if (outcome.kind === 'unknown') {
-    return failed('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
+    return commandError('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
   }
-  if (outcome.reason === 'storage-full') return failed('KAFKA_STORAGE_ERROR', "The controller's disk is full.")
-  return failed('NOT_CONTROLLER', 'This node is not the controller now.')
+  if (outcome.reason === 'storage-full') return commandError('KAFKA_STORAGE_ERROR', "The controller's disk is full.")
+  return commandError('NOT_CONTROLLER', 'This node is not the controller now.')
 }
 
 /** What a decision may use besides the metadata. */
@@ -81,7 +81,7 @@ export interface CommandHost {
   readonly contextOf: (state: MetadataState) => CommandContext
 }
 
-export type MetadataDecision<Result> = Decision<MetadataRecord, Result>
+export type MetadataDecision<Result> = CommandDecision<MetadataRecord, Result>
 
 export interface Command<Args, Result> {
   /** The feature level that introduced the command. It is forwarded only to a controller whose build supports that level. */
@@ -112,7 +112,7 @@ export function defineCommand<Args, Result>({
   return {
     ...command,
     run: async (host, args) => {
-      const outcome = await submit(host, (state) => decide(state, args, host.contextOf(state)))
+      const outcome = await submitDecision(host, (state) => decide(state, args, host.contextOf(state)))
       return outcome.kind === 'done' ? outcome.response : command.refuse(resultOfFailedOutcome(outcome), args)
     },
   }
@@ -122,14 +122,14 @@ export function defineCommand<Args, Result>({
 export const defineCustomCommand = <Args, Result>(command: Command<Args, Result>): Command<Args, Result> => command
 
 /** Calls `decide` immediately, and resolves when its records are committed and applied. */
-export function submit<Result>(
+export function submitDecision<Result>(
   { machine }: CommandHost,
   decide: (state: MetadataState) => MetadataDecision<Result>,
 ): Promise<CommandOutcome<Result>> {
   return machine.submit((state) => {
     const { changes, response } = decide(state)
     const level = levelOf(state)
-    return { changes: changes.map((change) => forOlderBuilds(change, level)), response }
+    return { changes: changes.map((change) => downgradeConfigRecord(change, level)), response }
   })
 }
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asNodeId } from '../base/brand.ts'
-import { KNOWN_LEVELS } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../base/format-level.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { ResourceType } from './commands.ts'
@@ -313,7 +313,7 @@ test('every record type round-trips, and an unknown type is rejected', () => {
     fc.record({ type: fc.constant('brokerConfig' as const), broker: text, name: text, value: fc.option(text) }),
     fc.record({ type: fc.constant('producerIds' as const), next: fc.maxSafeInteger() }),
     fc.record({ type: fc.constant('feature' as const), name: text, level: fc.nat(99) }),
-    fc.record({ type: fc.constant('level' as const), level: fc.nat(KNOWN_LEVELS.max) }),
+    fc.record({ type: fc.constant('level' as const), level: fc.nat(SUPPORTED_FEATURE_LEVELS.max) }),
     fc.record({ type: fc.constant('draining' as const), nodeId: fc.nat(9).map(asNodeId), draining: fc.boolean() }),
   )
   fc.assert(

@@ -7,7 +7,7 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import { type ConfigLayers, type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import type { Env } from '../env/env.ts'
@@ -15,13 +15,13 @@ import type { Voter } from '../base/voter.ts'
 import type { SnapshotInterval } from '../replicated-log/applied-snapshots.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
-import { CommandForwarder, type ControllerLink } from './command-forwarder.ts'
+import { CommandForwarder, type ControllerTransport } from './command-forwarder.ts'
 import { CommandMethods, COMMANDS, type RunCommand } from './command-table.ts'
 import type { CommandContext } from './commands.ts'
-import { firstRecords, foundersLevel } from './forming.ts'
+import { bootstrapMetadataRecords, initialFeatureLevel } from './forming.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import { EffectiveConfigCache } from './metadata/effective-configs.ts'
-import { changeBetween, metadataChangeOf } from './metadata/metadata-change.ts'
+import { metadataChangeBetween, metadataChangeOf } from './metadata/metadata-change.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata/metadata-image.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from './metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata/metadata-snapshot.ts'
@@ -79,7 +79,7 @@ export class Controller extends CommandMethods implements MetadataView {
     clusterId,
     members = [],
     isUp = () => true,
-    levels = KNOWN_LEVELS,
+    levels = SUPPORTED_FEATURE_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
     super((name, args) => this.#run(name, args))
@@ -105,7 +105,7 @@ export class Controller extends CommandMethods implements MetadataView {
           decode: (snapshot, next) => decodeMetadataSnapshot(snapshot, next, levels),
         },
       },
-      onRestored: (before, image) => this.#changed(changeBetween(before, image)),
+      onRestored: (before, image) => this.#changed(metadataChangeBetween(before, image)),
       onApplied: (before, image, records) => this.#onApplied(before, image, records),
       onServing: () => {
         if (this.image.clusterId === '') void this.#form(clusterId ?? newUuid(env.random), members)
@@ -149,7 +149,7 @@ export class Controller extends CommandMethods implements MetadataView {
   }
 
   /** Joins the other nodes of a cluster: from now on, commands run on the active controller. Call it once. */
-  connect(link: ControllerLink): void {
+  connect(link: ControllerTransport): void {
     const forwarder = new CommandForwarder({
       controller: this,
       runLocally: this.#run,
@@ -170,8 +170,8 @@ export class Controller extends CommandMethods implements MetadataView {
   /** The first leader assigns the cluster id. If its commit fails, the next leader does. */
   async #form(clusterId: string, members: readonly Voter[]): Promise<void> {
     const founders = { members, own: this.knownLevels, buildOf: this.#buildOf }
-    const level = await foundersLevel(this.#env, founders)
-    const first = firstRecords(clusterId, members, level)
+    const level = await initialFeatureLevel(this.#env, founders)
+    const first = bootstrapMetadataRecords(clusterId, members, level)
     const formed = this.#machine.submit(({ clusterId: known }) => ({
       changes: known === '' ? first : [],
       response: undefined,

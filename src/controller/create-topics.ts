@@ -3,11 +3,11 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
+import { type CommandResult, COMMAND_OK, commandError, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
 import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { levelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
@@ -63,7 +63,7 @@ export type CreateTopicResult = json.Infer<typeof createTopicResult>
 
 export const topicCreationCommands = {
   createTopics: defineBatchCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(createTopic), validateOnlyOption),
     result: createTopicResult,
     refuse: (error, { name }) => failedTopic(name, error),
@@ -79,7 +79,7 @@ export const topicCreationCommands = {
   }),
   /** Creates topics with the broker's defaults, or with the layout of an internal topic. A topic that exists is no error. */
   autoCreateTopics: defineBatchCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(json.string)),
     result: createTopicResult,
     refuse: (error, name) => failedTopic(name, error),
@@ -92,13 +92,13 @@ export function decideCreateTopics(
   state: MetadataState,
   topics: readonly CreateTopic[],
   context: BatchContext,
-): Decision<MetadataRecord, CreateTopicResult[]> {
+): CommandDecision<MetadataRecord, CreateTopicResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
   const response: CreateTopicResult[] = []
   for (const topic of topics) {
     const decided = context.twice.has(topic.name)
-      ? refused(topic, failed('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`))
+      ? refused(topic, commandError('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`))
       : decideOne(after, topic, context)
     changes.push(...decided.changes)
     // Decide each topic against the state after the earlier ones, because names may collide and limits may be reached.
@@ -112,7 +112,7 @@ function decideAutoCreate(
   state: MetadataState,
   names: readonly string[],
   context: BatchContext,
-): Decision<MetadataRecord, CreateTopicResult[]> {
+): CommandDecision<MetadataRecord, CreateTopicResult[]> {
   const missing = names.filter((name) => !state.topics.has(name))
   const decided = decideCreateTopics(state, missing.map(autoTopic(context)), context)
   const created = new Map(decided.response.map((result) => [result.name, result]))
@@ -152,22 +152,22 @@ function defaultReplicas(configured: number, nodes: number): number {
   return configured === -1 ? Math.min(nodes, 3) : configured
 }
 
-type TopicDecision = Decision<MetadataRecord, CreateTopicResult>
+type TopicDecision = CommandDecision<MetadataRecord, CreateTopicResult>
 
 function decideOne(state: MetadataState, topic: CreateTopic, context: BatchContext): TopicDecision {
   const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
   const configError =
     validateTopicConfigs(topic.configs.map(({ name, value }) => [name, value])) ?? fixedConfigConflict(topic)
-  if (configError !== undefined) return refused(topic, failed('INVALID_CONFIG', configError))
+  if (configError !== undefined) return refused(topic, commandError('INVALID_CONFIG', configError))
   const isInternal = internalTopicSpec(topic.name) !== undefined
   const after = new Map(topic.configs.map(({ name, value }) => [name, value]))
   const asked = { isInternal, before: new Map<string, string>(), after }
   const tieringError = tieringProblem(state, asked, context.tiering)
-  if (tieringError !== undefined) return refused(topic, failed('INVALID_CONFIG', tieringError))
+  if (tieringError !== undefined) return refused(topic, commandError('INVALID_CONFIG', tieringError))
   const ruleError =
     restoringProblem(state, { name: topic.name, isInternal }, undefined, after) ?? schemaValidationProblem(state, after)
-  if (ruleError !== undefined) return refused(topic, failed('INVALID_CONFIG', ruleError))
+  if (ruleError !== undefined) return refused(topic, commandError('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)
   if (!placed.ok) return refused(topic, placed.error)
   const { assignments } = placed
@@ -207,26 +207,26 @@ function fixedConfigConflict({ name: topic, configs }: CreateTopic): string | un
 
 function checkName(state: MetadataState, name: string): CommandResult | undefined {
   const problem = topicNameProblem(name)
-  if (problem !== undefined) return failed('INVALID_TOPIC_EXCEPTION', problem)
+  if (problem !== undefined) return commandError('INVALID_TOPIC_EXCEPTION', problem)
   if (name === METADATA_TOPIC) {
-    return failed('INVALID_REQUEST', `Topic '${name}' is an internal topic and can't be created.`)
+    return commandError('INVALID_REQUEST', `Topic '${name}' is an internal topic and can't be created.`)
   }
   if (state.topics.has(name)) {
-    return failed('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`)
+    return commandError('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`)
   }
   const internal = internalTopicSpec(name)
   if (internal !== undefined) {
     // Skip the '.'/'_' collision check for internal topics, so that a similarly named user topic cannot block their creation.
     if (levelOf(state) >= internal.level) return undefined
-    return failed(
+    return commandError(
       'INVALID_REQUEST',
-      `Topic '${name}' is an internal topic that needs ${LEVEL_FEATURE} ${internal.level}: run "chronik cluster upgrade".`,
+      `Topic '${name}' is an internal topic that needs ${CHRONIK_FEATURE_NAME} ${internal.level}: run "chronik cluster upgrade".`,
     )
   }
   if (!hasCollisionCharacters(name)) return undefined
   const other = state.namesByCollision.get(unifyCollisionCharacters(name))
   if (other === undefined) return undefined
-  return failed(
+  return commandError(
     'INVALID_TOPIC_EXCEPTION',
     `Topic '${name}' collides with the existing topic '${other}': they differ only in '.' and '_'.`,
   )
@@ -283,8 +283,8 @@ function placeAsChosen(topic: CreateTopic, nodes: readonly PlacementNode[]): Pla
   )
 }
 
-function refusedPlacement(error: Parameters<typeof failed>[0], message: string): Placement {
-  return { ok: false, error: failed(error, message) }
+function refusedPlacement(error: Parameters<typeof commandError>[0], message: string): Placement {
+  return { ok: false, error: commandError(error, message) }
 }
 
 /**
@@ -300,14 +300,17 @@ export function checkTopicLimits(
   const topicsMax = broker['chronik.topics.max']
   if (topics.size - internal.length + added.topics > topicsMax) {
     bounds.refused('a topic', 'chronik.topics.max', topicsMax)
-    return failed('POLICY_VIOLATION', `The cluster has reached its limit of ${topicsMax} topics (chronik.topics.max).`)
+    return commandError(
+      'POLICY_VIOLATION',
+      `The cluster has reached its limit of ${topicsMax} topics (chronik.topics.max).`,
+    )
   }
   const partitionsMax = broker['chronik.partitions.max']
   const own = internal.reduce((sum, topic) => sum + topic.partitions.length, 0)
   const partitions = partitionCount - own + added.partitions
   if (partitions <= partitionsMax) return undefined
   bounds.refused('a partition', 'chronik.partitions.max', partitionsMax)
-  return failed(
+  return commandError(
     'POLICY_VIOLATION',
     `The cluster would have ${partitions} partitions, which exceeds the limit of ${partitionsMax} (chronik.partitions.max).`,
   )
@@ -318,7 +321,7 @@ function described(
   numPartitions: number,
   replicationFactor: number,
 ): Omit<CreateTopicResult, 'topicId' | 'configs'> {
-  return { ...DONE, name, numPartitions, replicationFactor }
+  return { ...COMMAND_OK, name, numPartitions, replicationFactor }
 }
 
 function failedTopic(name: string, error: CommandResult): CreateTopicResult {

@@ -1,12 +1,12 @@
 // Decides DeleteTopics and CreatePartitions.
 
-import { Level } from '../base/format-level.ts'
-import { isLinked, linkedTopicMessage } from '../base/topic-link.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { isLinked, linkedTopicReadOnlyMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
+import { type CommandResult, COMMAND_OK, commandError, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
 import { checkTopicLimits } from './create-topics.ts'
 import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
@@ -41,7 +41,7 @@ export type CreatePartitionsResult = json.Infer<typeof createPartitionsResult>
 
 export const topicChangeCommands = {
   deleteTopics: defineBatchCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(topicKey)),
     result: deleteTopicResult,
     refuse: (error, { name, id }) => ({ ...error, name: name ?? null, topicId: id ?? ZERO_UUID }),
@@ -53,7 +53,7 @@ export const topicChangeCommands = {
     waitsForAllNodes: true,
   }),
   createPartitions: defineBatchCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.array(createPartitions), validateOnlyOption),
     result: createPartitionsResult,
     refuse: (error, { name }) => ({ ...error, name }),
@@ -70,7 +70,7 @@ function decideDeleteTopics(
   state: MetadataState,
   keys: readonly TopicKey[],
   { twice }: BatchContext,
-): Decision<MetadataRecord, DeleteTopicResult[]> {
+): CommandDecision<MetadataRecord, DeleteTopicResult[]> {
   const changes: MetadataRecord[] = []
   // Track deletions here too, because `twice` misses topics that were created after the request's first chunk was decided.
   const deleted = new Set<string | undefined>()
@@ -81,7 +81,11 @@ function decideDeleteTopics(
       changes.push({ type: 'topicDeleted', topicId: topic.id })
       deleted.add(topic.id)
     }
-    return { ...(error ?? DONE), name: topic?.name ?? key.name ?? null, topicId: topic?.id ?? key.id ?? ZERO_UUID }
+    return {
+      ...(error ?? COMMAND_OK),
+      name: topic?.name ?? key.name ?? null,
+      topicId: topic?.id ?? key.id ?? ZERO_UUID,
+    }
   })
   return { changes, response }
 }
@@ -89,12 +93,12 @@ function decideDeleteTopics(
 function deletionError(key: TopicKey, topic: TopicImage | undefined, twice: boolean): CommandResult | undefined {
   if (topic === undefined) {
     return key.name === undefined
-      ? failed('UNKNOWN_TOPIC_ID', 'There is no topic with this id.')
-      : failed('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${key.name}'.`)
+      ? commandError('UNKNOWN_TOPIC_ID', 'There is no topic with this id.')
+      : commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${key.name}'.`)
   }
-  if (twice) return failed('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`)
+  if (twice) return commandError('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`)
   if (topic.isInternal) {
-    return failed(
+    return commandError(
       'INVALID_REQUEST',
       `Topic '${topic.name}' holds the state of all ${internalTopicSpec(topic.name)?.holds} and can't be deleted.`,
     )
@@ -106,13 +110,13 @@ export function decideCreatePartitions(
   state: MetadataState,
   topics: readonly CreatePartitions[],
   context: BatchContext,
-): Decision<MetadataRecord, CreatePartitionsResult[]> {
+): CommandDecision<MetadataRecord, CreatePartitionsResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
   const response = topics.map((wanted): CreatePartitionsResult => {
     const { name } = wanted
     if (context.twice.has(name)) {
-      return { name, ...failed('INVALID_REQUEST', `Topic '${name}' is in the request twice.`) }
+      return { name, ...commandError('INVALID_REQUEST', `Topic '${name}' is in the request twice.`) }
     }
     const decided = decideOne(after, wanted, context)
     if ('errorCode' in decided) return { name, ...decided }
@@ -130,24 +134,24 @@ function decideOne(
 ): readonly MetadataRecord[] | CommandResult {
   const topic = state.topics.get(name)
   if (topic === undefined) {
-    return failed('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${name}'.`)
+    return commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${name}'.`)
   }
   if (topic.isInternal) {
-    return failed(
+    return commandError(
       'INVALID_REQUEST',
       `Partitions can't be added to '${name}': their number determines which node is the coordinator of each key.`,
     )
   }
   if (isLinked(state.links.get(topic.id))) {
-    return failed('POLICY_VIOLATION', `Partitions can't be added: ${linkedTopicMessage(name)}.`)
+    return commandError('POLICY_VIOLATION', `Partitions can't be added: ${linkedTopicReadOnlyMessage(name)}.`)
   }
   const has = topic.partitions.length
   if (count <= has) {
-    return failed('INVALID_PARTITIONS', `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`)
+    return commandError('INVALID_PARTITIONS', `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`)
   }
   const added = count - has
   if (assignments !== null && assignments.length !== added) {
-    return failed(
+    return commandError(
       'INVALID_REPLICA_ASSIGNMENT',
       `${added} partition(s) would be added, but ${assignments.length} assignment(s) were given.`,
     )

@@ -2,13 +2,13 @@
 // downgraded. Each node tracks that time itself, across restarts (`storage/directory/level-age.ts`). The controller raises the level.
 
 import type { NodeId } from '../base/brand.ts'
-import { LEVEL_FEATURE, type FeatureLevelRange } from '../base/format-level.ts'
+import { CHRONIK_FEATURE_NAME, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Clock, Host, Logger, Timer, Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
-import { nextLevel, UpgradeType } from './levels.ts'
+import { highestReachableFeatureLevel, UpgradeType } from './levels.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 
 interface Build {
@@ -56,7 +56,7 @@ export class FeatureLevelUpgrader {
     const { image, knownLevels } = controller
     if (levelOf(image) >= knownLevels.max) return
     void this.#keepAge()
-    const next = nextLevel(image, knownLevels, buildOf)
+    const next = highestReachableFeatureLevel(image, knownLevels, buildOf)
     if (next === levelOf(image) || controller.controllerId !== nodeId) return
     const delayMs = controller.brokerConfigs()['chronik.upgrade.delay.ms']
     const nowMs = env.clock.monotonicMs()
@@ -80,7 +80,7 @@ export class FeatureLevelUpgrader {
     if (this.#raising) return
     this.#raising = true
     const { env, controller } = this.#options
-    const upgrade = { feature: LEVEL_FEATURE, maxVersionLevel: level }
+    const upgrade = { feature: CHRONIK_FEATURE_NAME, maxVersionLevel: level }
     const { errorCode, errorMessage } = await controller.updateFeatures([
       { ...upgrade, upgradeType: UpgradeType.upgrade },
     ])

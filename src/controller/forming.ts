@@ -1,6 +1,6 @@
 // The first metadata records of a new cluster. The cluster starts at the highest feature level that all its founding nodes support.
 
-import { highestCommonLevel, Level, type FeatureLevelRange } from '../base/format-level.ts'
+import { highestCommonLevel, FeatureLevel, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Voter } from '../base/voter.ts'
 import { RetryLoop, type RetryEnv } from '../env/retry.ts'
 import type { NodeBuildLookup } from './levels.ts'
@@ -14,9 +14,13 @@ const ASK_EVERY_MS = 10
 /** The format version of the metadata log's records. */
 const METADATA_FEATURE = { type: 'feature', name: 'chronik.metadata', level: 1 } as const
 
-export function firstRecords(clusterId: string, members: readonly Voter[], level: number): readonly MetadataRecord[] {
+export function bootstrapMetadataRecords(
+  clusterId: string,
+  members: readonly Voter[],
+  level: number,
+): readonly MetadataRecord[] {
   return [
-    ...(level > Level.FIRST ? [{ type: 'level', level } as const] : []),
+    ...(level > FeatureLevel.FIRST ? [{ type: 'level', level } as const] : []),
     { type: 'cluster', clusterId },
     METADATA_FEATURE,
     ...members.map((member) => ({ type: 'broker', broker: unregistered(member) }) as const),
@@ -24,7 +28,7 @@ export function firstRecords(clusterId: string, members: readonly Voter[], level
 }
 
 /** Returns the highest level common to all founders. If one does not report, returns this build's lowest, which is raised later. */
-export async function foundersLevel(env: RetryEnv, { members, own, buildOf }: FoundersOptions): Promise<number> {
+export async function initialFeatureLevel(env: RetryEnv, { members, own, buildOf }: FoundersOptions): Promise<number> {
   const loop = new RetryLoop(env, { delay: ASK_EVERY_MS, attemptsMax: FOUNDERS_MS_MAX / ASK_EVERY_MS + 1 })
   do {
     const ranges = members.map(({ nodeId }) => buildOf(nodeId)?.levels)

@@ -1,8 +1,8 @@
 // Additional validation of group configs: the feature level, the group id, the number of configured groups, and the dead-letter topic name.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { type CommandResult, failed } from './commands.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
+import { type CommandResult, commandError } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import { topicNameProblem } from './topic-names.ts'
 
@@ -16,15 +16,15 @@ export function groupResourceRefusal(
 ): CommandResult | undefined {
   if (groupId === '') {
     const text = 'The group id is empty. Set defaults for all groups with broker configs.'
-    return failed('INVALID_REQUEST', text)
+    return commandError('INVALID_REQUEST', text)
   }
   if (groupId.length > CONFIGURED_GROUP_ID_LENGTH_MAX) {
     const text = `The id of a group with configs can have at most ${CONFIGURED_GROUP_ID_LENGTH_MAX} characters.`
-    return failed('INVALID_REQUEST', text)
+    return commandError('INVALID_REQUEST', text)
   }
-  if (levelOf(image) >= Level.GROUP_CONFIGS) return undefined
-  const text = `The cluster cannot store group configs before ${LEVEL_FEATURE} is ${Level.GROUP_CONFIGS}: run "chronik cluster upgrade".`
-  return failed('UNSUPPORTED_VERSION', text)
+  if (levelOf(image) >= FeatureLevel.GROUP_CONFIGS) return undefined
+  const text = `The cluster cannot store group configs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.GROUP_CONFIGS}: run "chronik cluster upgrade".`
+  return commandError('UNSUPPORTED_VERSION', text)
 }
 
 /** Enforces the limit on groups with configs. `count` excludes the group that is about to get its first config. */
@@ -32,7 +32,7 @@ export function groupCountRefusal(count: number, broker: BrokerConfigs): Command
   const max = broker['chronik.group.configs.max']
   if (count < max) return undefined
   const text = `The cluster has reached its limit of ${max} groups with configs (chronik.group.configs.max).`
-  return failed('POLICY_VIOLATION', text)
+  return commandError('POLICY_VIOLATION', text)
 }
 
 const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'

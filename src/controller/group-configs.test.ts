@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { parseOffsetReset } from '../base/config/offset-reset.ts'
 import { ConfigSource, describeGroupConfigs } from '../base/config/resolve.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ConfigOperation, ResourceType } from './commands.ts'
 import type { AlterConfigsResult } from './alter-configs.ts'
@@ -107,7 +107,7 @@ test('the number of groups with configs is limited, also within one request', as
 })
 
 test('no group config is stored below its feature level', async () => {
-  const rig = await openController({ levels: { min: 1, max: Level.GROUP_CONFIGS - 1 } })
+  const rig = await openController({ levels: { min: 1, max: FeatureLevel.GROUP_CONFIGS - 1 } })
   const [result] = await alter(rig, resource('g', { 'share.delivery.count.limit': '3' }))
   assert.equal(result?.errorCode, ErrorCode.UNSUPPORTED_VERSION)
 })

@@ -1,7 +1,7 @@
 // The internal topics in which coordinators keep their state, with the feature level that introduces each and its layout.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
@@ -28,7 +28,7 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     OFFSETS_TOPIC,
     {
-      level: Level.FIRST,
+      level: FeatureLevel.FIRST,
       holds: 'consumer groups',
       fixed: COMPACTED,
       layout: (broker) => ({
@@ -41,7 +41,7 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     TRANSACTIONS_TOPIC,
     {
-      level: Level.TRANSACTIONS,
+      level: FeatureLevel.TRANSACTIONS,
       holds: 'transactions',
       fixed: COMPACTED,
       layout: (broker) => ({
@@ -54,7 +54,7 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     SHARE_STATE_TOPIC,
     {
-      level: Level.SHARE_GROUPS,
+      level: FeatureLevel.SHARE_GROUPS,
       holds: 'share groups',
       // Snapshots and deltas share a key, so compaction would lose state. The share coordinator advances the log start offset itself.
       fixed: new Map([
@@ -72,7 +72,7 @@ const SPECS: ReadonlyMap<string, InternalTopicSpec> = new Map<string, InternalTo
   [
     SCHEMAS_TOPIC,
     {
-      level: Level.SCHEMA_REGISTRY,
+      level: FeatureLevel.SCHEMA_REGISTRY,
       holds: 'schemas',
       fixed: COMPACTED,
       layout: (broker) => ({

@@ -2,11 +2,24 @@
 // level, because a disconnected node may return with its old build.
 
 import type { NodeId } from '../base/brand.ts'
-import { isLevelInRange, Level, LEVEL_FEATURE, type FeatureLevelRange, formatLevelRange } from '../base/format-level.ts'
+import {
+  isLevelInRange,
+  FeatureLevel,
+  CHRONIK_FEATURE_NAME,
+  type FeatureLevelRange,
+  formatLevelRange,
+} from '../base/format-level.ts'
 import { KAFKA_FEATURES } from '../base/kafka-features.ts'
 import { json } from '../protocol/json.ts'
-import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, commandResult, defineCommand, DONE, failed, validateOnlyOption } from './commands.ts'
+import type { CommandDecision } from '../replicated-log/state-machine.ts'
+import {
+  type CommandResult,
+  commandResult,
+  defineCommand,
+  COMMAND_OK,
+  commandError,
+  validateOnlyOption,
+} from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
@@ -18,7 +31,11 @@ export type NodeBuildLookup = (
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
 /** Returns why this level cannot be activated yet and what to do, or undefined if every node is connected and supports it. */
-export function levelObstacle({ members }: Nodes, level: number, buildOf: NodeBuildLookup): string | undefined {
+export function whyLevelUpgradeBlocked(
+  { members }: Nodes,
+  level: number,
+  buildOf: NodeBuildLookup,
+): string | undefined {
   const nodes = [...members.keys()].map((nodeId) => ({ nodeId, build: buildOf(nodeId) }))
   const away = nodes.filter(({ build }) => build === undefined).map(({ nodeId }) => nodeId)
   if (away.length > 0) {
@@ -36,10 +53,10 @@ export function levelObstacle({ members }: Nodes, level: number, buildOf: NodeBu
 }
 
 /** Returns the highest level that could be activated now, or the current level if there is none. */
-export function nextLevel(image: Nodes, own: FeatureLevelRange, buildOf: NodeBuildLookup): number {
+export function highestReachableFeatureLevel(image: Nodes, own: FeatureLevelRange, buildOf: NodeBuildLookup): number {
   const present = levelOf(image)
   for (let level = own.max; level > present; level--) {
-    if (levelObstacle(image, level, buildOf) === undefined) return level
+    if (whyLevelUpgradeBlocked(image, level, buildOf) === undefined) return level
   }
   return present
 }
@@ -54,7 +71,7 @@ type FeatureUpdate = json.Infer<typeof featureUpdate>
 export const featureCommands = {
   /** Applies all updates or none. With INVALID_UPDATE_VERSION, the message names the obstacle. */
   updateFeatures: defineCommand({
-    since: Level.SAID,
+    since: FeatureLevel.SAID,
     args: json.tuple(json.array(featureUpdate), validateOnlyOption),
     result: commandResult,
     refuse: (error) => error,
@@ -69,7 +86,7 @@ function decideUpdateFeatures(
   state: Nodes,
   updates: readonly FeatureUpdate[],
   buildOf: NodeBuildLookup,
-): Decision<MetadataRecord, CommandResult> {
+): CommandDecision<MetadataRecord, CommandResult> {
   const present = levelOf(state)
   let level = present
   for (const update of updates) {
@@ -77,11 +94,11 @@ function decideUpdateFeatures(
     if (refusal !== undefined) {
       const { feature, maxVersionLevel } = update
       const text = `${feature} can't be set to ${maxVersionLevel}: ${refusal}.`
-      return { changes: [], response: failed('INVALID_UPDATE_VERSION', text) }
+      return { changes: [], response: commandError('INVALID_UPDATE_VERSION', text) }
     }
-    if (update.feature === LEVEL_FEATURE) level = Math.max(level, update.maxVersionLevel)
+    if (update.feature === CHRONIK_FEATURE_NAME) level = Math.max(level, update.maxVersionLevel)
   }
-  return { changes: level > present ? [{ type: 'level', level }] : [], response: DONE }
+  return { changes: level > present ? [{ type: 'level', level }] : [], response: COMMAND_OK }
 }
 
 function refusalOf(
@@ -93,11 +110,11 @@ function refusalOf(
   const derived = KAFKA_FEATURES.find(({ name }) => name === feature)
   if (derived !== undefined) {
     if (level === (levelOf(state) >= derived.level ? derived.version : 0)) return undefined
-    return `it follows ${LEVEL_FEATURE}, and is ${derived.version} from feature level ${derived.level} on`
+    return `it follows ${CHRONIK_FEATURE_NAME}, and is ${derived.version} from feature level ${derived.level} on`
   }
-  if (feature !== LEVEL_FEATURE) {
+  if (feature !== CHRONIK_FEATURE_NAME) {
     if (state.features.get(feature) === level) return undefined
-    return `the only feature that can be set is ${LEVEL_FEATURE}`
+    return `the only feature that can be set is ${CHRONIK_FEATURE_NAME}`
   }
   const present = levelOf(state)
   if (level === present) return undefined
@@ -105,5 +122,5 @@ function refusalOf(
     return `the cluster is at feature level ${present}, which cannot be lowered because earlier versions cannot read its data`
   }
   if (!isUpgrade) return `the cluster is at feature level ${present}, which is lower`
-  return levelObstacle(state, level, buildOf)
+  return whyLevelUpgradeBlocked(state, level, buildOf)
 }

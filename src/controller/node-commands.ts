@@ -1,6 +1,6 @@
 // The commands that concern a node rather than topics: its registration, its drain, its producer ids, and its view of the metadata.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { nextProducerIdBlockStart } from '../base/producer-id-leap.ts'
 import { json } from '../protocol/json.ts'
 import {
@@ -9,8 +9,8 @@ import {
   type MetadataDecision,
   defineCommand,
   defineCustomCommand,
-  DONE,
-  failed,
+  COMMAND_OK,
+  commandError,
   resultOfFailedOutcome,
   RESULT_FIELDS,
 } from './commands.ts'
@@ -35,7 +35,7 @@ const brokerImage: json.Type<BrokerImage> = json.object({
 export const nodeCommands = {
   /** Writes a record only if the node's addresses have changed. */
   registerBroker: defineCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(brokerImage),
     result: commandResult,
     refuse: (error) => error,
@@ -43,21 +43,21 @@ export const nodeCommands = {
   }),
   /** A node that is draining leads no partitions. */
   setDraining: defineCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.nodeId, json.boolean),
     result: commandResult,
     refuse: (error) => error,
     decide: (state, [nodeId, draining]) => {
       if (!state.brokers.has(String(nodeId))) {
-        return { changes: [], response: failed('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`) }
+        return { changes: [], response: commandError('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`) }
       }
       const same = state.draining.has(nodeId) === draining
-      return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: DONE }
+      return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: COMMAND_OK }
     },
   }),
   /** Returns `count` unassigned ids, starting at `first`. `usedBelow` excludes lower ids, which another cluster has assigned. */
   allocateProducerIds: defineCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
     result: json.object({ ...RESULT_FIELDS, first: json.number, count: json.integer }),
     refuse: (error) => ({ ...error, first: -1, count: 0 }),
@@ -66,18 +66,18 @@ export const nodeCommands = {
       const first = nextProducerIdBlockStart(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
       return {
         changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
-        response: { ...DONE, first, count: PRODUCER_ID_BLOCK },
+        response: { ...COMMAND_OK, first, count: PRODUCER_ID_BLOCK },
       }
     },
   }),
   /** A read barrier: once it succeeds, the caller's image holds everything that was committed before the call. */
   catchUp: defineCustomCommand({
-    since: Level.FIRST,
+    since: FeatureLevel.FIRST,
     args: json.tuple(),
     result: commandResult,
     refuse: (error) => error,
     run: async ({ machine }) => {
-      const outcome = await machine.read(() => DONE)
+      const outcome = await machine.read(() => COMMAND_OK)
       return outcome.kind === 'done' ? outcome.response : resultOfFailedOutcome(outcome)
     },
   }),
@@ -88,16 +88,16 @@ function decideRegistration(
   broker: BrokerImage,
 ): MetadataDecision<CommandResult> {
   if (removedMembers.has(broker.nodeId)) {
-    const response = failed('BROKER_ID_NOT_REGISTERED', `Node ${broker.nodeId} has been removed.`)
+    const response = commandError('BROKER_ID_NOT_REGISTERED', `Node ${broker.nodeId} has been removed.`)
     return { changes: [], response }
   }
   const known = brokers.get(String(broker.nodeId))
   const member = members.get(broker.nodeId)
   if (member !== undefined && member.directoryId !== broker.directoryId) {
-    return { changes: [], response: failed('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)) }
+    return { changes: [], response: commandError('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)) }
   }
   const same = JSON.stringify(known) === JSON.stringify(canonical(broker))
-  return { changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }], response: DONE }
+  return { changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }], response: COMMAND_OK }
 }
 
 /** Law R6: a different data directory is a different replica, even under the same node id. */

@@ -10,7 +10,7 @@ import type { Store } from '../storage/store.ts'
  * Deletes local replicas of topics that no longer exist. Call it only after this node has registered: its metadata is then at least
  * as new as before the restart, so a missing topic really was deleted.
  */
-export function dropOrphans(parts: {
+export function dropOrphanedReplicas(parts: {
   readonly env: Pick<Env, 'log'>
   readonly store: Pick<Store, 'logs' | 'tombstones' | 'removeTombstone'>
   readonly host: Pick<LogHost, 'drop'>

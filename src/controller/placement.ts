@@ -1,7 +1,7 @@
 // Places the replicas of new partitions, and validates manual assignments.
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { type CommandResult, failed } from './commands.ts'
+import { type CommandResult, commandError } from './commands.ts'
 import { isLeaving } from './members/member-image.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
 import type { Assignments } from './metadata/metadata-records.ts'
@@ -58,7 +58,7 @@ export function placeReplicas(
   const machines = machineCount(nodes)
   if (replicationFactor > machines) {
     const where = machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
-    const error = failed(
+    const error = commandError(
       'INVALID_REPLICATION_FACTOR',
       `Unable to replicate the partition ${replicationFactor} time(s): ` +
         `the cluster has ${nodes.length === 1 ? 'one node' : `${nodes.length} nodes`}${where}.`,
@@ -124,7 +124,7 @@ export function checkAssignments(
   for (const brokerIds of chosen) {
     const problem = assignmentProblem(nodes, brokerIds, replicationFactor)
     if (problem !== undefined) {
-      return { ok: false, error: failed('INVALID_REPLICA_ASSIGNMENT', problem) }
+      return { ok: false, error: commandError('INVALID_REPLICA_ASSIGNMENT', problem) }
     }
   }
   return { ok: true, assignments: chosen.map((brokerIds) => brokerIds.map(asNodeId)) }

@@ -1,7 +1,7 @@
 // Validates the configs that mark a topic as being restored. A restore must never write to a topic that other clients write to.
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { isBackedUp } from './internal-topics.ts'
 import { levelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
 
@@ -23,7 +23,7 @@ export function restoringProblem(
   if (before !== undefined) {
     return `${set} can only be set when a topic is created, and removed later`
   }
-  return levelOf(state) < Level.TIERS ? TOO_EARLY : undefined
+  return levelOf(state) < FeatureLevel.TIERS ? TOO_EARLY : undefined
 }
 
-const TOO_EARLY = `Topics can be restored once ${LEVEL_FEATURE} is ${Level.TIERS}: run "chronik cluster upgrade"`
+const TOO_EARLY = `Topics can be restored once ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.TIERS}: run "chronik cluster upgrade"`

@@ -4,7 +4,7 @@ import type { ConfigTexts } from '../base/config/resolve.ts'
 import { TIERING_CONFIGS, enableTieringProblem, disableTieringProblem } from '../base/config/tiered-topics.ts'
 import { type TopicConfigs, topicConfigs } from '../base/config/topic-configs.ts'
 import { parseConfig } from '../base/config/parse.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
@@ -41,10 +41,10 @@ export function tieringProblem(
   if (!is) return disableTieringProblem(configs)
   if (isInternal) return 'remote.storage.enable: internal topics cannot be tiered'
   if (!was && !hasObjectStore) return NO_STORE
-  if (!was && levelOf(state) < Level.TIERS) return TOO_EARLY
+  if (!was && levelOf(state) < FeatureLevel.TIERS) return TOO_EARLY
   return enableTieringProblem(configs)
 }
 
 const NO_STORE =
   'remote.storage.enable=true needs an object store: set chronik.object.store on every node, and restart them'
-const TOO_EARLY = `remote.storage.enable=true needs ${LEVEL_FEATURE} ${Level.TIERS}: run "chronik cluster upgrade"`
+const TOO_EARLY = `remote.storage.enable=true needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TIERS}: run "chronik cluster upgrade"`

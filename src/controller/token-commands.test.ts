@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { applyRecord } from './metadata/metadata-state.ts'
 import { LoglessController } from './testing/logless-controller.ts'
@@ -15,7 +15,7 @@ function rig(configs: Readonly<Record<string, string>> = {}) {
     return errorName(made.errorCode)
   }
   const raise = (): void => {
-    commands.state = applyRecord(commands.state, { type: 'level', level: Level.DELEGATION_TOKENS })
+    commands.state = applyRecord(commands.state, { type: 'level', level: FeatureLevel.DELEGATION_TOKENS })
   }
   return { commands, create, raise }
 }

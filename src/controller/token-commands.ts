@@ -1,7 +1,7 @@
 // Controller commands that create, renew and expire delegation tokens, following Kafka's DelegationTokenControlManager.
 
 import { LONG_MAX } from '../base/config/definition.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import { isTokenOwnerOrRenewer, type DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
@@ -10,8 +10,8 @@ import {
   commandResult,
   type MetadataDecision,
   defineCommand,
-  DONE,
-  failed,
+  COMMAND_OK,
+  commandError,
   RESULT_FIELDS,
 } from './commands.ts'
 import { levelOf } from './metadata/metadata-image.ts'
@@ -51,14 +51,14 @@ const RENEWERS_MAX = 100
 /** Limited because every node holds every token in memory, and any authenticated user can create tokens. */
 const RENEWERS_LENGTH_MAX = 4000
 
-const refused = (...why: Parameters<typeof failed>): TokenDecision => ({
+const refused = (...why: Parameters<typeof commandError>): TokenDecision => ({
   changes: [],
-  response: { ...failed(...why), token: null },
+  response: { ...commandError(...why), token: null },
 })
 
 const kept = (token: DelegationToken): TokenDecision => {
   const { id, ...fields } = token
-  return { changes: [{ type: 'delegationToken', id, token: fields }], response: { ...DONE, token } }
+  return { changes: [{ type: 'delegationToken', id, token: fields }], response: { ...COMMAND_OK, token } }
 }
 
 /** Returns the records that delete these tokens. */
@@ -67,27 +67,27 @@ export const tokenDeletionRecords = (tokens: Iterable<DelegationToken>): Metadat
 
 export const tokenCommands = {
   createToken: defineCommand({
-    since: Level.DELEGATION_TOKENS,
+    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(createToken),
     result: tokenResult,
     refuse: (error) => ({ ...error, token: null }),
     decide: decideCreateToken,
   }),
   changeToken: defineCommand({
-    since: Level.DELEGATION_TOKENS,
+    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(changeToken),
     result: tokenResult,
     refuse: (error) => ({ ...error, token: null }),
     decide: decideChangeToken,
   }),
   dropExpiredTokens: defineCommand({
-    since: Level.DELEGATION_TOKENS,
+    since: FeatureLevel.DELEGATION_TOKENS,
     args: json.tuple(),
     result: commandResult,
     refuse: (error) => error,
     decide: ({ delegationTokens }, _args, { nowMs }) => {
       const expired = [...delegationTokens.values()].filter(({ expiresMs }) => expiresMs <= nowMs)
-      return { changes: tokenDeletionRecords(expired), response: DONE }
+      return { changes: tokenDeletionRecords(expired), response: COMMAND_OK }
     },
   }),
 }
@@ -97,8 +97,8 @@ function decideCreateToken(
   [{ owner, requester, renewers, lifetimeMs }]: readonly [CreateToken],
   { broker: configs, bounds, newId, nowMs }: CommandContext,
 ): TokenDecision {
-  if (levelOf(state) < Level.DELEGATION_TOKENS) {
-    const text = `Delegation tokens need ${LEVEL_FEATURE} ${Level.DELEGATION_TOKENS}: run "chronik cluster upgrade".`
+  if (levelOf(state) < FeatureLevel.DELEGATION_TOKENS) {
+    const text = `Delegation tokens need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.DELEGATION_TOKENS}: run "chronik cluster upgrade".`
     return refused('UNSUPPORTED_VERSION', text)
   }
   const principals = [owner, requester, ...renewers]
@@ -139,7 +139,7 @@ function decideChangeToken(
   if (asked.change === 'expire') {
     if (asked.afterMs < 0) {
       const ended = { ...token, expiresMs: nowMs }
-      return { changes: tokenDeletionRecords([token]), response: { ...DONE, token: ended } }
+      return { changes: tokenDeletionRecords([token]), response: { ...COMMAND_OK, token: ended } }
     }
     return kept({ ...token, expiresMs: Math.min(token.endsMs, nowMs + asked.afterMs) })
   }

@@ -3,10 +3,10 @@
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Group } from './group.ts'
-import type { KeyedRecord, RecordTable, RecordType } from './heartbeat/record-table.ts'
+import type { GroupStateRecord, RecordTable, RecordType } from './heartbeat/record-table.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
-/** An error response. If the callback of `GroupHost.write` returns one, nothing is written. */
+/** An error response. If the callback of `CoordinatedGroups.write` returns one, nothing is written. */
 export class GroupError {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
@@ -17,10 +17,10 @@ export class GroupError {
   }
 }
 
-export class GroupBatch {
+export class GroupWriteBatch {
   readonly records: OffsetsTopicRecord[] = []
   #group: Group | undefined
-  readonly #undo: { readonly table: RecordTable; readonly record: KeyedRecord }[] = []
+  readonly #undo: { readonly table: RecordTable; readonly record: GroupStateRecord }[] = []
   readonly #effects: (() => void)[] = []
 
   constructor(group: Group | undefined) {
@@ -44,8 +44,8 @@ export class GroupBatch {
     recordType: RecordType<Value>,
     subject: string,
     value: NoInfer<Value> | null,
-  ): KeyedRecord {
-    const record: KeyedRecord = { type: 'keyed', recordType, group: table.group, subject, value }
+  ): GroupStateRecord {
+    const record: GroupStateRecord = { type: 'keyed', recordType, group: table.group, subject, value }
     this.#undo.push({ table, record: table.apply(record) })
     return record
   }
@@ -61,7 +61,7 @@ export class GroupBatch {
     this.#effects.push(effect)
   }
 
-  /** Only `GroupHost` calls this and `rollBack`. */
+  /** Only `CoordinatedGroups` calls this and `rollBack`. */
   runEffects(): void {
     for (const effect of this.#effects) effect()
   }

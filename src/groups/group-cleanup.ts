@@ -4,7 +4,7 @@
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { Group } from './group.ts'
-import type { GroupHost } from './group-host.ts'
+import type { CoordinatedGroups } from './group-host.ts'
 import { topicIdOf } from './group-records.ts'
 import { offsetTombstone } from './group-offset-store.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
@@ -15,11 +15,11 @@ const DROP_RETRY_MS = 10_000
 const FLUSH_RECORDS = 500
 
 export class GroupCleanup {
-  readonly #host: GroupHost
+  readonly #host: CoordinatedGroups
   /** True while a retry is scheduled. One retry covers all deleted topics. */
   #isRetryScheduled = false
 
-  constructor(host: GroupHost) {
+  constructor(host: CoordinatedGroups) {
     this.#host = host
   }
 

@@ -3,9 +3,9 @@
 import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
+import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/partition-router.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
-import { failedJoin, failedSync } from './classic/classic-member.ts'
+import { joinGroupErrorFields, syncGroupErrorFields } from './classic/classic-member.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
 import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import {
@@ -57,14 +57,14 @@ const GROUP_NOT_FOUND_SINCE = 6
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   readonly #options: GroupCoordinatorOptions
   readonly #bounds: BoundLog
-  readonly #router: PartitionRouter<OffsetsPartition>
+  readonly #router: CoordinatorRouter<OffsetsPartition>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     this.#bounds = new BoundLog(options.env)
     const { env, metadata } = options
     const mayAddGroup = (): boolean => this.#mayAddGroup()
-    this.#router = new PartitionRouter({
+    this.#router = new CoordinatorRouter({
       log: env.log,
       open: (log) => new OffsetsPartition({ ...options, log, mayAddGroup }),
       topic: {
@@ -117,7 +117,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return this.#router.find(groupId)
   }
 
-  route(groupId: string): Route<OffsetsPartition> {
+  route(groupId: string): CoordinatorRoute<OffsetsPartition> {
     if (groupId !== '') return this.#router.route(groupId)
     return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
   }
@@ -130,7 +130,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   #join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const fail = (errorCode: ErrorCode): Promise<JoinGroupResponse> =>
-      Promise.resolve({ ...failedJoin(request.memberId), errorCode })
+      Promise.resolve({ ...joinGroupErrorFields(request.memberId), errorCode })
     if (request.groupId === '') return fail(ErrorCode.INVALID_GROUP_ID)
     const configs = this.#options.configs()
     const timeoutMs = request.sessionTimeoutMs
@@ -143,7 +143,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   syncGroup(request: SyncGroupRequest, _context: GroupRequestContext): Promise<SyncGroupResponse> {
     const { coordinatorPartition: offsetsPartition, errorCode } = this.route(request.groupId)
-    if (offsetsPartition === undefined) return Promise.resolve({ ...failedSync(), errorCode })
+    if (offsetsPartition === undefined) return Promise.resolve({ ...syncGroupErrorFields(), errorCode })
     return offsetsPartition.classicProtocol(request.groupId).sync(request)
   }
 

@@ -6,11 +6,11 @@ import type { CoordinatorPartition } from '../replicated-log/coordinator-partiti
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
-import { GroupBatch, GroupError } from './group-batch.ts'
+import { GroupWriteBatch, GroupError } from './group-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
-export interface GroupHostOptions extends GroupCoordinatorOptions {
+export interface CoordinatedGroupsOptions extends GroupCoordinatorOptions {
   readonly coordinatorPartition: CoordinatorPartition<OffsetsTopicRecord>
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
@@ -18,12 +18,12 @@ export interface GroupHostOptions extends GroupCoordinatorOptions {
   readonly mayAddGroup: () => boolean
 }
 
-export class GroupHost {
-  readonly env: GroupHostOptions['env']
-  readonly configs: GroupHostOptions['configs']
-  readonly metadata: GroupHostOptions['metadata']
-  readonly shareState: GroupHostOptions['shareState']
-  readonly coordinatorPartition: GroupHostOptions['coordinatorPartition']
+export class CoordinatedGroups {
+  readonly env: CoordinatedGroupsOptions['env']
+  readonly configs: CoordinatedGroupsOptions['configs']
+  readonly metadata: CoordinatedGroupsOptions['metadata']
+  readonly shareState: CoordinatedGroupsOptions['shareState']
+  readonly coordinatorPartition: CoordinatedGroupsOptions['coordinatorPartition']
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
   readonly mayAddGroup: () => boolean
@@ -33,7 +33,7 @@ export class GroupHost {
   /** Empty while this node is not the partition's coordinator. */
   readonly #groups = new Map<string, Group>()
 
-  constructor(options: GroupHostOptions) {
+  constructor(options: CoordinatedGroupsOptions) {
     this.env = options.env
     this.configs = options.configs
     this.metadata = options.metadata
@@ -68,12 +68,12 @@ export class GroupHost {
    */
   async write<Response>(
     groupId: string,
-    decide: (batch: GroupBatch) => Response | GroupError,
+    decide: (batch: GroupWriteBatch) => Response | GroupError,
   ): Promise<Response | GroupError> {
     if (this.coordinatorPartition.unavailable !== ErrorCode.NONE)
       return new GroupError(this.coordinatorPartition.unavailable)
     const before = this.#groups.get(groupId)
-    const batch = new GroupBatch(before)
+    const batch = new GroupWriteBatch(before)
     let response = rollBackOnThrow(batch, () => decide(batch))
     const isNew = before === undefined && batch.group !== undefined
     if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
@@ -102,7 +102,7 @@ export class GroupHost {
     return error === ErrorCode.NONE ? response : new GroupError(error)
   }
 
-  #append(groupId: string, batch: GroupBatch): Promise<ErrorCode> {
+  #append(groupId: string, batch: GroupWriteBatch): Promise<ErrorCode> {
     const { records, group } = batch
     const write =
       records.length === 0
@@ -119,7 +119,7 @@ export class GroupHost {
 }
 
 /** Rolls the batch back if `run` throws (say, on a string too long to encode), so that the group never gets ahead of the log. */
-function rollBackOnThrow<Result>(batch: GroupBatch, run: () => Result): Result {
+function rollBackOnThrow<Result>(batch: GroupWriteBatch, run: () => Result): Result {
   try {
     return run()
   } catch (error) {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { bytesOf, GroupRig, subscription, textOf } from './testing/group-rig.ts'
+import { bytesOf, GroupRig, encodeSubscription, textOf } from './testing/group-rig.ts'
 
 /** Creates a stable group of `size` members. Each member's assignment is its own id. */
 async function stableGroup(rig: GroupRig, size: number) {
@@ -53,7 +53,7 @@ test('the leader gets the member list, and the other members only the leader id'
   assert.equal(leaders.length, 1)
   const members = leaders[0]?.members.map(({ memberId }) => memberId).toSorted()
   assert.deepEqual(members, joins.map(({ memberId }) => memberId).toSorted())
-  assert.deepEqual(leaders[0]?.members[0]?.metadata, subscription('t'))
+  assert.deepEqual(leaders[0]?.members[0]?.metadata, encodeSubscription('t'))
   for (const join of joins) {
     assert.deepEqual([join.generationId, join.protocolType, join.protocolName], [1, 'consumer', 'range'])
     if (join !== leaders[0]) assert.deepEqual(join.members, [])
@@ -284,7 +284,7 @@ test('a static member comes back under a new id without a rebalance', async () =
 test('a returning static member gets its new client id, and triggers a rebalance if its topics differ', async () => {
   const rig = new GroupRig()
   const join = (...topics: string[]) =>
-    rig.join({ groupInstanceId: 'a', protocols: [{ name: 'range', metadata: subscription(...topics) }] })
+    rig.join({ groupInstanceId: 'a', protocols: [{ name: 'range', metadata: encodeSubscription(...topics) }] })
   const [first] = await rig.form(join('t', 'u'))
   await rig.sync({ memberId: first!.memberId, groupInstanceId: 'a' })
   rig.clientId = 'successor'

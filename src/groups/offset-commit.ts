@@ -2,7 +2,7 @@
 
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type {
   GroupCoordinatorOptions,
@@ -31,14 +31,14 @@ export interface OffsetCommitStrategy {
 }
 
 export async function commitGroupOffsets(
-  routeOf: () => Route<OffsetsPartition>,
+  routeOf: () => CoordinatorRoute<OffsetsPartition>,
   request: OffsetCommitRequest,
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,
 ): Promise<OffsetCommitResponse> {
   const byId = context.apiVersion >= TOPIC_IDS_SINCE
   const { metadata } = options
-  if (needsMetadataCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+  if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return offsetCommitErrorResponse(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const { coordinatorPartition: offsetsPartition, errorCode } = routeOf()
@@ -67,7 +67,7 @@ export function needsMetadataCatchUp(
 }
 
 /** Refreshes the metadata. Returns false if this node is cut off from the controller. */
-export async function catchUpForCommit(metadata: GroupMetadataPort): Promise<boolean> {
+export async function refreshMetadataForCommit(metadata: GroupMetadataPort): Promise<boolean> {
   const hadController = metadata.hasController()
   return (await metadata.caughtUp()) || hadController
 }

@@ -1,12 +1,12 @@
 // OffsetDelete: deletes a group's committed offsets for some partitions, unless a member subscribes to their topic.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
 import type { GroupCoordinatorOptions, OffsetDeleteRequest, OffsetDeleteResponse } from './group-api.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 
 export async function deleteOffsets(
-  routeOf: () => Route<OffsetsPartition>,
+  routeOf: () => CoordinatorRoute<OffsetsPartition>,
   { groupId, topics }: OffsetDeleteRequest,
   { metadata }: GroupCoordinatorOptions,
 ): Promise<OffsetDeleteResponse> {

@@ -2,7 +2,7 @@
 // `requireStable`, an offset that an open transaction may change yields UNSTABLE_OFFSET_COMMIT, and the client retries.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
@@ -50,7 +50,7 @@ interface FetchedPartition {
 }
 
 export async function fetchOffsets(
-  routeOf: (groupId: string) => Route<OffsetsPartition>,
+  routeOf: (groupId: string) => CoordinatorRoute<OffsetsPartition>,
   request: OffsetFetchRequest,
   { apiVersion }: GroupRequestContext,
   metadata: GroupMetadataPort,
@@ -77,7 +77,7 @@ export async function fetchOffsets(
 }
 
 async function fetchGroup(
-  { coordinatorPartition: offsetsPartition, errorCode }: Route<OffsetsPartition>,
+  { coordinatorPartition: offsetsPartition, errorCode }: CoordinatorRoute<OffsetsPartition>,
   { groupId, asked, byId, requireStable, memberId, memberEpoch }: GroupFetchRequest,
   metadata: GroupMetadataPort,
 ): Promise<FetchedGroup> {

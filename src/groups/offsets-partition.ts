@@ -9,7 +9,7 @@ import { ClassicGroup } from './classic/classic-group.ts'
 import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { ClassicProtocol, CommitterIdentity, Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
-import { GroupHost } from './group-host.ts'
+import { CoordinatedGroups } from './group-host.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
 import { offsetTombstone, GroupOffsetStore } from './group-offset-store.ts'
@@ -38,7 +38,7 @@ export interface OffsetCommit extends CommitterIdentity {
 const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
 export class OffsetsPartition {
-  readonly host: GroupHost
+  readonly host: CoordinatedGroups
   readonly offsets = new GroupOffsetStore()
   readonly #stored = new StoredGroups()
   readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
@@ -67,7 +67,7 @@ export class OffsetsPartition {
       },
     })
     const parts = { coordinatorPartition: this.#partition, stored: this.#stored, offsets: this.offsets }
-    this.host = new GroupHost({ ...options, ...parts })
+    this.host = new CoordinatedGroups({ ...options, ...parts })
     this.#cleanUp = new GroupCleanup(this.host)
     this.#partition.start()
   }

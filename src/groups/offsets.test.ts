@@ -7,7 +7,7 @@ import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { buildBatch } from '../records/build.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
-import { GroupRig, subscription } from './testing/group-rig.ts'
+import { GroupRig, encodeSubscription } from './testing/group-rig.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 
@@ -364,7 +364,10 @@ test('a coordinator with stale metadata does not treat unknown topics as deleted
 test('offsets expire with their group, but never while a member subscribes to the topic', async () => {
   const rig = new GroupRig({ configs: { 'offsets.retention.minutes': String(24 * 60) } })
   const [one] = await rig.form(
-    rig.joinWithNewId({ sessionTimeoutMs: 1_800_000, protocols: [{ name: 'range', metadata: subscription('t') }] }),
+    rig.joinWithNewId({
+      sessionTimeoutMs: 1_800_000,
+      protocols: [{ name: 'range', metadata: encodeSubscription('t') }],
+    }),
   )
   assert.ok(one)
   const { memberId } = one

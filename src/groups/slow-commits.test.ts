@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { GroupRig, subscription } from './testing/group-rig.ts'
+import { GroupRig, encodeSubscription } from './testing/group-rig.ts'
 
 /** Commits an offset that reaches the log only after the request has timed out. */
 async function slowCommit(): Promise<GroupRig> {
@@ -74,8 +74,8 @@ test('a static member that has joined a new generation keeps its new id, whateve
 test('a static member changes its protocol while writes are stalled, and another member joins with that protocol', async () => {
   const rig = new GroupRig()
   const a = { groupInstanceId: 'a', sessionTimeoutMs: 300_000 }
-  const range = { name: 'range', metadata: subscription('t') }
-  const sticky = { name: 'sticky', metadata: subscription('t') }
+  const range = { name: 'range', metadata: encodeSubscription('t') }
+  const sticky = { name: 'sticky', metadata: encodeSubscription('t') }
   const protocols = [range, sticky]
   const joins = [rig.join({ ...a, protocols: [range] }), rig.joinWithNewId({ protocols })]
   const [one, two] = await rig.form(...joins)

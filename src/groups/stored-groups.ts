@@ -10,11 +10,11 @@ import {
   type KeyValue,
 } from './group-records.ts'
 import type { GroupKind } from './heartbeat/heartbeat-group.ts'
-import { type KeyedRecord, RecordTable, type RecordType } from './heartbeat/record-table.ts'
+import { type GroupStateRecord, RecordTable, type RecordType } from './heartbeat/record-table.ts'
 import { GROUP_KINDS } from './kinds.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
-export type OffsetsTopicRecord = GroupRecord | KeyedRecord
+export type OffsetsTopicRecord = GroupRecord | GroupStateRecord
 
 export type StoredGroup =
   | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
@@ -62,7 +62,7 @@ export class StoredGroups {
    * Applies a committed record. A non-null record replaces a group of another type, because compaction may have removed that group's
    * tombstones. A tombstone affects only a group of its own type.
    */
-  apply(record: GroupMetadataRecord | KeyedRecord): void {
+  apply(record: GroupMetadataRecord | GroupStateRecord): void {
     const { group } = record
     const known = this.#groups.get(group)
     if (record.type === 'group') {

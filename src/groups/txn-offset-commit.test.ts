@@ -5,11 +5,11 @@ import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import type { RequestInputOf } from '../protocol/message.ts'
 import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { buildMarker } from '../records/markers.ts'
-import type { TransactionJoinResult } from '../replicated-log/transaction-ports.ts'
+import type { AddPartitionToTxnResult } from '../replicated-log/transaction-ports.ts'
 import { ConsumerRig } from './testing/consumer-rig.ts'
 import { commitTransactionalOffsets, type OffsetsTransactionPort } from './txn-offset-commit.ts'
 
-const JOINED: TransactionJoinResult = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 0 } }
+const JOINED: AddPartitionToTxnResult = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 0 } }
 
 async function open(configs: Record<string, string> = {}) {
   const rig = await ConsumerRig.open({ configs })

@@ -2,18 +2,23 @@
 // appended as a transactional batch. The member is validated only at the append, because a rebalance may happen while the partition
 // is added.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf } from '../protocol/message.ts'
 import type { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { TransactionJoin, TransactionJoinResult } from '../replicated-log/transaction-ports.ts'
-import type { TransactionalAppender, VerifiedJoin } from '../replicated-log/transactional-appends.ts'
+import type { AddPartitionToTxn, AddPartitionToTxnResult } from '../replicated-log/transaction-ports.ts'
+import type { TransactionalAppender, TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { checkGroupFeatureLevel } from './feature-level.ts'
 import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
 import { groupPartition } from './group-partition.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
-import { appendOffsets, catchUpForCommit, needsMetadataCatchUp, offsetCommitErrorResponse } from './offset-commit.ts'
+import {
+  appendOffsets,
+  refreshMetadataForCommit,
+  needsMetadataCatchUp,
+  offsetCommitErrorResponse,
+} from './offset-commit.ts'
 
 export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
 
@@ -21,7 +26,7 @@ export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
 export interface OffsetsTransactionPort {
   /** Undefined if the partition is not open on this node. */
   appenderOf(partition: number): TransactionalAppender | undefined
-  join(join: Omit<TransactionJoin, 'topic' | 'topicId'>): Promise<TransactionJoinResult>
+  join(join: Omit<AddPartitionToTxn, 'topic' | 'topicId'>): Promise<AddPartitionToTxnResult>
 }
 
 const ABORTABLE_SINCE = 4
@@ -44,10 +49,10 @@ export async function commitTransactionalOffsets(
   const { apiVersion } = context
   const refuse = (errorCode: ErrorCode): OffsetCommitResponse => offsetCommitErrorResponse(request, errorCode)
   if (producerId < 0 || producerEpoch < 0) return refuse(ErrorCode.INVALID_PRODUCER_ID_MAPPING)
-  const unsupported = await checkGroupFeatureLevel(metadata, Level.TRANSACTIONS, 'A transaction')
+  const unsupported = await checkGroupFeatureLevel(metadata, FeatureLevel.TRANSACTIONS, 'A transaction')
   if (unsupported !== undefined) return refuse(unsupported.errorCode)
   const byId = apiVersion >= TXN_OFFSET_TOPIC_IDS_SINCE
-  if (needsMetadataCatchUp(request, byId, metadata) && !(await catchUpForCommit(metadata))) {
+  if (needsMetadataCatchUp(request, byId, metadata) && !(await refreshMetadataForCommit(metadata))) {
     return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const count = metadata.offsetsPartitionCount()
@@ -55,7 +60,7 @@ export async function commitTransactionalOffsets(
   const appender = port.appenderOf(partition)
   if (appender === undefined) return refuse(ErrorCode.NOT_COORDINATOR)
   const guard = appender.beginJoin({ producerId, producerEpoch })
-  let join: VerifiedJoin | undefined
+  let join: TxnVerification | undefined
   if (guard !== undefined) {
     const verifyOnly = apiVersion < IMPLICIT_JOIN_SINCE
     const joined = await port.join({ transactionalId, producerId, producerEpoch, partition, verifyOnly })
@@ -77,7 +82,7 @@ function joinErrorCode(errorCode: ErrorCode, apiVersion: number): ErrorCode {
 interface JoinedTransaction {
   readonly request: TxnOffsetCommitRequest
   readonly appender: TransactionalAppender
-  readonly join: VerifiedJoin | undefined
+  readonly join: TxnVerification | undefined
 }
 
 async function appendInTransaction(

@@ -1,14 +1,14 @@
 // Tracks the destination's feature level, which decides what a link may send. The level never decreases.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { levelOfCluster } from '../restore/required-level.ts'
 
-const LAST_RELEVANT = Math.max(Level.LINK_REPORTS, Level.WIDE_BATCH_HEADERS)
+const LAST_RELEVANT = Math.max(FeatureLevel.LINK_REPORTS, FeatureLevel.WIDE_BATCH_HEADERS)
 
-export class DestinationLevel {
+export class DestinationFeatureLevel {
   readonly #destination: Cluster
-  #level: number = Level.LINK
+  #level: number = FeatureLevel.LINK
 
   constructor(destination: Cluster) {
     this.#destination = destination

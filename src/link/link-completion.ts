@@ -5,7 +5,7 @@ import { LinkPhase } from '../base/topic-link.ts'
 import type { LinkStates } from './link-state.ts'
 import type { LinkOptions } from './link-types.ts'
 
-export const COMPLETE_ADVICE =
+export const LINK_COMPLETE_ADVICE =
   'every topic of this link is promoted, so it copies nothing more; to link further topics, choose them with --topic'
 
 type Choice = Pick<LinkOptions, 'includesTopic' | 'selection'>

@@ -2,21 +2,21 @@
 
 import { messageOfError } from '../base/error-text.ts'
 import { Condition } from '../env/condition.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { LinkProblem, LinkProblemKind } from '../base/link-report.ts'
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../client/admin/all-offsets.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { raceTimeout } from '../env/retry.ts'
 import { ConfirmedOffsets } from './copy/confirmed-offsets.ts'
-import { OffsetCopier, unreadableReason } from './copy/offset-copier.ts'
+import { OffsetCopier, groupOffsetsErrorReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
-import { DestinationLevel } from './destination-level.ts'
-import { COMPLETE_ADVICE, LinkCompletion } from './link-completion.ts'
+import { DestinationFeatureLevel } from './destination-level.ts'
+import { LINK_COMPLETE_ADVICE, LinkCompletion } from './link-completion.ts'
 import { LinkProblems } from './link-problems.ts'
-import { isOperatingError, type LinkProgress } from './link-types.ts'
+import { isExpectedLinkError, type LinkProgress } from './link-types.ts'
 import { ReportWriter } from './report-writer.ts'
 
 const DISCOVERY_MS_MAX = 10_000
@@ -37,7 +37,7 @@ export class LinkRun {
   readonly offsets: OffsetCopier
   readonly problems: LinkProblems
   readonly completion: LinkCompletion
-  readonly level: DestinationLevel
+  readonly level: DestinationFeatureLevel
   readonly #reports: ReportWriter
   readonly #confirmedOffsets = new ConfirmedOffsets()
   readonly #options: DiscoveryOptions
@@ -57,7 +57,7 @@ export class LinkRun {
     const { source, destination, log } = options
     this.#options = options
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
-    this.level = new DestinationLevel(destination)
+    this.level = new DestinationFeatureLevel(destination)
     this.copier = new RecordCopier(options, {
       reportDue: () => {
         this.#isReportDue = true
@@ -147,7 +147,7 @@ export class LinkRun {
   async #discover(): Promise<void> {
     const { source, log, isDraining = false } = this.#options
     if (this.completion.isComplete) {
-      if (!isDraining) log.info(COMPLETE_ADVICE)
+      if (!isDraining) log.info(LINK_COMPLETE_ADVICE)
       return this.#waiting.until(() => this.#isOver)
     }
     const startMs = source.env.clock.monotonicMs()
@@ -171,7 +171,7 @@ export class LinkRun {
     // Do not overwrite the stored report while another process owns the topics, or after a failover, when it must keep showing what
     // was missing.
     if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
-    if (this.level.has(Level.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
+    if (this.level.has(FeatureLevel.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**
@@ -189,7 +189,7 @@ export class LinkRun {
     const committed = await fetchAllGroupOffsets(source, {
       onFailure: (group, error) => {
         if (group === null) unlisted = error
-        else unreadable.set(group, unreadableReason(error))
+        else unreadable.set(group, groupOffsetsErrorReason(error))
       },
     })
     // A group may have failed at its former coordinator and still have been read from the new one.
@@ -230,7 +230,7 @@ export class LinkRun {
 
   /** Runs `round` in a loop, reporting failures as problems of `kind`. Cluster errors while copying group offsets never stop the link. */
   #repeat(task: string, round: () => Promise<void>, kind?: LinkProblemKind): void {
-    const isRetried = kind === 'group' ? isOperatingError : isTransient
+    const isRetried = kind === 'group' ? isExpectedLinkError : isTransient
     const loop = async (): Promise<void> => {
       while (!this.#isOver) {
         try {

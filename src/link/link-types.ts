@@ -1,6 +1,6 @@
 // The options and results of a link, a promotion and a failover.
 
-import type { LinkProblem, SourceLinkProblem } from '../base/link-report.ts'
+import type { LinkProblem, LinkProblemWithSource } from '../base/link-report.ts'
 import type { TopicLink } from '../base/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../client/cluster.ts'
@@ -15,10 +15,10 @@ export interface LinkedTopic extends TopicLink {
 }
 
 /** The settings that a source topic should have in the destination. */
-export interface TopicPlan {
+export interface DestinationTopicSettings {
   /** Used when the topic is created. -1 selects the destination's default. */
   readonly replicationFactor: number
-  /** The complete set of overrides. Any others are removed, except those for which `isLocalConfig` holds. */
+  /** The complete set of overrides. Any others are removed, except those for which `isDestinationOwnedConfig` holds. */
   readonly configs: Readonly<Record<string, string>>
   /** Source configs that do not apply in the destination, each with the reason. */
   readonly dropped?: readonly string[]
@@ -36,7 +36,7 @@ export interface LinkOptions {
   /** If false, the source's groups are not even listed. Default: true. */
   readonly copiesGroups?: boolean
   /** Returns a plan for each topic by name, or a string that says why it cannot be linked. Topics left out are requested again. */
-  readonly planTopics: (topics: readonly TopicInfo[]) => Promise<ReadonlyMap<string, TopicPlan | string>>
+  readonly planTopics: (topics: readonly TopicInfo[]) => Promise<ReadonlyMap<string, DestinationTopicSettings | string>>
   /** The memory limit for records of partitions that cannot be written. Default: 256 MiB. */
   readonly parkedBytesMax?: number
   readonly bytesPerSecondMax?: number | undefined
@@ -96,7 +96,7 @@ export interface PromotionResult {
   /** Groups whose offsets in the destination are not the source's, with the reason. */
   readonly skippedGroups: ReadonlyMap<string, string>
   /** Other differences from the source. After a failover, these are from the link's last report. */
-  readonly problems: readonly SourceLinkProblem[]
+  readonly problems: readonly LinkProblemWithSource[]
   /** Topics that are not writable yet, with the reason. */
   readonly unfinished: ReadonlyMap<string, string>
 }
@@ -129,5 +129,5 @@ export class PromotionUnfinished extends LinkError {
 }
 
 /** Whether the error comes from a cluster or its configuration, and not from a bug. */
-export const isOperatingError = (error: unknown): error is Error =>
+export const isExpectedLinkError = (error: unknown): error is Error =>
   [LinkError, KafkaError, RequestError, ClientError].some((type) => error instanceof type)

@@ -4,7 +4,7 @@
 import { messageOfError } from '../base/error-text.ts'
 import { distinctLinkProblems, summarizeLinkProblems } from '../base/link-report.ts'
 import { LinkPhase } from '../base/topic-link.ts'
-import { retrying } from '../client/retrying.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
 import { readSourceTopics } from './copy/source-topics.ts'
 import { readLinkStates, type LinkStates } from './link-state.ts'
 import {
@@ -17,16 +17,16 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from './link-types.ts'
-import { Drain } from './switchover/drain.ts'
-import { releaseTopics } from './switchover/release.ts'
-import { persistentObstacles, SourceWatch } from './switchover/source-watch.ts'
+import { PromotionCatchUp } from './switchover/drain.ts'
+import { makeLinkedTopicsWritable } from './switchover/release.ts'
+import { persistentObstacles, SourceActivityMonitor } from './switchover/source-watch.ts'
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
 /** Makes the topics writable in their current state, without contacting the source. */
 export async function failover(options: FailoverOptions): Promise<PromotionResult> {
   const { topics: links, reports } = await chosenLinks(options)
-  const released = await releaseTopics(
+  const released = await makeLinkedTopicsWritable(
     options.destination,
     links.filter(({ phase }) => phase !== LinkPhase.promoted),
   )
@@ -45,10 +45,12 @@ export async function promote(options: PromoteOptions): Promise<PromotionResult>
   const { topics: links } = await chosenLinks(options)
   const alreadyPromoted = inPhase(links, LinkPhase.promoted)
   // Finish the topics that an interrupted run had already checked.
-  const resumed = await releaseTopics(destination, inPhase(links, LinkPhase.promoting))
+  const resumed = await makeLinkedTopicsWritable(destination, inPhase(links, LinkPhase.promoting))
   const linked = inPhase(links, LinkPhase.linked)
   if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
-  const listed = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () => readSourceTopics(options))
+  const listed = await retryKafkaRequest(source, { timeoutMs: source.requestTimeoutMs }, () =>
+    readSourceTopics(options),
+  )
   refuseIfAny(linked.flatMap((link) => persistentObstacles(link, listed)))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
@@ -71,17 +73,17 @@ async function drainAndRelease(
   options: PromoteOptions,
   linked: readonly LinkedTopic[],
 ): Promise<Omit<PromotionResult, 'alreadyPromoted' | 'notLinked'>> {
-  const watch = new SourceWatch(options, linked)
+  const watch = new SourceActivityMonitor(options, linked)
   const quiet = await watch.untilQuiet()
   const changes = async () => watch.compare(quiet, await watch.sample())
-  const drain = new Drain(options, linked)
+  const drain = new PromotionCatchUp(options, linked)
   try {
     await drain.copyUpTo(quiet)
     await options.beforeRelease?.()
     refuseIfAny(await changes())
     const { sourceClusterId } = linked[0]!
     const problems = summarizeLinkProblems(drain.problems).map((one) => ({ sourceClusterId, ...one }))
-    const released = await releaseTopics(options.destination, linked)
+    const released = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
     const late = await changes().catch((error: unknown) => {
       const reason = messageOfError(error)

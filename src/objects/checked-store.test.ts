@@ -7,11 +7,11 @@ import type { Env } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { testBytes } from '../env/testing/test-bytes.ts'
-import { type CheckedStore, PROBE_FOLDER } from './checked-store.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { type SelfTestingObjectStore, PROBE_FOLDER } from './checked-store.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { openObjectStore } from './open-object-store.ts'
-import { startStoreUpkeep } from './store-upkeep.ts'
+import { startObjectStoreMaintenance } from './store-upkeep.ts'
 import { SIM_S3_CONFIGS, SimS3 } from './testing/sim-s3.ts'
 import { TestS3Error } from './testing/test-s3.ts'
 
@@ -20,7 +20,7 @@ const BODY = objectBody(testBytes(300))
 
 interface World {
   readonly s3: SimS3
-  readonly store: CheckedStore
+  readonly store: SelfTestingObjectStore
   readonly env: Env
   readonly simulation: Simulation
 }
@@ -63,7 +63,7 @@ test('a store is checked once, and only old probes are removed', () =>
 test('nothing is written to a store that returns wrong ranges', () =>
   withWorld(async ({ s3, store }) => {
     garbleRanges(s3)
-    await failsAs('refused', store.put('a', BODY))
+    await assertObjectStoreError('refused', store.put('a', BODY))
     await assert.rejects(store.checkWriting(), /nothing is written .* range requests/)
     assert.equal(s3.server.objects.size, 0)
   }))
@@ -71,7 +71,7 @@ test('nothing is written to a store that returns wrong ranges', () =>
 test('a store that was unreachable at first is checked when it is back', () =>
   withWorld(async ({ s3, store }) => {
     s3.faults.isDown = true
-    await failsAs('unavailable', store.checkWriting())
+    await assertObjectStoreError('unavailable', store.checkWriting())
     s3.faults.isDown = false
     await store.put('a', BODY)
     assert.ok(s3.server.requests.some((one) => one.startsWith(`PUT ${PROBE_FOLDER}`)))
@@ -105,7 +105,7 @@ test("a cluster's own uploads are aborted when the store's clock says that they 
     }
     for (const key of ['cluster/a', 'cluster-2/a', 'foreign/a']) begin(key)
     simulation.host('node').skewMs = 48 * HOUR_MS
-    const stop = startStoreUpkeep(store, 'cluster/', env, () => Promise.resolve(true))
+    const stop = startObjectStoreMaintenance(store, 'cluster/', env, () => Promise.resolve(true))
     await pass(23 * HOUR_MS)
     assert.equal(uploads.size, 3)
     begin('cluster/b')
@@ -123,7 +123,7 @@ test('a node logs once that the check failed, and again when it passes', () =>
     const write = (message: string): void => void lines.push(message)
     const log = { ...env.log, info: write, error: write }
     s3.faults.isForbidden = true
-    const stop = startStoreUpkeep(store, 'cluster/', { ...env, log }, () => Promise.resolve(true))
+    const stop = startObjectStoreMaintenance(store, 'cluster/', { ...env, log }, () => Promise.resolve(true))
     await pass(150_000)
     s3.faults.isForbidden = false
     await pass(150_000)

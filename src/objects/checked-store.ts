@@ -6,7 +6,7 @@ import type { Env } from '../env/env.ts'
 import { objectBody } from './object-body.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
-export interface CheckedStoreOptions {
+export interface SelfTestingObjectStoreOptions {
   readonly store: ObjectStore
   readonly env: Pick<Env, 'clock' | 'random'>
   /**
@@ -29,8 +29,8 @@ const STALE_PROBE_AGE_MS = 24 * 3_600_000
 const SAMPLE_BYTES = { min: 3, max: 4 * 1024 * 1024 }
 const SAMPLES_MAX = 3
 
-export class CheckedStore implements ObjectStore {
-  readonly #options: CheckedStoreOptions
+export class SelfTestingObjectStore implements ObjectStore {
+  readonly #options: SelfTestingObjectStoreOptions
   readonly #store: ObjectStore
   readonly #prefix: string
   /** The probe object. Every attempt uses the same name, so that failed attempts leave at most one object behind. */
@@ -38,7 +38,7 @@ export class CheckedStore implements ObjectStore {
   /** Undefined until the first attempt, and after one that failed. */
   #checking: Promise<readonly string[]> | undefined
 
-  constructor(options: CheckedStoreOptions) {
+  constructor(options: SelfTestingObjectStoreOptions) {
     const { random } = options.env
     this.#options = options
     this.#store = options.store

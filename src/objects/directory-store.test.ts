@@ -8,7 +8,7 @@ import { nodeEnv } from '../env/node/node-env.ts'
 import { temporaryDirectory } from '../env/node/temporary-directory.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { testBytes } from '../env/testing/test-bytes.ts'
-import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract } from './contract/object-store-contract.ts'
+import { CONTRACT_PAGE_OBJECTS, assertObjectStoreError, objectStoreContract } from './contract/object-store-contract.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { objectBody } from './object-body.ts'
 
@@ -77,10 +77,10 @@ test('a missing directory is not treated as an empty store', async () => {
   await simulation.settle(
     (async () => {
       await env.disk.makeDirectory('/mnt')
-      await failsAs('unavailable', store.list(''))
-      await failsAs('unavailable', store.get('a'))
-      await failsAs('unavailable', store.put('a', objectBody(new Uint8Array(1))))
-      await failsAs('unavailable', store.delete(['a']))
+      await assertObjectStoreError('unavailable', store.list(''))
+      await assertObjectStoreError('unavailable', store.get('a'))
+      await assertObjectStoreError('unavailable', store.put('a', objectBody(new Uint8Array(1))))
+      await assertObjectStoreError('unavailable', store.delete(['a']))
       assert.equal(await env.disk.stat('/mnt/store'), undefined)
     })(),
   )
@@ -138,7 +138,7 @@ test('a file system that is unmounted during a write is not replaced by a local 
         await disk.rename('/mnt/store', '/mnt/away')
         return [new Uint8Array(1)]
       }
-      await failsAs('unavailable', store.put('a/b', { bytes: 1, read }))
+      await assertObjectStoreError('unavailable', store.put('a/b', { bytes: 1, read }))
       assert.equal(await disk.stat('/mnt/store'), undefined)
     },
   ))
@@ -153,14 +153,14 @@ test('a listing fails if the file system is unmounted while it runs', () =>
     }),
     async (store) => {
       for (const name of ['a/1', 'b/1']) await store.put(name, objectBody(new Uint8Array(1)))
-      await failsAs('unavailable', store.list(''))
+      await assertObjectStoreError('unavailable', store.list(''))
     },
   ))
 
 test('a put fails if the file is not there afterwards', () =>
   withDisk(
     () => ({ rename: () => Promise.resolve() }),
-    (store) => failsAs('unavailable', store.put('a', objectBody(new Uint8Array(1)))),
+    (store) => assertObjectStoreError('unavailable', store.put('a', objectBody(new Uint8Array(1)))),
   ))
 
 test("ages are right although the file server's clock is wrong, and foreign names are not listed", () =>

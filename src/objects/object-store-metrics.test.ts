@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { MeteredStore, ObjectStoreMetrics } from './object-store-metrics.ts'
 import { SimS3 } from './testing/sim-s3.ts'
@@ -19,10 +19,10 @@ test('requests are counted with their outcome, bytes and duration', async () => 
     (async () => {
       await store.put('a', objectBody(new Uint8Array(1000)))
       await store.get('a', { from: 10, to: 40 })
-      await failsAs('not-found', store.get('b'))
+      await assertObjectStoreError('not-found', store.get('b'))
       s3.faults.isForbidden = true
-      await failsAs('refused', store.list(''))
-      await failsAs('refused', store.delete(['a']))
+      await assertObjectStoreError('refused', store.list(''))
+      await assertObjectStoreError('refused', store.delete(['a']))
       const read = () => Promise.reject(new RangeError('gone'))
       await assert.rejects(store.put('c', { bytes: 1, read }), RangeError)
     })(),

@@ -2,15 +2,15 @@
 
 import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
 /** The object store's request metrics. Every node registers them, even before it has an object store. */
 export class ObjectStoreMetrics {
-  readonly requests: LabelledInstruments<Counter>
-  readonly bytes: LabelledInstruments<Counter>
-  readonly durations: LabelledInstruments<Histogram>
+  readonly requests: LabelledMetric<Counter>
+  readonly bytes: LabelledMetric<Counter>
+  readonly durations: LabelledMetric<Histogram>
 
   constructor(metrics: Metrics) {
     this.requests = metrics.counters({

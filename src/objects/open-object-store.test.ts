@@ -7,7 +7,7 @@ import { validateBrokerConfigs } from '../base/config/validate.ts'
 import type { Env } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import type { ObjectStore } from './object-store.ts'
 import { openObjectStore, s3OptionsOf } from './open-object-store.ts'
@@ -106,7 +106,7 @@ test('a credentials file is read again when the store rejects the old keys', asy
   await simulation.settle(
     (async () => {
       const store = await opened({ ...S3, 'chronik.s3.credentials.file': '/keys' }, env)
-      await failsAs('refused', store.list(''))
+      await assertObjectStoreError('refused', store.list(''))
       await write('simulated')
       await store.list('')
       const keys = { accessKeyId: 'renewed', secretAccessKey: 'secret' }
@@ -164,7 +164,7 @@ test('a credentials endpoint is queried again before the keys expire', async () 
       await store.list('')
       assert.equal(asked.length, 7)
       await later(4)
-      await failsAs('unavailable', store.list(''))
+      await assertObjectStoreError('unavailable', store.list(''))
       isBroken = false
       await later(1)
       await store.list('')

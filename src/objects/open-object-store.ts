@@ -1,13 +1,13 @@
 // Creates the object store that a node's configs specify. The S3 modules are loaded only on nodes that use a bucket.
 
-import { type ObjectStoreConfigs, parseObjectStore } from '../base/config/object-store-configs.ts'
+import { type ObjectStoreConfigs, parseObjectStoreUrl } from '../base/config/object-store-configs.ts'
 import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
 import { readSmallFile } from '../env/small-file.ts'
-import { CheckedStore } from './checked-store.ts'
+import { SelfTestingObjectStore } from './checked-store.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { ObjectStoreError, LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
-import type { KeySource } from './s3-keys.ts'
+import type { S3CredentialsProvider } from './s3-keys.ts'
 import { PART_BYTES, type S3Options } from './s3-options.ts'
 
 const IGNORED_RANGE =
@@ -23,11 +23,11 @@ export async function openObjectStore(
   configs: ObjectStoreConfigs,
   env: ObjectStoreEnv,
   probePrefix?: string,
-): Promise<CheckedStore | undefined> {
-  const address = parseObjectStore(configs['chronik.object.store'])
+): Promise<SelfTestingObjectStore | undefined> {
+  const address = parseObjectStoreUrl(configs['chronik.object.store'])
   if (address === undefined) return undefined
   if (address.kind === 'directory') {
-    return new CheckedStore({ store: new DirectoryStore(address.path, env), env, probePrefix })
+    return new SelfTestingObjectStore({ store: new DirectoryStore(address.path, env), env, probePrefix })
   }
   const authorities = await readCaCertificates(configs, env)
   const [{ S3Client }, { S3Store }, { abortAbandonedUploads }, keys] = await Promise.all([
@@ -37,7 +37,7 @@ export async function openObjectStore(
     keySourceOf(configs, authorities, env),
   ])
   const client = new S3Client({ ...s3OptionsOf(configs, address), authorities }, keys, env)
-  return new CheckedStore({
+  return new SelfTestingObjectStore({
     store: new S3Store(client),
     env,
     probePrefix,
@@ -86,11 +86,11 @@ async function keySourceOf(
   configs: ObjectStoreConfigs,
   authorities: Uint8Array | undefined,
   env: ObjectStoreEnv,
-): Promise<KeySource> {
-  const { staticKeySource, RefreshingKeySource } = await import('./s3-keys.ts')
+): Promise<S3CredentialsProvider> {
+  const { staticS3CredentialsProvider, RefreshingS3CredentialsProvider } = await import('./s3-keys.ts')
   const accessKeyId = configs['chronik.s3.access.key.id']
   const secretAccessKey = configs['chronik.s3.secret.access.key']
-  if (accessKeyId !== '') return staticKeySource({ accessKeyId, secretAccessKey })
+  if (accessKeyId !== '') return staticS3CredentialsProvider({ accessKeyId, secretAccessKey })
   const roleArn = configs['chronik.s3.role.arn']
   if (roleArn !== '') {
     const { assumeRoleWithWebIdentity } = await import('./s3-web-identity.ts')
@@ -101,13 +101,13 @@ async function keySourceOf(
       endpoint: configs['chronik.s3.sts.endpoint'] || awsEndpoint('sts', regionOf(configs)),
       tokenFile: configs['chronik.s3.web.identity.token.file'],
     }
-    return new RefreshingKeySource(() => assumeRoleWithWebIdentity(identity, env), env.clock)
+    return new RefreshingS3CredentialsProvider(() => assumeRoleWithWebIdentity(identity, env), env.clock)
   }
   const { fetchS3KeysFromUrl, loadS3KeysFromFile } = await import('./s3-key-sources.ts')
   const file = configs['chronik.s3.credentials.file']
   const from = { url: configs['chronik.s3.credentials.url'], tokenFile: configs['chronik.s3.credentials.token.file'] }
   const read = () => (file === '' ? fetchS3KeysFromUrl(from, env) : loadS3KeysFromFile(file, env))
-  return new RefreshingKeySource(read, env.clock)
+  return new RefreshingS3CredentialsProvider(read, env.clock)
 }
 
 async function readCaCertificates(

@@ -7,7 +7,7 @@ import { backoffMs, Deadline, sleepFor, wideJitter } from '../env/retry.ts'
 import { parseS3Time } from './iso-time.ts'
 import type { ByteRange } from './object-store.ts'
 import { s3FailureOfResponse, s3FailureOfBadResponse, s3FailureOfNetError, type S3Failure } from './s3-errors.ts'
-import type { KeySource } from './s3-keys.ts'
+import type { S3CredentialsProvider } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
 import { encodedPath, encodedQuery, sha256, signedHeaders, type S3Keys, UNSIGNED_PAYLOAD } from './s3-signature.ts'
 import { isCompleteXmlDocument, xmlRootName } from './s3-xml.ts'
@@ -61,7 +61,7 @@ export class S3Client {
   /** True once the store has answered a range request with the whole object. */
   hasIgnoredRange = false
   readonly #env: S3Env
-  readonly #keys: KeySource
+  readonly #keys: S3CredentialsProvider
   readonly #host: string
   readonly #origin: string
   /** How far the store's clock is ahead of ours. Stays 0 until the store rejects a request for clock skew. */
@@ -72,7 +72,7 @@ export class S3Client {
    */
   #uploadIdleTimeoutMs = IDLE_TIMEOUT_MS
 
-  constructor(options: S3Options, keys: KeySource, env: S3Env) {
+  constructor(options: S3Options, keys: S3CredentialsProvider, env: S3Env) {
     this.options = options
     this.#env = env
     this.#keys = keys

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SimAnswer } from '../env/sim/sim-outgoing-http.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { ObjectStoreError, type ObjectStoreErrorCode } from './object-store.ts'
 import { s3FailureOfResponse, type S3Failure } from './s3-errors.ts'
@@ -111,8 +111,8 @@ test('a range response with the wrong length or position is rejected', () =>
     async ({ s3, simulation }) => {
       const store = s3.storeOf(simulation.host('node').boot())
       await store.put('a', objectBody(new Uint8Array(10)))
-      await failsAs('unavailable', store.get('a', { from: 0, to: 3 }))
-      await failsAs('unavailable', store.get('a', { from: 2, to: 6 }))
+      await assertObjectStoreError('unavailable', store.get('a', { from: 0, to: 3 }))
+      await assertObjectStoreError('unavailable', store.get('a', { from: 2, to: 6 }))
     },
   ))
 
@@ -139,7 +139,7 @@ test('a large object is written once credentials are available again', () =>
         renew: () => Promise.resolve(false),
       }))
       const put = (): Promise<void> => store.put('a', objectBody(new Uint8Array(2000)))
-      await failsAs('unavailable', put())
+      await assertObjectStoreError('unavailable', put())
       isAway = false
       await put()
     },

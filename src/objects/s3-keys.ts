@@ -4,7 +4,7 @@
 import type { Clock } from '../env/env.ts'
 import type { S3Keys } from './s3-signature.ts'
 
-export interface KeySource {
+export interface S3CredentialsProvider {
   /** Returns keys that are valid at least for the next request. Fails with ObjectStoreError. */
   current(): Promise<S3Keys>
   /** Called when the store has rejected `keys`. Returns true if different keys are now available. */
@@ -17,7 +17,7 @@ export interface ExpiringS3Keys {
   readonly expiresMs: number | undefined
 }
 
-export function staticKeySource(keys: S3Keys): KeySource {
+export function staticS3CredentialsProvider(keys: S3Keys): S3CredentialsProvider {
   return { current: () => Promise.resolve(keys), renew: () => Promise.resolve(false) }
 }
 
@@ -29,7 +29,7 @@ const AHEAD_MS = 5 * 60_000
 const PAUSE_MS = 5_000
 
 /** Caches keys and refreshes them before they expire. If a refresh fails, the cached keys are used while they are valid. */
-export class RefreshingKeySource implements KeySource {
+export class RefreshingS3CredentialsProvider implements S3CredentialsProvider {
   readonly #read: () => Promise<ExpiringS3Keys>
   readonly #clock: Clock
   #known: ExpiringS3Keys | undefined

@@ -12,7 +12,7 @@ const COMPLETION_TIMEOUT_MS = 60_000
 const COPIED_BYTES_PER_MS_MIN = 5_000
 
 /** The object becomes visible only when the upload is completed. The caller confirms that it exists. */
-export async function putInParts(client: S3Client, name: string, body: ObjectBody): Promise<void> {
+export async function putMultipartObject(client: S3Client, name: string, body: ObjectBody): Promise<void> {
   const { checksum, headers, partBytes } = client.options
   const doing = `write ${name}`
   const begun = await client.send({

@@ -6,7 +6,7 @@ import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer, OutgoingHttp } from '../env/outgoing-http.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { testBytes } from '../env/testing/test-bytes.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import type { ObjectStore } from './object-store.ts'
 import { FAILED_COMPLETIONS } from './testing/s3-anomalies.ts'
@@ -40,7 +40,7 @@ test('a completion without its success element fails the put and aborts the uplo
         ({ method, url }) => method === 'POST' && url.searchParams.has('uploadId'),
         () => text,
       )
-      await failsAs('unavailable', store.put('a', objectBody(LARGE)))
+      await assertObjectStoreError('unavailable', store.put('a', objectBody(LARGE)))
       assert.equal(s3.server.uploads.size, 0)
     })
   }
@@ -73,13 +73,13 @@ test('a truncated body is not accepted as an object, a listing or an upload resu
     await store.put('large', objectBody(LARGE))
     s3.faults.shortBody = 1
     for (const name of ['small', 'large']) {
-      await failsAs('unavailable', store.get(name))
-      await failsAs('unavailable', store.get(name, { from: 10, to: 5000 }))
+      await assertObjectStoreError('unavailable', store.get(name))
+      await assertObjectStoreError('unavailable', store.get(name, { from: 10, to: 5000 }))
     }
-    await failsAs('unavailable', store.list(''))
-    await failsAs('unavailable', store.put('other', objectBody(LARGE)))
+    await assertObjectStoreError('unavailable', store.list(''))
+    await assertObjectStoreError('unavailable', store.put('other', objectBody(LARGE)))
     s3.faults.ignoredRange = 1
-    await failsAs('unavailable', store.get('large', { from: 10, to: 5000 }))
+    await assertObjectStoreError('unavailable', store.get('large', { from: 10, to: 5000 }))
   }))
 
 test('a listing is refused if an entry lacks its age or size, or is outside the prefix', async () => {
@@ -98,7 +98,7 @@ test('a listing is refused if an entry lacks its age or size, or is outside the 
         () => true,
         () => `<ListBucketResult>${page}</ListBucketResult>`,
       )
-      await failsAs('unavailable', store.list('a/'))
+      await assertObjectStoreError('unavailable', store.list('a/'))
     })
   }
 })
@@ -118,14 +118,14 @@ test('a deletion succeeds only if the response contains its result', () =>
       () => true,
       () => '<html>sign in</html>',
     )
-    await failsAs('unavailable', store.delete(['c']))
+    await assertObjectStoreError('unavailable', store.delete(['c']))
   }))
 
 test('an empty 404 does not prove that an object is missing', () =>
   withStore(async (store, s3) => {
     await store.put('a', objectBody(SMALL))
     s3.faults.bare404 = 1
-    await failsAs('unavailable', store.get('a'))
+    await assertObjectStoreError('unavailable', store.get('a'))
   }))
 
 for (const oddity of ['rangeAs200', 'ignoredRange'] as const) {

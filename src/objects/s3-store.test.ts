@@ -11,11 +11,11 @@ import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { testBytes } from '../env/testing/test-bytes.ts'
 import type { TlsIdentity } from '../env/tls.ts'
-import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract } from './contract/object-store-contract.ts'
+import { CONTRACT_PAGE_OBJECTS, assertObjectStoreError, objectStoreContract } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { type ObjectStore, ObjectStoreError, BODY_READ_BYTES_MAX } from './object-store.ts'
 import { S3Client, type S3Env } from './s3-client.ts'
-import { staticKeySource } from './s3-keys.ts'
+import { staticS3CredentialsProvider } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
 import { S3Store } from './s3-store.ts'
 import { SimS3 } from './testing/sim-s3.ts'
@@ -78,7 +78,7 @@ async function overHttp(
   const outgoingHttp = new NodeOutgoingHttp()
   const env = { clock, timers: new NodeTimers(), random: new NodeRandom(), outgoingHttp }
   try {
-    await body(new S3Store(new S3Client(options, staticKeySource(KEYS), env)), options, env)
+    await body(new S3Store(new S3Client(options, staticS3CredentialsProvider(KEYS), env)), options, env)
   } finally {
     server.closeAllConnections()
     server.close()
@@ -90,7 +90,7 @@ test('the TLS certificate of the store is verified against the configuration', a
   await overHttp(async (stranger, options, env) => {
     await assert.rejects(stranger.list(''), /is not trusted .* chronik\.s3\.truststore/)
     const known = { ...options, authorities: authority.certificate }
-    const store = new S3Store(new S3Client(known, staticKeySource(KEYS), env))
+    const store = new S3Store(new S3Client(known, staticS3CredentialsProvider(KEYS), env))
     await store.put('a', objectBody(testBytes(3 * BODY_READ_BYTES_MAX)))
     assert.equal((await store.get('a')).length, 3 * BODY_READ_BYTES_MAX)
   }, authority.identity('server'))
@@ -161,17 +161,17 @@ test('a store that is down, full or denies access is reported, and no upload par
     const large = objectBody(testBytes(3 * BODY_READ_BYTES_MAX))
     s3.faults.isDown = true
     const beganMs = simulation.nowMs
-    await failsAs('unavailable', store.put('a', large))
+    await assertObjectStoreError('unavailable', store.put('a', large))
     assert.ok(simulation.nowMs - beganMs < 120_000)
     s3.faults.isDown = false
     s3.faults.isFull = true
-    await failsAs('unavailable', store.put('a', large))
+    await assertObjectStoreError('unavailable', store.put('a', large))
     s3.faults.isFull = false
     s3.faults.isForbidden = true
-    await failsAs('refused', store.put('a', large))
-    await failsAs('refused', store.get('a'))
-    await failsAs('refused', store.delete(['a', 'b']))
-    await failsAs('refused', store.list(''))
+    await assertObjectStoreError('refused', store.put('a', large))
+    await assertObjectStoreError('refused', store.get('a'))
+    await assertObjectStoreError('refused', store.delete(['a', 'b']))
+    await assertObjectStoreError('refused', store.list(''))
     s3.faults.isForbidden = false
     const cut = { ...large, read: () => Promise.reject(new RangeError('gone')) }
     await assert.rejects(store.put('a', cut), RangeError)
@@ -247,7 +247,7 @@ test('corrupted bytes are detected', () =>
   eachSeed(1, async ({ s3, store }) => {
     await store.put('a', objectBody(testBytes(1000)))
     s3.server.objects.get('a')!.bytes[500]! ^= 1
-    await failsAs('corrupt', store.get('a'))
+    await assertObjectStoreError('corrupt', store.get('a'))
   }))
 
 test('error messages tell the operator what to do', () =>

@@ -6,7 +6,7 @@ import { checksumOf, chunksOf, CRC_HEADER } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
 import { S3Deletion } from './s3-deletion.ts'
 import { S3Listing } from './s3-listing.ts'
-import { putInParts } from './s3-multipart.ts'
+import { putMultipartObject } from './s3-multipart.ts'
 import { headObject, getObject, getObjectRange } from './s3-reading.ts'
 
 export class S3Store implements ObjectStore {
@@ -23,7 +23,7 @@ export class S3Store implements ObjectStore {
   async put(name: string, body: ObjectBody): Promise<void> {
     checkObjectName(name)
     if (body.bytes <= this.#client.options.partBytes) return this.#putWhole(name, body)
-    await putInParts(this.#client, name, body)
+    await putMultipartObject(this.#client, name, body)
     const defect = await this.#defectOfStored(name, { bytes: body.bytes })
     if (defect === undefined) return
     throw new ObjectStoreError('unavailable', `write ${name}: the store completed the multipart upload, but ${defect}`)

@@ -7,7 +7,7 @@ import { validateBrokerConfigs } from '../base/config/validate.ts'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
 import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import { failsAs } from './contract/object-store-contract.ts'
+import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { isoTimeOf } from './iso-time.ts'
 import { openObjectStore } from './open-object-store.ts'
 import { SimS3 } from './testing/sim-s3.ts'
@@ -73,7 +73,7 @@ test('a role is assumed with the current token, before its credentials expire', 
     assert.ok(sent.every(({ usesProxy }) => usesProxy === true))
     await pass(61)
     spoil = (text) => [200, text.slice(0, -20)]
-    await failsAs('unavailable', store.list(''))
+    await assertObjectStoreError('unavailable', store.list(''))
     await pass(1)
     const error = '<Code>InvalidIdentityToken</Code><Message>bad: second</Message>'
     spoil = () => [400, `<ErrorResponse><Error>${error}</Error></ErrorResponse>`]

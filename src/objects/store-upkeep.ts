@@ -3,7 +3,7 @@
 
 import { stackOfError } from '../base/error-text.ts'
 import type { Env, Timer } from '../env/env.ts'
-import type { CheckedStore } from './checked-store.ts'
+import type { SelfTestingObjectStore } from './checked-store.ts'
 import { ObjectStoreError } from './object-store.ts'
 
 const RECHECK_MS = 60_000
@@ -11,8 +11,8 @@ const FIRST_SWEEP_MS = 10 * 60_000
 const SWEEP_INTERVAL_MS = 6 * 3_600_000
 
 /** `folder` is the cluster's folder, with a trailing slash. Does nothing while `mayWrite` is false. Returns a stop function. */
-export function startStoreUpkeep(
-  store: CheckedStore,
+export function startObjectStoreMaintenance(
+  store: SelfTestingObjectStore,
   folder: string,
   { log, timers }: Pick<Env, 'log' | 'timers'>,
   mayWrite: () => Promise<boolean>,

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ATTRIBUTES_AT, stampBatch } from '../records/batch-header.ts'
-import { at as readAt, completed, producer, produced, refusal, values } from './testing/partition-requests.ts'
+import { ATTRIBUTES_FIELD_POS, stampBatch } from '../records/batch-header.ts'
+import { at as readAt, completed, producer, expectAccepted, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 const RESTORING = { 'chronik.restoring': true }
@@ -23,7 +23,7 @@ function batchAt(offset: number, count: number, options = {}): Uint8Array {
 test('batches are restored unchanged at their original offsets, and only at the log end', async () => {
   const { partition } = fixture({ config: RESTORING })
   const batches = [batchAt(0, 2), batchAt(2, 3)]
-  const before = batches.map((batch) => Buffer.from(batch.subarray(ATTRIBUTES_AT)))
+  const before = batches.map((batch) => Buffer.from(batch.subarray(ATTRIBUTES_FIELD_POS)))
   const first = partition.restore({ records: Buffer.concat(batches), at: 0 })
   assert.ok(first.kind === 'accepted' && first.baseOffset === 0)
   assert.equal(await completed(partition, first), ErrorCode.NONE)
@@ -40,7 +40,7 @@ test('batches are restored unchanged at their original offsets, and only at the 
 test('input that is not a contiguous sequence of complete batches is rejected entirely', () => {
   const { partition } = fixture({ config: RESTORING })
   const damagedBatch = batchAt(0, 2)
-  damagedBatch[ATTRIBUTES_AT + 45]! ^= 1
+  damagedBatch[ATTRIBUTES_FIELD_POS + 45]! ^= 1
   const bad: readonly (Uint8Array | null)[] = [
     null,
     new Uint8Array(0),
@@ -67,7 +67,7 @@ test('a restore blocks producers and retention; afterwards no batch counts as a 
   const stranger = partition.restore({ records: batchAt(1, 1), at: 1 })
   assert.deepEqual([stranger.kind, 'error' in stranger && stranger.error], ['refused', ErrorCode.INVALID_REQUEST])
   clock.jump(-10 * DAY_MS)
-  const next = produced(partition, batchOf(['next'], producer(7)))
+  const next = expectAccepted(partition, batchOf(['next'], producer(7)))
   assert.deepEqual([next.baseOffset, await next.completed], [1, ErrorCode.NONE])
   assert.deepEqual(await values(partition.fetch(readAt(0))), ['0:record 0', '1:next'])
 })

@@ -2,18 +2,22 @@
 // `chronik.restoring` accepts them, and it accepts nothing else, so the log end offset determines what comes next.
 
 import { isRestoring } from '../base/config/topic-configs.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
-import { copiedBatchesProblem, hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
+import {
+  copiedBatchesProblem,
+  hasTimestampsBeyondSafeRange,
+  withClampedMaxTimestamp,
+} from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { retireProducerIds } from '../records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../records/retired-producer-ids.ts'
 import { WIDE_TIMESTAMP_MESSAGE } from '../records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
 import { TRANSACTIONS_LEVEL_MESSAGE } from './transactions/participant.ts'
 
-export interface CopyTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
+export interface CopiedBatchTarget extends Pick<ProduceTarget, 'log' | 'traffic'> {
   /** The feature level whose formats may be written. */
   readonly formatLevel: () => number
 }
@@ -29,7 +33,10 @@ export interface RestoredRecords {
  * If the log already extends past `at`, succeeds without appending and returns the log end. If it ends before `at`, fails with
  * OFFSET_OUT_OF_RANGE.
  */
-export function appendRestored(target: ProduceTarget & CopyTarget, { records, at }: RestoredRecords): ProduceResult {
+export function appendRestored(
+  target: ProduceTarget & CopiedBatchTarget,
+  { records, at }: RestoredRecords,
+): ProduceResult {
   const { log, config, transactions } = target
   if (log.role.kind !== 'leader' || log.handsOver) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   if (!isRestoring(config)) {
@@ -48,18 +55,18 @@ export function appendRestored(target: ProduceTarget & CopyTarget, { records, at
   if (!transactions.isEnabled && hasTransactionalBatch(batches)) {
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, TRANSACTIONS_LEVEL_MESSAGE)
   }
-  if (target.formatLevel() < Level.WIDE_TIMESTAMPS && hasWideTimestamps(batches)) {
+  if (target.formatLevel() < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(batches)) {
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_TIMESTAMP_MESSAGE)
   }
   // Shift the producer ids into a range that no live producer uses. `chronik restore` does this too, but its 0.2.0 version did not.
-  retireProducerIds(batches)
-  return appendCopied(target, batches)
+  remapRestoredProducerIds(batches)
+  return appendCopiedBatches(target, batches)
 }
 
 /** Appends batches copied from a backup or a linked cluster. The caller must have validated them. */
-export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceResult {
+export function appendCopiedBatches(target: CopiedBatchTarget, copied: Uint8Array): ProduceResult {
   // Below this feature level, clamp maximum timestamps to ±2^53, because followers on older versions cannot journal larger ones.
-  const batches = target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
+  const batches = target.formatLevel() < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length

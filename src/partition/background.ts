@@ -3,7 +3,7 @@
 import type { Limiter } from '../env/limiter.ts'
 
 /** Runs `work` under a concurrency limit. For work that reads megabytes of a log. */
-export function runLimited<Result>(limiter: Limiter, work: () => Promise<Result>): Promise<Result> {
+export function runWithLimiter<Result>(limiter: Limiter, work: () => Promise<Result>): Promise<Result> {
   return new Promise((resolve, reject) => {
     limiter.run(() => {
       work()

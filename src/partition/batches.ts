@@ -1,7 +1,7 @@
 // Iterates over stored record batches without allocating.
 
 import { assert } from '../base/assert.ts'
-import { wholeBatchBytesAt } from '../records/batch-header.ts'
+import { completeBatchSizeAt } from '../records/batch-header.ts'
 
 /** Calls `visit` with the byte position of each batch. The bytes must be complete batches, as a log stores and returns them. */
 export function eachBatch(bytes: Uint8Array, visit: (at: number) => void): void {
@@ -14,7 +14,7 @@ export function eachBatch(bytes: Uint8Array, visit: (at: number) => void): void 
 
 /** The byte position just after the batch at `at`, which must be complete. */
 export function batchEnd(bytes: Uint8Array, at: number): number {
-  const length = wholeBatchBytesAt(bytes, at)
+  const length = completeBatchSizeAt(bytes, at)
   assert(length !== undefined, 'stored bytes end within a batch')
   return at + length
 }

@@ -9,7 +9,7 @@ import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
-import { findRecordAhead, fromFirstRecord } from './records-ahead.ts'
+import { findNextNonEmptyBatch, trimToFirstRecord } from './records-ahead.ts'
 import type { ReadCommittedView } from './transactions/read-committed-view.ts'
 import { isNotLocalError, readFromRemoteLog, readLocalOrRemote } from './whole-log.ts'
 
@@ -216,7 +216,7 @@ function answerWith(
   request: BoundedRequest,
   stored: StoredBytes,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
-  const wanted = fromFirstRecord(stored, request.fetchOffset)
+  const wanted = trimToFirstRecord(stored, request.fetchOffset)
   if (wanted !== undefined) return deliver(records, request, wanted)
   const { next } = stored
   stored.release?.()
@@ -231,7 +231,7 @@ async function readAhead(
 ): Promise<PartitionFetchResult> {
   const { log } = records
   try {
-    const next = await findRecordAhead(records, from, () => endOf(log, request))
+    const next = await findNextNonEmptyBatch(records, from, () => endOf(log, request))
     // No records up to the readable end, so the client waits as if at the log end.
     if (next >= endOf(log, request)) {
       return answer(records, { chunks: [], bytes: 0, next }, request.stableEnd)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
@@ -45,7 +45,7 @@ async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   const older = new Bucket()
   const { partition } = fixture({ log, older })
   await world.do(partition.producers.settled())
-  await world.do(store.raiseLevel(Level.TIERS))
+  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   const { files } = world.host
   const commits: Promise<ErrorCode>[] = []
   /** Returns false if the write was rejected. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { filterBatch } from '../records/filter.ts'
-import { produced } from './testing/partition-requests.ts'
+import { expectAccepted } from './testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 
 const BYTES = 70 * 1024 * 1024
@@ -12,7 +12,7 @@ const BYTES = 70 * 1024 * 1024
 test('an accepted large batch can be found by timestamp and compacted', async () => {
   const { partition } = fixture({ config: { 'max.message.bytes': 2 * BYTES } })
   const batch = batchOf(['x'.repeat(BYTES)], { codec: 'gzip' })
-  assert.equal(await produced(partition, batch).completed, ErrorCode.NONE)
+  assert.equal(await expectAccepted(partition, batch).completed, ErrorCode.NONE)
   assert.equal(filterBatch(batch, 0, () => true).kept, 1)
   const answer = await partition.listOffset({ timestampMs: NOW_MS, currentLeaderEpoch: -1 })
   assert.equal(answer.offset, 0)

@@ -2,14 +2,20 @@
 // and fences earlier generations. At promotion it aborts the open transactions of the source's producers and drops their state.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
-import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink, QUERY_LOG_END_OFFSET } from '../base/topic-link.ts'
+import {
+  isLinked,
+  linkedTopicReadOnlyMessage,
+  LinkPhase,
+  type TopicLink,
+  QUERY_LOG_END_OFFSET,
+} from '../base/topic-link.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
 import { copiedBatchesProblem } from '../records/copied-batches.ts'
 import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import { buildMarker } from '../records/markers.ts'
-import { appendCopied, type CopyTarget } from './append-restored.ts'
+import { appendCopiedBatches, type CopiedBatchTarget } from './append-restored.ts'
 import { barrierErrorCode, commitErrorCode } from './errors.ts'
 import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
@@ -26,7 +32,7 @@ export interface LinkedWrite {
   readonly records: Uint8Array | null
 }
 
-export interface LinkedResult {
+export interface LinkedWriteResult {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
   readonly logStart: number
@@ -34,7 +40,7 @@ export interface LinkedResult {
   readonly end: number
 }
 
-interface LinkedLogOptions extends CopyTarget, Pick<ProduceTarget, 'producers'> {
+interface LinkedLogOptions extends CopiedBatchTarget, Pick<ProduceTarget, 'producers'> {
   readonly topic: string
   readonly index: number
   readonly clock: Clock
@@ -62,7 +68,7 @@ export class LinkedLog {
     if (!this.isLinked || log.role.kind !== 'leader') return undefined
     const refused = { kind: 'refused', recordErrors: [] } as const
     if (link()?.phase === LinkPhase.linked) {
-      return { ...refused, error: ErrorCode.POLICY_VIOLATION, message: linkedTopicMessage(topic) }
+      return { ...refused, error: ErrorCode.POLICY_VIOLATION, message: linkedTopicReadOnlyMessage(topic) }
     }
     // Return a retriable error, because the promotion may already have finished even though this node's metadata does not show it yet.
     const error = ErrorCode.NOT_ENOUGH_REPLICAS
@@ -84,16 +90,20 @@ export class LinkedLog {
   }
 
   /** `catchUp` refreshes this node's metadata, and resolves to false on failure. */
-  async write(write: LinkedWrite, catchUp: () => Promise<boolean>, hasTimedOut: () => boolean): Promise<LinkedResult> {
+  async write(
+    write: LinkedWrite,
+    catchUp: () => Promise<boolean>,
+    hasTimedOut: () => boolean,
+  ): Promise<LinkedWriteResult> {
     const { log, producers } = this.#options
     const { epoch } = log.role
     const unready = await this.#prepare(write, catchUp)
-    if (unready !== ErrorCode.NONE) return linkedFailure(unready)
-    if (hasTimedOut()) return linkedFailure(ErrorCode.REQUEST_TIMED_OUT)
+    if (unready !== ErrorCode.NONE) return failedLinkedWrite(unready)
+    if (hasTimedOut()) return failedLinkedWrite(ErrorCode.REQUEST_TIMED_OUT)
     if (log.role.kind !== 'leader' || log.role.epoch !== epoch || log.handsOver || !producers.isLoaded) {
-      return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      return failedLinkedWrite(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
-    if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
+    if (this.isFenced(write)) return failedLinkedWrite(ErrorCode.FENCED_STATE_EPOCH)
     const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== QUERY_LOG_END_OFFSET
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure
@@ -113,7 +123,7 @@ export class LinkedLog {
   }
 
   /** Aborts the open transactions, whose markers will never be copied. */
-  seal(): LinkedResult | undefined {
+  seal(): LinkedWriteResult | undefined {
     const { log, producers } = this.#options
     const markers = this.#abortMarkers()
     const failure = markers.length === 0 ? undefined : this.#appendBytes(Buffer.concat(markers))
@@ -136,12 +146,12 @@ export class LinkedLog {
     return appends ? ErrorCode.NONE : barrierErrorCode(await log.readBarrier())
   }
 
-  #append({ records, at, logStart }: LinkedWrite): LinkedResult | undefined {
+  #append({ records, at, logStart }: LinkedWrite): LinkedWriteResult | undefined {
     const end = this.#options.log.logEnd.offset
-    if (end < at) return linkedFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end}`)
+    if (end < at) return failedLinkedWrite(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end}`)
     if (records === null || end > at) return undefined
     const problem = copiedBatchesProblem(records, at)
-    if (problem !== undefined) return linkedFailure(ErrorCode.INVALID_RECORD, problem)
+    if (problem !== undefined) return failedLinkedWrite(ErrorCode.INVALID_RECORD, problem)
     return this.#appendBytes(this.#withMissedMarkers(records, logStart))
   }
 
@@ -167,12 +177,12 @@ export class LinkedLog {
     )
   }
 
-  #appendBytes(batches: Uint8Array): LinkedResult | undefined {
-    const result = appendCopied(this.#options, batches)
-    return result.kind === 'refused' ? linkedFailure(result.error) : undefined
+  #appendBytes(batches: Uint8Array): LinkedWriteResult | undefined {
+    const result = appendCopiedBatches(this.#options, batches)
+    return result.kind === 'refused' ? failedLinkedWrite(result.error) : undefined
   }
 }
 
-export function linkedFailure(errorCode: ErrorCode, errorMessage: string | null = null): LinkedResult {
+export function failedLinkedWrite(errorCode: ErrorCode, errorMessage: string | null = null): LinkedWriteResult {
   return { errorCode, errorMessage, logStart: -1, end: -1 }
 }

@@ -6,13 +6,13 @@ import { asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import type { Partition } from './partition.ts'
-import { at, errorOf, produced, producer, values } from './testing/partition-requests.ts'
+import { at, errorOf, expectAccepted, producer, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 /** Four records of one producer. The first two are not on local disk. */
 async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Partition }> {
   const { log, partition } = fixture()
-  for (let i = 0; i < 4; i++) await produced(partition, batchOf([`${i}`], producer(i))).completed
+  for (let i = 0; i < 4; i++) await expectAccepted(partition, batchOf([`${i}`], producer(i))).completed
   assert.ok(await partition.producers.ensureSnapshotCovers(asOffset(2)))
   assert.ok(await log.release(asOffset(2)))
   return { log, partition }
@@ -44,7 +44,7 @@ test('after a restart, producer state is rebuilt from a snapshot and the local r
   partition.close()
   const { partition: again } = fixture({ log })
   await again.producers.settled()
-  assert.equal(produced(again, batchOf(['0'], producer(0))).baseOffset, 0)
-  assert.equal(produced(again, batchOf(['3'], producer(3))).baseOffset, 3)
-  assert.equal(produced(again, batchOf(['4'], producer(4))).baseOffset, 4)
+  assert.equal(expectAccepted(again, batchOf(['0'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again, batchOf(['3'], producer(3))).baseOffset, 3)
+  assert.equal(expectAccepted(again, batchOf(['4'], producer(4))).baseOffset, 4)
 })

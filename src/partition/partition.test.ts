@@ -6,14 +6,14 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
 import { recordsOf } from '../records/read.ts'
-import { at, errorOf, produced, producer, refusal, values } from './testing/partition-requests.ts'
+import { at, errorOf, expectAccepted, producer, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS, request } from './testing/fixture.ts'
 
 test('produced records become readable once committed, not before', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  const first = produced(partition, batchOf(['a', 'b']))
-  const second = produced(partition, batchOf(['c']))
+  const first = expectAccepted(partition, batchOf(['a', 'b']))
+  const second = expectAccepted(partition, batchOf(['c']))
   assert.deepEqual([first.baseOffset, second.baseOffset], [0, 2])
   assert.deepEqual(await values(partition.fetch(at(0))), [])
   log.commit(asOffset(2))
@@ -29,8 +29,8 @@ test('produced records become readable once committed, not before', async () => 
 test('a fetch returns complete batches: at least one, and more only within the byte limit', async () => {
   const { partition } = fixture()
   const one = batchOf(['a'])
-  await produced(partition, one).completed
-  await produced(partition, batchOf(['b'])).completed
+  await expectAccepted(partition, one).completed
+  await expectAccepted(partition, batchOf(['b'])).completed
   const size = one.length
   assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 1 }))), ['0:a'])
   assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 1, minOneBatch: false }))), [])
@@ -41,10 +41,10 @@ test('a fetch returns complete batches: at least one, and more only within the b
 test('losing the majority or leadership gives an unknown outcome, never success or "not written"', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  const waiting = produced(partition, batchOf(['a']))
+  const waiting = expectAccepted(partition, batchOf(['a']))
   log.failWaiting()
   assert.equal(await waiting.completed, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
-  const deposed = produced(partition, batchOf(['b']))
+  const deposed = expectAccepted(partition, batchOf(['b']))
   log.loseLeadership()
   assert.equal(await deposed.completed, ErrorCode.REQUEST_TIMED_OUT)
   assert.equal(refusal(partition, batchOf(['c'])), ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -70,7 +70,7 @@ test('a full disk, too few replicas, and bad batches are refused with their own 
 
 test('min.insync.replicas is capped at the number of replicas', async () => {
   const { log, partition } = fixture({ config: { 'min.insync.replicas': 3 } })
-  assert.equal(await produced(partition, batchOf(['a'])).completed, ErrorCode.NONE)
+  assert.equal(await expectAccepted(partition, batchOf(['a'])).completed, ErrorCode.NONE)
   log.voters = [1, 2].map(asNodeId)
   assert.equal(refusal(partition, batchOf(['b'])), ErrorCode.NOT_ENOUGH_REPLICAS)
   const both = partition.produce({ ...request(batchOf(['b'])), inSyncReplicas: 2 })
@@ -100,7 +100,7 @@ test('a batch that does not fit into a frame between nodes is refused, whatever 
 
 test("LogAppendTime sets the broker's time and a correct CRC", async () => {
   const { partition } = fixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
-  const result = produced(partition, batchOf(['a'], { timestampsMs: [123] }))
+  const result = expectAccepted(partition, batchOf(['a'], { timestampsMs: [123] }))
   assert.equal(result.logAppendTimeMs, NOW_MS)
   await result.completed
   const { records } = await partition.fetch(at(0))
@@ -119,21 +119,24 @@ test('a batch is stored bit for bit, except for its base offset and leader epoch
   for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
     const sent = batchOf(['some', 'values'], { codec })
     const copy = sent.slice()
-    const { baseOffset, completed } = produced(partition, sent)
+    const { baseOffset, completed } = expectAccepted(partition, sent)
     await completed
     const { records } = await partition.fetch(at(baseOffset))
     const stored = records?.chunks[0]
     assert.ok(stored !== undefined)
     const unstamped = [...header.batchPositionsIn(copy)].length === 1 ? copy : assert.fail()
-    assert.deepEqual(Buffer.from(stored.subarray(header.MAGIC_AT)), Buffer.from(unstamped.subarray(header.MAGIC_AT)))
+    assert.deepEqual(
+      Buffer.from(stored.subarray(header.MAGIC_FIELD_POS)),
+      Buffer.from(unstamped.subarray(header.MAGIC_FIELD_POS)),
+    )
   }
 })
 
 test('a duplicate returns the original offset once the original is committed', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  const original = produced(partition, batchOf(['a', 'b'], producer(0)))
-  const duplicate = produced(partition, batchOf(['a', 'b'], producer(0)))
+  const original = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
   assert.equal(duplicate.baseOffset, original.baseOffset)
   assert.equal(log.logEnd.offset, 2)
   let answered = false
@@ -161,30 +164,30 @@ test("a duplicate returns the original's log append time", () => {
 test('a duplicate of a batch with an unknown outcome has an unknown outcome too', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  produced(partition, batchOf(['a'], producer(0)))
-  const duplicate = produced(partition, batchOf(['a'], producer(0)))
+  expectAccepted(partition, batchOf(['a'], producer(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a'], producer(0)))
   log.loseLeadership()
   assert.equal(await duplicate.completed, ErrorCode.REQUEST_TIMED_OUT)
 })
 
 test('gaps, old epochs and new epochs that do not start at 0 are refused', async () => {
   const { partition } = fixture()
-  produced(partition, batchOf(['a'], producer(0)))
+  expectAccepted(partition, batchOf(['a'], producer(0)))
   const outOfOrder = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), outOfOrder)
   assert.equal(refusal(partition, batchOf(['c'], producer(1, 1))), outOfOrder)
-  produced(partition, batchOf(['b'], producer(0, 1)))
+  expectAccepted(partition, batchOf(['b'], producer(0, 1)))
   assert.equal(refusal(partition, batchOf(['c'], producer(1, 0))), ErrorCode.INVALID_PRODUCER_EPOCH)
 })
 
 test("during a leadership transfer, all of a producer's in-flight batches get the same error", () => {
   const { log, partition } = fixture()
-  produced(partition, batchOf(['a'], producer(0)))
+  expectAccepted(partition, batchOf(['a'], producer(0)))
   log.handsOver = true
   assert.equal(refusal(partition, batchOf(['b'], producer(1))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   log.handsOver = false
-  produced(partition, batchOf(['b'], producer(1)))
+  expectAccepted(partition, batchOf(['b'], producer(1)))
 })
 
 test('waiting readers are woken by commits, elections and closing the partition', async () => {
@@ -193,7 +196,7 @@ test('waiting readers are woken by commits, elections and closing the partition'
   let wakes = 0
   const listener = { onProgress: () => wakes++ }
   const placed = partition.addListener(listener)
-  produced(partition, batchOf(['a']))
+  expectAccepted(partition, batchOf(['a']))
   assert.equal(wakes, 0)
   log.commit()
   assert.equal(wakes, 1)
@@ -209,7 +212,7 @@ test('waiting readers are woken by commits, elections and closing the partition'
 
 test('only an established leader reports an offset as out of range', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['a'])).completed
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
   log.loseLeadership()
   log.lead({ established: false })
@@ -221,10 +224,10 @@ test('only an established leader reports an offset as out of range', async () =>
 
 test('leader epochs fence clients, and a diverged client learns the point of divergence', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a', 'b'])).completed
+  await expectAccepted(partition, batchOf(['a', 'b'])).completed
   log.loseLeadership()
   log.lead()
-  await produced(partition, batchOf(['c'])).completed
+  await expectAccepted(partition, batchOf(['c'])).completed
   const epoch = log.role.epoch
   assert.equal(epoch, 3)
   const fenced = partition.fetch(at(0, { currentLeaderEpoch: 1 }))
@@ -252,10 +255,10 @@ test('leader epochs fence clients, and a diverged client learns the point of div
 test('ListOffsets: latest, earliest, by timestamp and max timestamp, all below the high watermark', async () => {
   const { log, partition } = fixture()
   const times = (...timestampsMs: number[]) => ({ timestampsMs })
-  await produced(partition, batchOf(['a', 'b'], times(1000, 3000))).completed
-  await produced(partition, batchOf(['c', 'd'], { ...times(2000, 2500), codec: 'gzip' })).completed
+  await expectAccepted(partition, batchOf(['a', 'b'], times(1000, 3000))).completed
+  await expectAccepted(partition, batchOf(['c', 'd'], { ...times(2000, 2500), codec: 'gzip' })).completed
   log.autoCommit = false
-  produced(partition, batchOf(['e'], times(9000)))
+  expectAccepted(partition, batchOf(['e'], times(9000)))
   const offsetAt = async (timestampMs: number) => {
     const answer = await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
     assert.equal(answer.error, ErrorCode.NONE)
@@ -285,7 +288,7 @@ test('the max timestamp belongs to a record that is still readable', async () =>
     return [answer.offset, answer.timestampMs]
   }
   const timestampsMs = [9000, 1000, 2500, 2000, 2500]
-  await produced(partition, batchOf(['a', 'b', 'c', 'd', 'e'], { timestampsMs })).completed
+  await expectAccepted(partition, batchOf(['a', 'b', 'c', 'd', 'e'], { timestampsMs })).completed
   assert.deepEqual(await largest(), [0, 9000])
   await partition.deleteRecords(1)
   assert.deepEqual(await largest(), [2, 2500])
@@ -308,9 +311,9 @@ test('the latest offset needs confirmed leadership and a committed leader epoch'
 
 test('records are deleted up to the high watermark at most', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a', 'b'])).completed
+  await expectAccepted(partition, batchOf(['a', 'b'])).completed
   log.autoCommit = false
-  produced(partition, batchOf(['c']))
+  expectAccepted(partition, batchOf(['c']))
   assert.equal((await partition.deleteRecords(3)).error, ErrorCode.OFFSET_OUT_OF_RANGE)
   assert.equal((await partition.deleteRecords(-2)).error, ErrorCode.OFFSET_OUT_OF_RANGE)
   assert.deepEqual(await partition.deleteRecords(1), { error: 0, logStart: 1 })
@@ -323,7 +326,7 @@ test('records are deleted up to the high watermark at most', async () => {
 
 test('retention also deletes records without a timestamp, and their age survives a leader change', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
-  await produced(partition, batchOf(['a'], { timestampsMs: [-1] })).completed
+  await expectAccepted(partition, batchOf(['a'], { timestampsMs: [-1] })).completed
   log.loseLeadership()
   assert.equal(await partition.applyRetention(), false)
   clock.stall(1001)
@@ -334,7 +337,7 @@ test('retention also deletes records without a timestamp, and their age survives
 
 test('without a cleanup policy everything is kept, and records can still be deleted', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000, 'cleanup.policy': [] } })
-  await produced(partition, batchOf(['a', 'b'])).completed
+  await expectAccepted(partition, batchOf(['a', 'b'])).completed
   clock.stall(1001)
   assert.equal(await partition.applyRetention(), false)
   assert.deepEqual([partition.isCompacted, log.logStart], [false, 0])
@@ -343,7 +346,7 @@ test('without a cleanup policy everything is kept, and records can still be dele
 
 test('retention that is raised while a check runs keeps the records', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
-  await produced(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['a'])).completed
   clock.stall(1001)
   partition.producers.ensureSnapshotCovers = () => {
     partition.config = { ...partition.config, 'retention.ms': -1 }
@@ -355,7 +358,7 @@ test('retention that is raised while a check runs keeps the records', async () =
 
 test('retention moves the log start of an established leader only', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
-  await produced(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['a'])).completed
   clock.stall(1001)
   log.loseLeadership()
   assert.equal(await partition.applyRetention(), false)

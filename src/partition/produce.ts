@@ -19,7 +19,7 @@ import { validateOrRepairBatch } from '../records/repair.ts'
 import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
 import { unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { VerifiedJoin } from '../replicated-log/transactional-appends.ts'
+import type { TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { PartitionTraffic } from './partition.ts'
 import { endOfBatch } from './producers/producer-state.ts'
@@ -27,8 +27,8 @@ import type { ProducerTracker } from './producers/producer-tracker.ts'
 import type { PartitionTransactions } from './transactions/participant.ts'
 
 /** The transaction coordinator's response for a batch that begins a transaction in this partition. */
-export type TransactionJoinOutcome =
-  | ({ readonly kind: 'joined' } & VerifiedJoin)
+export type TransactionVerificationResult =
+  | ({ readonly kind: 'joined' } & TxnVerification)
   | { readonly kind: 'refused'; readonly error: ErrorCode; readonly message: string | null }
 
 export interface ProduceRequest {
@@ -43,7 +43,7 @@ export interface ProduceRequest {
   /** The cluster's feature level allows timestamps beyond ±2^53. */
   readonly wideTimestampsAllowed?: boolean
   /** Undefined if the coordinator was not called. */
-  readonly join?: TransactionJoinOutcome | undefined
+  readonly join?: TransactionVerificationResult | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
   readonly hasEpochPerTransaction?: boolean
 }
@@ -251,7 +251,7 @@ function checkProducer(
 function checkTransaction(
   { producers, transactions }: ProduceTarget,
   records: Uint8Array,
-  join: TransactionJoinOutcome | undefined,
+  join: TransactionVerificationResult | undefined,
 ): ProduceRefused | undefined {
   if (isTransactionalAt(records, 0)) {
     const refusal = join?.kind === 'refused' ? join : transactions.admit(records, join)

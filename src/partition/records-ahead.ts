@@ -12,7 +12,7 @@ import { readLocalOrRemote, type LocalAndRemoteLog } from './whole-log.ts'
 const SEARCH_BYTES = 256 * 1024
 
 /** Drops the batches before the first record at or after `from`. Returns undefined if there is no such record. */
-export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes | undefined {
+export function trimToFirstRecord(stored: StoredBytes, from: Offset): StoredBytes | undefined {
   const first = stored.chunks[0]
   if (first !== undefined && first.length > 0 && hasRecordFrom(first, 0, from)) return stored
   let left = 0
@@ -28,11 +28,15 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
 }
 
 /** The offset of the first batch that has a record at or after `from`, or `end()` if there is none below it. */
-export async function findRecordAhead(records: LocalAndRemoteLog, from: Offset, end: () => Offset): Promise<Offset> {
+export async function findNextNonEmptyBatch(
+  records: LocalAndRemoteLog,
+  from: Offset,
+  end: () => Offset,
+): Promise<Offset> {
   for (let next = from; next < end();) {
     const wanted = { from: next, below: end(), maxBytes: SEARCH_BYTES }
     const stored = await readLocalOrRemote(records, wanted)
-    const found = fromFirstRecord(stored, from)?.chunks[0]
+    const found = trimToFirstRecord(stored, from)?.chunks[0]
     const base = found && header.baseOffsetAt(found, 0)
     next = stored.next
     stored.release?.()

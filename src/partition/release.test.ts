@@ -3,18 +3,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
-import { AppliedLog } from '../replicated-log/applied-log.ts'
+import { LogApplier } from '../replicated-log/applied-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { soleVoterOf } from '../replicated-log/testing/standalone.ts'
 import type { Store } from '../storage/store.ts'
 import { SMALL_LOG } from '../storage/testing/batches.ts'
 import { StoreTestMachine } from '../storage/testing/world.ts'
 import { type Partition } from './partition.ts'
-import { produced, producer } from './testing/partition-requests.ts'
+import { expectAccepted, producer } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 interface Opened {
@@ -43,7 +43,7 @@ async function opened(world: StoreTestMachine, config: Parameters<typeof fixture
 
 const writeFour = async (world: StoreTestMachine, { store, partition }: Opened): Promise<void> => {
   for (let i = 0; i < 4; i++) {
-    await world.do(produced(partition, batchOf([`${i}`], producer(i))).completed)
+    await world.do(expectAccepted(partition, batchOf([`${i}`], producer(i))).completed)
     await world.do(store.flush())
   }
 }
@@ -54,7 +54,7 @@ test('only sealed, committed segments are deleted locally, given the feature lev
   await writeFour(world, all)
   const { store, log } = all
   assert.equal(await world.do(log.release(asOffset(2))), false, 'before the level')
-  await world.do(store.raiseLevel(Level.TIERS))
+  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   assert.equal(await world.do(log.release(asOffset(0))), false)
   assert.equal(await world.do(log.release(asOffset(2))), true)
   assert.deepEqual([log.logStart, log.localStart], [0, 2])
@@ -68,16 +68,16 @@ test('only sealed, committed segments are deleted locally, given the feature lev
   const again = await opened(world)
   assert.deepEqual([again.log.logStart, again.log.localStart, again.log.highWatermark], [0, 3, 4])
   // A retry of the first batch is still detected as a duplicate, although that batch is no longer on local disk.
-  assert.equal(produced(again.partition, batchOf(['0'], producer(0))).baseOffset, 0)
-  assert.equal(produced(again.partition, batchOf(['4'], producer(4))).baseOffset, 4)
+  assert.equal(expectAccepted(again.partition, batchOf(['0'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again.partition, batchOf(['4'], producer(4))).baseOffset, 4)
 })
 
 test('compacted logs, and logs that are read in full at startup, keep all their segments locally', async () => {
   const world = new StoreTestMachine()
   const all = await opened(world)
   await writeFour(world, all)
-  await world.do(all.store.raiseLevel(Level.TIERS))
-  const applied = new AppliedLog<never>({
+  await world.do(all.store.raiseLevel(FeatureLevel.TIERS))
+  const applied = new LogApplier<never>({
     log: all.log,
     env: world.env,
     handlers: { decode: () => [], apply: () => {} },

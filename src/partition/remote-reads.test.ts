@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { type StoredBytes, StoreError } from '../storage/store.ts'
 import type { PartitionFetchResult } from './fetch.ts'
-import { at, errorOf, produced, values } from './testing/partition-requests.ts'
+import { at, errorOf, expectAccepted, values } from './testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
 import { FakeRemoteLog } from './testing/fake-remote-log.ts'
 
@@ -19,7 +19,7 @@ async function tiered() {
   for (let i = 0; i < 10; i++) {
     // The second record has the largest timestamp.
     const timestampsMs = [NOW_MS + (i === 1 ? 1 : i - 20)]
-    await produced(writer, batchOf([`${i}`], { timestampsMs })).completed
+    await expectAccepted(writer, batchOf([`${i}`], { timestampsMs })).completed
   }
   const older = new FakeRemoteLog(log, asOffset(6))
   const { partition } = fixture({ log, older, config: { 'remote.storage.enable': true } })

@@ -5,12 +5,12 @@ import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError, type StoredBytes } from '../storage/store.ts'
-import { at, errorOf, produced, values } from './testing/partition-requests.ts'
+import { at, errorOf, expectAccepted, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 test('a possibly deposed leader returns nothing that makes clients reset their position', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], { timestampsMs: [10] })).completed
+  await expectAccepted(partition, batchOf(['a'], { timestampsMs: [10] })).completed
   const byTime = (timestampMs: number) => partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
   // Another node may have appended and committed records from offset 1 on.
@@ -36,7 +36,7 @@ test('records that arrive while leadership is being confirmed are found', async 
   log.readBarrier = () => barrier.promise
   const fetched = partition.fetch(at(1))
   const listed = partition.listOffset({ timestampMs: 11, currentLeaderEpoch: -1 })
-  await produced(partition, batchOf(['a', 'b'], { timestampsMs: [10, 11] })).completed
+  await expectAccepted(partition, batchOf(['a', 'b'], { timestampsMs: [10, 11] })).completed
   barrier.resolve({ kind: 'committed' })
   assert.deepEqual(await values(fetched), ['0:a', '1:b'])
   assert.equal((await listed).offset, 1)
@@ -44,7 +44,7 @@ test('records that arrive while leadership is being confirmed are found', async 
 
 test('a possibly deposed leader does not report an unknown epoch, which also makes consumers reset', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['a'])).completed
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
   // The consumer's committed offset has epoch 2, which another node leads, but its metadata has epoch 1.
   const asked = { leaderEpoch: 2, currentLeaderEpoch: 1 }
@@ -59,7 +59,7 @@ test('a possibly deposed leader does not report an unknown epoch, which also mak
 
 test('no offset is reported out of range if a new leader reset the log during a disk read', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'])).completed
+  await expectAccepted(partition, batchOf(['a'])).completed
   const disk = Promise.withResolvers<StoredBytes>()
   log.read = () => disk.promise as unknown as StoredBytes
   const fetched = partition.fetch(at(0))

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ATTRIBUTES_AT, batchBytesAt, batchPositionsIn, codecIdAt, crcAt } from '../records/batch-header.ts'
+import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, codecIdAt, crcAt } from '../records/batch-header.ts'
 import { codecOf } from '../records/codecs.ts'
-import { at, produced, producer, refusal, values } from './testing/partition-requests.ts'
+import { at, expectAccepted, producer, refusal, values } from './testing/partition-requests.ts'
 import { batchOf, fixture } from './testing/fixture.ts'
 
 test('a topic with a compression.type stores batches with that codec, however they arrived', async () => {
@@ -16,7 +16,7 @@ test('a topic with a compression.type stores batches with that codec, however th
     const codec = type === 'uncompressed' ? 'none' : type
     for (const came of ['none', 'gzip', codec] as const) {
       const options = { codec: came, ...producer(partition.log.logEnd.offset) }
-      await produced(partition, batchOf([text], options)).completed
+      await expectAccepted(partition, batchOf([text], options)).completed
     }
     const { records } = await partition.fetch(at(0))
     const stored = (records?.chunks ?? []).flatMap((chunk) =>
@@ -28,8 +28,8 @@ test('a topic with a compression.type stores batches with that codec, however th
       [0, 1, 2].map((i) => `${i}:${text}`),
     )
     const [first = new Uint8Array()] = records?.chunks ?? []
-    assert.equal(crc32c(first.subarray(ATTRIBUTES_AT, batchBytesAt(first, 0))), crcAt(first, 0))
-    const retry = produced(partition, batchOf([text], producer(0)))
+    assert.equal(crc32c(first.subarray(ATTRIBUTES_FIELD_POS, batchBytesAt(first, 0))), crcAt(first, 0))
+    const retry = expectAccepted(partition, batchOf([text], producer(0)))
     assert.equal(retry.baseOffset, 0)
   }
 })

@@ -10,7 +10,7 @@ import { Simulation } from '../env/sim/simulation.ts'
 import { CallError } from './rpc.ts'
 import { ClusterNode, type ClusterHandlers } from './cluster-node.ts'
 import { Formation } from './formation.ts'
-import { encodeStatus, STATUS_VERSION } from './formation-status.ts'
+import { encodeFormationStatus, FORMATION_STATUS_VERSION } from './formation-status.ts'
 import { hostName, RAFT_PORT, SECRET } from './transport/testing/sim-node.ts'
 import type { PeerAddress } from './transport/transport.ts'
 
@@ -226,7 +226,7 @@ test('R6: all frames from a replaced directory are ignored, except formation mes
   await pass(100)
   assert.deepEqual([one.frames, one.cluster.isUp(TWO), formation.missing], [[], false, [TWO]])
   const status = { peers: '', lost: false, formed: null, whole: true, replaced: [], asks: null }
-  assert.ok(two.cluster.sendFormation(ONE, encodeStatus({ version: STATUS_VERSION, ...status })))
+  assert.ok(two.cluster.sendFormation(ONE, encodeFormationStatus({ version: FORMATION_STATUS_VERSION, ...status })))
   await pass(100)
   assert.deepEqual(formation.missing, [])
 })

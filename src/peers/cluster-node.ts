@@ -17,11 +17,11 @@ import type { Formation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
 import type { LivenessHandlers } from './liveness/liveness-options.ts'
-import { type NodeBuildInfo, PeerLevels } from './peer-levels.ts'
+import { type NodeBuildInfo, PeerBuildTracker } from './peer-levels.ts'
 import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
 import type { FrameSendOptions } from './transport/frames.ts'
-import type { EntryQueue } from './transport/send-queue.ts'
+import type { FrameEntryQueue } from './transport/send-queue.ts'
 import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transport } from './transport/transport.ts'
 
 export interface ClusterTiming {
@@ -43,7 +43,7 @@ export interface ClusterNodeOptions {
   readonly levels: FeatureLevelRange
 }
 
-export interface JoinOptions {
+export interface ClusterJoinOptions {
   readonly env: Env
   readonly timing: ClusterTiming
   readonly listen: { readonly host: string; readonly port: number }
@@ -84,7 +84,7 @@ export class ClusterNode {
   readonly store: ClusterNodeOptions['store']
   readonly calls: Rpc
   readonly stopOrder: StopOrder
-  readonly #levels: PeerLevels
+  readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
   #diskHealth: DiskHealth | undefined
@@ -106,7 +106,7 @@ export class ClusterNode {
       send: (to, frame) => this.#hasRoomForCall(to) && this.send(to, 'control', frame),
     })
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
-    this.#levels = new PeerLevels({ ...env, calls: this.calls, own })
+    this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
     this.stopOrder = new StopOrder({
       nodeId,
       peers: () => this.#peers,
@@ -118,7 +118,7 @@ export class ClusterNode {
   }
 
   /** Resolves once the node listens for its peers. Fails with NetError or TransportConfigError. */
-  async join(options: JoinOptions): Promise<void> {
+  async join(options: ClusterJoinOptions): Promise<void> {
     const { env, timing, handlers, frameBytesMax, listen, peers, secret, encryption } = options
     const liveness = this.#watchPeers(env, timing, handlers)
     this.#liveness = liveness
@@ -273,7 +273,7 @@ export class ClusterNode {
   }
 
   /** See `Transport.queueTo`. */
-  queueTo(to: NodeId, lane: Lane): EntryQueue | undefined {
+  queueTo(to: NodeId, lane: Lane): FrameEntryQueue | undefined {
     return this.#transport?.queueTo(to, lane)
   }
 
@@ -288,7 +288,7 @@ export class ClusterNode {
   }
 
   /**
-   * Connects to another node as a Kafka client. Fails with NetError, with `NOT_TAKEN` if the peer's build does not
+   * Connects to another node as a Kafka client. Fails with NetError, with `HANDSHAKE_REFUSED_CODE` if the peer's build does not
    * support that.
    */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {

@@ -6,7 +6,7 @@ import { asNodeId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { Formation, PlaceTaken, type FormedCluster } from './formation.ts'
-import { decodeStatus, encodeStatus, type FormationStatus } from './formation-status.ts'
+import { decodeFormationStatus, encodeFormationStatus, type FormationStatus } from './formation-status.ts'
 
 const FORMED: FormedCluster = {
   clusterId: 'c',
@@ -69,7 +69,7 @@ class Node {
       isWhole: () => this.whole,
       onReplaced: (by) => this.successors.push(by),
       newClusterId: () => assert.fail('there is a cluster'),
-      send: (to, body) => this.said.push({ to, status: decodeStatus(body) }) > 0,
+      send: (to, body) => this.said.push({ to, status: decodeFormationStatus(body) }) > 0,
       adopt: () => assert.fail('its directory is not that of the cluster'),
     })
   }
@@ -78,7 +78,7 @@ class Node {
   async hear(from: number, status: Partial<FormationStatus>, directoryId = `d${from}`): Promise<unknown[]> {
     this.said.length = 0
     const identity = { nodeId: asNodeId(from), directoryId, bootId: 'b' }
-    this.formation.receive(identity, encodeStatus({ ...STATUS, ...status }))
+    this.formation.receive(identity, encodeFormationStatus({ ...STATUS, ...status }))
     await new Promise((resolve) => setImmediate(resolve))
     return this.said.map(({ to, status: { replaced } }) => [to, ...replaced])
   }

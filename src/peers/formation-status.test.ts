@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeStatus, encodeStatus, type FormationStatus } from './formation-status.ts'
+import { decodeFormationStatus, encodeFormationStatus, type FormationStatus } from './formation-status.ts'
 
 const STATUS: FormationStatus = {
   version: 1,
@@ -16,7 +16,7 @@ const STATUS: FormationStatus = {
 
 test('a status round-trips', () => {
   for (const status of [STATUS, { ...STATUS, formed: null, replaced: [], asks: null }]) {
-    assert.deepEqual(decodeStatus(encodeStatus(status)), status)
+    assert.deepEqual(decodeFormationStatus(encodeFormationStatus(status)), status)
   }
 })
 
@@ -31,6 +31,6 @@ test('each field is checked', () => {
   ] as const
   for (const [fields, why] of wrong) {
     const body = new TextEncoder().encode(JSON.stringify({ ...STATUS, ...fields }))
-    assert.throws(() => decodeStatus(body), why)
+    assert.throws(() => decodeFormationStatus(body), why)
   }
 })

@@ -2,7 +2,7 @@
 
 import { type MemberList, parseMemberList } from './membership/member-list.ts'
 
-export const STATUS_VERSION = 1
+export const FORMATION_STATUS_VERSION = 1
 const STATUS_BYTES_MAX = 1024 * 1024
 
 /** A node's report about itself. */
@@ -27,7 +27,7 @@ export interface FormationStatus {
   readonly members?: MemberList
 }
 
-export function encodeStatus(status: FormationStatus): Uint8Array {
+export function encodeFormationStatus(status: FormationStatus): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(status))
 }
 
@@ -36,13 +36,13 @@ function invalidField(name: string): Error {
 }
 
 /** Throws if `body` is not a valid status. */
-export function decodeStatus(body: Uint8Array): FormationStatus {
+export function decodeFormationStatus(body: Uint8Array): FormationStatus {
   if (body.length > STATUS_BYTES_MAX)
     throw new Error(`a peer sent a cluster formation message that is too large (${body.length} bytes)`)
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
   if (!isRecord(value)) throw new Error('a peer sent a cluster formation message that is not a JSON object')
   const { version, peers, formed, lost, whole, replaced, asks, members } = value
-  if (version !== STATUS_VERSION)
+  if (version !== FORMATION_STATUS_VERSION)
     throw new Error(`a peer sent a cluster formation message of the unknown version ${String(version)}`)
   if (typeof peers !== 'string') throw invalidField('peers')
   if (typeof lost !== 'boolean') throw invalidField('lost')

@@ -11,11 +11,16 @@ import { directoryGeneration, isSuccessorDirectoryId, originalDirectoryId } from
 import type { Voter } from '../base/voter.ts'
 import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Store } from '../storage/store.ts'
-import { decodeStatus, encodeStatus, type FormationStatus, STATUS_VERSION } from './formation-status.ts'
+import {
+  decodeFormationStatus,
+  encodeFormationStatus,
+  type FormationStatus,
+  FORMATION_STATUS_VERSION,
+} from './formation-status.ts'
 import type { FoundingDelay } from './founding-delay.ts'
 import { isSameAddress, memberOf } from './membership/member-list.ts'
 import type { MemberTable } from './membership/member-table.ts'
-import { newDiskStep } from './new-disk.ts'
+import { nextDiskReplacementStep } from './new-disk.ts'
 import type { HandshakeFailure } from './transport/handshake.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
@@ -105,7 +110,7 @@ export class Formation {
 
   /** Handles a peer's status, and replies if this node is formed and the peer is not. Throws if the status is invalid. */
   receive(from: NodeIdentity, body: Uint8Array): void {
-    const status = decodeStatus(body)
+    const status = decodeFormationStatus(body)
     // Merge the members first, because a replacement disk must wait for every member that the sender knows.
     if (status.members !== undefined) this.#options.membership?.merge(status.members)
     if (status.asks !== null) void this.#accept(from, status.asks)
@@ -210,8 +215,8 @@ export class Formation {
     const members = this.#formed && this.#options.membership?.list
     this.#options.send(
       node,
-      encodeStatus({
-        version: STATUS_VERSION,
+      encodeFormationStatus({
+        version: FORMATION_STATUS_VERSION,
         peers: this.#list,
         lost: this.#options.lost === true || this.#isFoundingBlocked,
         formed: this.#own(),
@@ -342,7 +347,7 @@ export class Formation {
 
   #replaceDirectory(voter: string): void {
     const { self, lostDirectory, store } = this.#options
-    const step = newDiskStep({
+    const step = nextDiskReplacementStep({
       nodeId: self.nodeId,
       own: self.presentId,
       voter,

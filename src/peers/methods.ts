@@ -29,4 +29,4 @@ export const CallMethod = {
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */
-export const LAST_CALL_METHOD = Math.max(...Object.values(CallMethod))
+export const HIGHEST_RPC_ID = Math.max(...Object.values(CallMethod))

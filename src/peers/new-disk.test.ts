@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import type { FormationStatus } from './formation-status.ts'
-import { newDiskStep } from './new-disk.ts'
+import { nextDiskReplacementStep } from './new-disk.ts'
 
 const WHOLE: FormationStatus = {
   version: 1,
@@ -21,7 +21,7 @@ const knowing = (...replaced: string[]): FormationStatus => ({ ...WHOLE, replace
 /** Node 1 starts with the empty directory `new`. The cluster knows it as `old`. */
 function step(lost: string | undefined, ...others: (FormationStatus | undefined)[]) {
   const said = others.map((status, i) => [asNodeId(i + 2), status] as const)
-  return newDiskStep({
+  return nextDiskReplacementStep({
     nodeId: asNodeId(1),
     own: 'new',
     voter: 'old',

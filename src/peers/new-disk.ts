@@ -13,7 +13,7 @@ import {
 } from '../base/directory-id.ts'
 import type { FormationStatus } from './formation-status.ts'
 
-export type NewDiskStep =
+export type DiskReplacementStep =
   /** The replacement is not allowed. The message says why and what to do. */
   | { readonly kind: 'refused'; readonly why: string }
   /**
@@ -26,7 +26,7 @@ export type NewDiskStep =
   /** All peers have recorded the new directory. `known` lists all replacement directories that the peers know of. */
   | { readonly kind: 'accepted'; readonly as: string; readonly known: readonly string[] }
 
-export interface NewDiskView {
+export interface DiskReplacementState {
   readonly nodeId: NodeId
   /** The id with which the empty directory was created. */
   readonly own: string
@@ -40,7 +40,14 @@ export interface NewDiskView {
   readonly others: ReadonlyMap<NodeId, FormationStatus | undefined>
 }
 
-export function newDiskStep({ nodeId, own, voter, lost, lossAccepted, others }: NewDiskView): NewDiskStep {
+export function nextDiskReplacementStep({
+  nodeId,
+  own,
+  voter,
+  lost,
+  lossAccepted,
+  others,
+}: DiskReplacementState): DiskReplacementStep {
   const replaced = [...others.values()].flatMap((status) => status?.replaced ?? [])
   const present = replaced
     .filter((id) => originalDirectoryId(id) === voter)

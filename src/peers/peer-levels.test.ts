@@ -6,7 +6,7 @@ import { asNodeId } from '../base/brand.ts'
 import { FakeClock, flushPromises } from '../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
-import { PeerLevels } from './peer-levels.ts'
+import { PeerBuildTracker } from './peer-levels.ts'
 
 const PEER = asNodeId(2)
 
@@ -16,7 +16,7 @@ class Requester {
   readonly answers: (() => Promise<Uint8Array>)[] = []
   asked = 0
   handler: CallHandler | undefined
-  readonly levels = new PeerLevels({
+  readonly levels = new PeerBuildTracker({
     clock: this.timers,
     timers: this.timers,
     calls: {

@@ -2,13 +2,13 @@
 // because it may have restarted as a different build. Nothing here is persisted.
 
 import type { NodeId } from '../base/brand.ts'
-import { Level, type FeatureLevelRange } from '../base/format-level.ts'
+import { FeatureLevel, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
 import { field, int16, int64, string } from '../protocol/schema.ts'
 import { defineRpc } from './define-rpc.ts'
 import { emptyBody, structBody } from './rpc-bodies.ts'
 import { isUnsupportedRpcError, type RpcTransport } from './rpc.ts'
-import { LAST_CALL_METHOD } from './methods.ts'
+import { HIGHEST_RPC_ID } from './methods.ts'
 
 /** What a process reports about its build. */
 export interface NodeBuildInfo {
@@ -22,14 +22,14 @@ export interface NodeBuildInfo {
 }
 
 /** The build info assumed for a peer that lacks the BUILD RPC. */
-const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version: null, lastCall: 0 }
+const WITHOUT_LEVELS = { levels: { min: FeatureLevel.FIRST, max: FeatureLevel.FIRST }, version: null, lastCall: 0 }
 
 const RPC_TIMEOUT_MS = 1_000
 const RETRY_MS = 200
 
-export const BUILD_RPC = defineRpc({
+export const BUILD_INFO_RPC = defineRpc({
   name: 'BUILD',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: emptyBody,
   response: structBody(
     'BuildFacts',
@@ -45,24 +45,24 @@ export const BUILD_RPC = defineRpc({
   ),
 })
 
-export interface PeerLevelsOptions {
+export interface PeerBuildTrackerOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
   readonly own: { readonly levels: FeatureLevelRange; readonly version: string; readonly knownForMs: () => number }
 }
 
-export class PeerLevels {
-  readonly #options: PeerLevelsOptions
+export class PeerBuildTracker {
+  readonly #options: PeerBuildTrackerOptions
   /** One entry per connected peer. `facts` is undefined until the peer has responded. */
   readonly #peers = new Map<NodeId, { facts: NodeBuildInfo | undefined; again?: Timer }>()
 
-  constructor(options: PeerLevelsOptions) {
+  constructor(options: PeerBuildTrackerOptions) {
     this.#options = options
-    BUILD_RPC.serve(options.calls, () => {
+    BUILD_INFO_RPC.serve(options.calls, () => {
       const { levels, version } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      return { ...levels, version, knownForMs, lastCall: LAST_CALL_METHOD }
+      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID }
     })
   }
 
@@ -70,7 +70,7 @@ export class PeerLevels {
     const { clock, own } = this.#options
     const { levels, version, knownForMs } = own
     const knownSinceMs = clock.monotonicMs() - knownForMs()
-    return { levels, version, knownSinceMs, lastCall: LAST_CALL_METHOD }
+    return { levels, version, knownSinceMs, lastCall: HIGHEST_RPC_ID }
   }
 
   /** Returns undefined if the peer is down or has not reported its build yet. */
@@ -99,11 +99,11 @@ export class PeerLevels {
     if (asked === undefined) return
     const { calls, clock } = this.#options
     try {
-      const { min, max, version, knownForMs, lastCall } = await BUILD_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
+      const { min, max, version, knownForMs, lastCall } = await BUILD_INFO_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
       const knownSinceMs = clock.monotonicMs() - knownForMs
       asked.facts = { levels: { min, max }, version, knownSinceMs, lastCall }
     } catch (error) {
-      if (isUnsupportedRpcError(error, BUILD_RPC.id)) {
+      if (isUnsupportedRpcError(error, BUILD_INFO_RPC.id)) {
         asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }
       }
       // Any other failure says nothing about the build, so retry.

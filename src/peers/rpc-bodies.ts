@@ -1,7 +1,7 @@
 // The encodings of an RPC's request and response. A new RPC uses `structBody` or `jsonBody`, to which a later build can add fields.
 
 import { json } from '../protocol/json.ts'
-import { decodeVersioned, encodeVersioned, concatChunks, versioned } from '../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, concatChunks, defineVersionedRecord } from '../protocol/message.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Field, DecodedValue, struct } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
@@ -24,7 +24,7 @@ export function structBody<const F extends readonly Field[]>(
   fields: F,
   { version = 0, ...options }: { readonly version?: number; readonly newerAs?: 'last' } = {},
 ): RpcBody<StructOf<F>, unknown> {
-  const format = versioned({ name, versions: [0, version], flexibleSince: 0, fields })
+  const format = defineVersionedRecord({ name, versions: [0, version], flexibleSince: 0, fields })
   return {
     // The cast is safe because a struct can encode any value that it decodes. The compiler cannot prove that for generic fields.
     encode: (value) => encodeVersioned(format, version, value as never),

@@ -5,7 +5,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { array, bool, field, int32, int64 } from '../protocol/schema.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { defineRpc, type PeerBuild, type RpcRequestOf } from './define-rpc.ts'
 import { structBody } from './rpc-bodies.ts'
 import type { RpcTransport } from './rpc.ts'
@@ -26,9 +26,14 @@ const stopBody = structBody(
 )
 
 /** Two nodes tell each other whether they were told to stop. */
-export const STOPPING_RPC = defineRpc({ name: 'STOPPING', since: Level.FIRST, request: stopBody, response: stopBody })
+export const SHUTDOWN_ORDER_RPC = defineRpc({
+  name: 'STOPPING',
+  since: FeatureLevel.FIRST,
+  request: stopBody,
+  response: stopBody,
+})
 
-type Stopping = RpcRequestOf<typeof STOPPING_RPC>
+type Stopping = RpcRequestOf<typeof SHUTDOWN_ORDER_RPC>
 
 export interface StopOrderOptions {
   readonly nodeId: NodeId
@@ -48,7 +53,7 @@ const TURNS_PER_ROUND = 2 ** 28
  * Returns one shutdown position for all shards of a machine, later than any in `turns`. Each machine gets a different value, because
  * a tie is broken by node id and could make two machines wait for each other's shards.
  */
-export function machineStopTurn(turns: readonly number[], machine: number): number {
+export function machineShutdownPosition(turns: readonly number[], machine: number): number {
   const round = Math.floor(Math.max(...turns) / TURNS_PER_ROUND) + 1
   return round * TURNS_PER_ROUND + ((machine * TURNS_PER_MACHINE) % TURNS_PER_ROUND)
 }
@@ -63,7 +68,7 @@ export class StopOrder {
 
   constructor(options: StopOrderOptions) {
     this.#options = options
-    STOPPING_RPC.serve(options.calls, (request, from) => {
+    SHUTDOWN_ORDER_RPC.serve(options.calls, (request, from) => {
       this.#recordPeerState(from, request)
       return this.#message()
     })
@@ -92,7 +97,7 @@ export class StopOrder {
   async exchange(): Promise<void> {
     const { peers, calls, isUp } = this.#options
     const ask = async (peer: NodeId): Promise<void> => {
-      const response = await STOPPING_RPC.tryCall(calls, peer, this.#message(), RPC_TIMEOUT_MS)
+      const response = await SHUTDOWN_ORDER_RPC.tryCall(calls, peer, this.#message(), RPC_TIMEOUT_MS)
       if (response !== undefined) this.#recordPeerState(peer, response)
     }
     await Promise.all(
@@ -137,7 +142,7 @@ export class StopOrder {
 
   #supportsRpc(peer: NodeId): boolean | undefined {
     const build = this.#options.buildOf(peer)
-    return build && STOPPING_RPC.isSupportedBy(build)
+    return build && SHUTDOWN_ORDER_RPC.isSupportedBy(build)
   }
 
   #message(): Stopping {

@@ -9,7 +9,7 @@ import {
   concatChunks,
   MessageFormat,
   peekVersion,
-  versioned,
+  defineVersionedRecord,
   type InputOf,
   type ValueOf,
 } from './message.ts'
@@ -35,7 +35,7 @@ test('every message round-trips in every version', () => {
 
 const entry = struct([field('id', int32), field('note', nullable(string), { default: null })])
 
-const sample = versioned({
+const sample = defineVersionedRecord({
   name: 'Sample',
   versions: [0, 3],
   flexibleSince: 2,

@@ -5,7 +5,7 @@
 // to its memory budget, so the buffer can then grow in big steps, which avoids repeated copying. The full size is allocated only
 // after much data has arrived, because the garbage collector counts the whole buffer, including pages that were never written.
 
-import { putBytes } from '../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../base/put-bytes.ts'
 import { ProtocolError } from './errors.ts'
 
 const SIZE_BYTES = 4
@@ -116,7 +116,7 @@ export class FrameSplitter {
   #fill(chunk: Uint8Array, at: number, frames: Uint8Array[]): number {
     const taken = Math.min(chunk.length - at, this.#frameSize - this.#frameFilled)
     const frame = this.#grown(this.#frameFilled + taken)
-    putBytes(frame, this.#frameFilled, chunk.subarray(at, at + taken))
+    copyBytesUnlessInPlace(frame, this.#frameFilled, chunk.subarray(at, at + taken))
     this.#frameFilled += taken
     if (this.#frameFilled === this.#frameSize) {
       frames.push(frame)

@@ -1,5 +1,5 @@
 // A message is a struct with a range of versions. Requests and responses come in pairs (`api`). Records that are persisted or
-// embedded in other messages carry their own version as a leading int16 (`versioned`).
+// embedded in other messages carry their own version as a leading int16 (`defineVersionedRecord`).
 
 import { ALL_API_KEYS, type ApiName } from './api-keys.ts'
 import { compileStruct } from './codec.ts'
@@ -132,7 +132,11 @@ export interface Api<
 export type AnyApi = Api
 
 /** Defines an API. Its key and first flexible version are looked up in `ALL_API_KEYS`. */
-export function api<const Name extends ApiName, Request extends StructNode, Response extends StructNode>(definition: {
+export function defineApi<
+  const Name extends ApiName,
+  Request extends StructNode,
+  Response extends StructNode,
+>(definition: {
   readonly name: Name
   readonly versions: readonly [min: number, max: number]
   readonly request: Request
@@ -171,7 +175,7 @@ export type ValueOf<M> = M extends MessageFormat<infer V, infer _> ? V : never
 export type InputOf<M> = M extends MessageFormat<infer _, infer I> ? I : never
 
 /** A record that carries its version as a leading int16: Kafka's persisted records and the consumer protocol's blobs. */
-export function versioned<const F extends readonly Field[]>(
+export function defineVersionedRecord<const F extends readonly Field[]>(
   options: MessageOptions & { readonly fields: F },
 ): MessageFormat<DecodedValue<ReturnType<typeof struct<F>>>, EncodableValue<ReturnType<typeof struct<F>>>> {
   return new MessageFormat(options, struct(options.fields))

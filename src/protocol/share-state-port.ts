@@ -25,7 +25,7 @@ export function shareGroupIdProblem(groupId: string): string | undefined {
  * A share partition, with the creation time of the state that `summarize` returned. A change applies only if that time still matches.
  * The state epoch alone cannot fence a late call, because it restarts when a group is deleted and recreated.
  */
-export interface ObservedSharePartition extends ShareTopicPartition {
+export interface SharePartitionWithCreateTime extends ShareTopicPartition {
   /** When the state was initialized, or -1 if the partition had no state. */
   readonly createTimestamp: number
 }
@@ -35,7 +35,7 @@ export interface ShareStateResult extends ShareTopicPartition {
   readonly errorMessage: string | null
 }
 
-export interface ShareStateSummary extends ShareStateResult, ObservedSharePartition {
+export interface ShareStateSummary extends ShareStateResult, SharePartitionWithCreateTime {
   /** -1 where the partition has no state, or its start offset is not chosen yet. */
   readonly startOffset: number
   readonly leaderEpoch: number
@@ -58,7 +58,7 @@ export interface ShareStatePort {
   initialize(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly (ObservedSharePartition & { readonly startOffset: number })[],
+    partitions: readonly (SharePartitionWithCreateTime & { readonly startOffset: number })[],
   ): Promise<ShareStateResult[]>
   summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]>
   /**
@@ -68,6 +68,6 @@ export interface ShareStatePort {
   delete(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly ObservedSharePartition[],
+    partitions: readonly SharePartitionWithCreateTime[],
   ): Promise<ShareStateResult[]>
 }

@@ -10,7 +10,7 @@ import {
   decideDataLoss,
   lossStateOf,
   type ReplicaLossState,
-  type StoredLogState,
+  type LogDurabilityState,
 } from './accepted-loss.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
@@ -30,10 +30,10 @@ const whole = (end: number): ReplicaLossState => ({
 const lost = (end = 0): ReplicaLossState => ({ ...whole(end), suspect: true })
 
 /** Builds the stored state of a log whose entries are all durable. */
-const stored = ({ end }: Pick<SingleReplicaHarness['raft'], 'end'>, tombstonesRemovedBelow = 0): StoredLogState => ({
-  durable: end,
-  tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow),
-})
+const stored = (
+  { end }: Pick<SingleReplicaHarness['raft'], 'end'>,
+  tombstonesRemovedBelow = 0,
+): LogDurabilityState => ({ durable: end, tombstonesRemovedBelow: asOffset(tombstonesRemovedBelow) })
 
 /** Runs `decideDataLoss` on the states of nodes 1, 2, 3 and so on. */
 const judge = (...states: (ReplicaLossState | undefined)[]) =>

@@ -7,7 +7,7 @@ import { firstEpochOfNextEra } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import { majorityOf, type VoterSet } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
-import type { BatchRef } from './messages.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import type { Raft } from './raft.ts'
 
 /** The state that a replica reports when an operator wants to accept data loss. */
@@ -41,12 +41,12 @@ export type DataLossDecision =
 type Core = Pick<Raft, 'self' | 'term' | 'suspect' | 'leader' | 'end' | 'logStart' | 'floor'>
 
 /** The storage state of a replica's log that is relevant to accepting loss. */
-export interface StoredLogState {
+export interface LogDurabilityState {
   readonly durable: Position
   readonly tombstonesRemovedBelow: Offset
 }
 
-export function lossStateOf(core: Core, stored: StoredLogState): ReplicaLossState {
+export function lossStateOf(core: Core, stored: LogDurabilityState): ReplicaLossState {
   const { term, suspect, leader, end, logStart } = core
   const torso = isIncompleteAfterReset(core, stored)
   const left = torso ? { epoch: end.epoch, offset: logStart } : end
@@ -58,7 +58,10 @@ export function lossStateOf(core: Core, stored: StoredLogState): ReplicaLossStat
  * because it would refuse to vote for any surviving log. The floor of a damaged (suspect) replica is ignored, because accepting its
  * loss clears the floor.
  */
-function isIncompleteAfterReset({ end, floor, suspect }: Core, { tombstonesRemovedBelow }: StoredLogState): boolean {
+function isIncompleteAfterReset(
+  { end, floor, suspect }: Core,
+  { tombstonesRemovedBelow }: LogDurabilityState,
+): boolean {
   if (end.offset < tombstonesRemovedBelow) return true
   return !suspect && floor !== undefined && comparePositions(end, floor) < 0
 }
@@ -69,13 +72,13 @@ function isIncompleteAfterReset({ end, floor, suspect }: Core, { tombstonesRemov
  */
 export function acceptLossEvents(
   core: Core,
-  stored: StoredLogState,
+  stored: LogDurabilityState,
   {
     term,
     voters,
     nowMs,
   }: { readonly term: LeaderEpoch; readonly voters?: VoterSet | undefined; readonly nowMs: number },
-): readonly RaftEvent<BatchRef>[] {
+): readonly RaftEvent<BatchOffsetRange>[] {
   if (core.leader !== undefined || core.term >= term) return []
   // Wait until the whole log is durable, because a crash could otherwise shorten the log after the loss was accepted.
   if (comparePositions(stored.durable, core.end) < 0) return []

@@ -1,4 +1,4 @@
-// Enforces law R2 (persist before send) with types. Votes and acknowledgements have the type `DurablyBacked`, which only this file
+// Enforces law R2 (persist before send) with types. Votes and acknowledgements have the type `PersistedRaftMessage`, which only this file
 // can create, after checking that the state they report is durable.
 
 import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
@@ -7,7 +7,9 @@ import { comparePositions, type Position } from '../base/position.ts'
 import type { AppendAck, SendAfterSyncMessage, VoteGrant, VoteRequest } from './messages.ts'
 
 declare const promised: unique symbol
-export type DurablyBacked<M extends SendAfterSyncMessage = SendAfterSyncMessage> = M & { readonly [promised]: true }
+export type PersistedRaftMessage<M extends SendAfterSyncMessage = SendAfterSyncMessage> = M & {
+  readonly [promised]: true
+}
 
 export interface HardState {
   readonly term: LeaderEpoch
@@ -85,17 +87,17 @@ export class DurableStateTracker {
     return comparePositions(this.#log, verified) < 0 ? this.#log : verified
   }
 
-  voteRequest(message: VoteRequest, candidate: NodeId): DurablyBacked<VoteRequest> | undefined {
+  voteRequest(message: VoteRequest, candidate: NodeId): PersistedRaftMessage<VoteRequest> | undefined {
     return this.hasVoted(message.term, candidate) ? promise(message) : undefined
   }
 
-  voteGrant(message: VoteGrant, candidate: NodeId): DurablyBacked<VoteGrant> | undefined {
+  voteGrant(message: VoteGrant, candidate: NodeId): PersistedRaftMessage<VoteGrant> | undefined {
     return this.hasVoted(message.term, candidate) ? promise(message) : undefined
   }
 
   acknowledgement(
     message: Omit<AppendAck, 'kind' | 'durable' | 'logStart' | 'suspect'>,
-  ): DurablyBacked<AppendAck> | undefined {
+  ): PersistedRaftMessage<AppendAck> | undefined {
     const durable = this.acknowledgeable(message.term, message.accepted)
     if (durable === undefined) return undefined
     const { suspect } = this.#hardState
@@ -105,6 +107,6 @@ export class DurableStateTracker {
   }
 }
 
-function promise<M extends SendAfterSyncMessage>(message: M): DurablyBacked<M> {
-  return message as DurablyBacked<M>
+function promise<M extends SendAfterSyncMessage>(message: M): PersistedRaftMessage<M> {
+  return message as PersistedRaftMessage<M>
 }

@@ -7,8 +7,8 @@ import { Raft } from './raft.ts'
 import { Cluster } from './testing/cluster.ts'
 import { StoredReplica } from './testing/disk-model.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
-import { directoryOf, firstVoters } from './testing/voters.ts'
-import { crashAndNotifyPeers, deliverAll, lead, electFirstNode } from './testing/scripts.ts'
+import { testDirectoryIdOf, firstVoters } from './testing/voters.ts'
+import { crashAndNotifyPeers, deliverAll, tickUntilLeader, electFirstNode } from './testing/scripts.ts'
 
 const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
 
@@ -71,7 +71,7 @@ test('a new group waits for a preferred voter only while its node is up and elig
   const newReplica = (mayLead: boolean): Raft =>
     new Raft({
       self: asNodeId(2),
-      directoryId: directoryOf(2),
+      directoryId: testDirectoryIdOf(2),
       voters: firstVoters(3),
       hardState: NO_VOTE,
       log: new StoredReplica(NO_VOTE),
@@ -145,7 +145,7 @@ test('3.6.1: a candidate whose log is behind is not elected', () => {
     cluster.settle()
     assert.notEqual(cluster.core(3).role, 'leader')
   }
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
 })
 
 test('3.6.1: logs compare by epoch first, not by length', () => {
@@ -153,13 +153,13 @@ test('3.6.1: logs compare by epoch first, not by length', () => {
   cluster.isolate(1)
   cluster.append(1, 5)
   cluster.settle()
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
   cluster.append(2)
   cluster.settle()
   cluster.isolate(2)
   cluster.connect(1, 3)
   assert.ok(cluster.node(1).accepted.end.offset > cluster.node(3).accepted.end.offset)
-  lead(cluster, 3)
+  tickUntilLeader(cluster, 3)
   assert.equal(cluster.core(1).end.epoch, cluster.core(3).term)
 })
 
@@ -272,7 +272,7 @@ test('R8: an ineligible replica does not campaign until it is eligible again', (
   assert.equal(cluster.core(2).role, 'follower')
   assert.ok(cluster.core(2).deadlineMs > cluster.nowMs, 'it does not spin')
   cluster.step(cluster.node(2), { kind: 'fitness', fit: true })
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
 })
 
 test('6.2: a leader without a quorum steps down after the timeout, and not before', () => {

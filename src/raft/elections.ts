@@ -4,10 +4,10 @@
 
 import { asLeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import type { BatchRef, PreVoteRequest, VoteGrant, VoteRequest } from './messages.ts'
+import type { BatchOffsetRange, PreVoteRequest, VoteGrant, VoteRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
-export class Elections<B extends BatchRef> {
+export class Elections<B extends BatchOffsetRange> {
   readonly #replica: Replica<B>
   readonly #random: () => number
   /** A random 32-bit id that identifies the vote requests of this candidacy. */

@@ -6,10 +6,10 @@ import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { HardState, DurablyBacked } from './durability.ts'
-import type { BatchRef, SendImmediatelyMessage, Message } from './messages.ts'
+import type { HardState, PersistedRaftMessage } from './durability.ts'
+import type { BatchOffsetRange, SendImmediatelyMessage, Message } from './messages.ts'
 
-export type RaftEvent<B extends BatchRef> =
+export type RaftEvent<B extends BatchOffsetRange> =
   /** A timer tick, to be delivered once `deadlineMs` is reached. */
   | { readonly kind: 'tick'; readonly nowMs: number }
   | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message<B>; readonly nowMs: number }
@@ -62,7 +62,7 @@ export type RaftEvent<B extends BatchRef> =
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
 
 /** The state from which a log restarts after an install (see `InstallRequest`). */
-export interface InstallPoint {
+export interface LogResetPoint {
   readonly logStart: Offset
   /** The offset at which the emptied log continues, at or above the log start offset. Everything below it is committed. */
   readonly begin: Offset
@@ -71,19 +71,19 @@ export interface InstallPoint {
 }
 
 /** An operation on the local log. The driver must apply operations in order. */
-export type LogOp<B extends BatchRef> =
+export type LogOp<B extends BatchOffsetRange> =
   | { readonly kind: 'truncate'; readonly to: Position }
   | { readonly kind: 'start-epoch'; readonly epoch: LeaderEpoch; readonly voters?: VoterSet }
   | { readonly kind: 'append'; readonly batches: readonly B[] }
-  | ({ readonly kind: 'install' } & InstallPoint)
+  | ({ readonly kind: 'install' } & LogResetPoint)
   | { readonly kind: 'advance-log-start'; readonly offset: Offset }
 
-export interface OutgoingRaftMessage<B extends BatchRef> {
+export interface OutgoingRaftMessage<B extends BatchOffsetRange> {
   readonly to: NodeId
-  readonly message: SendImmediatelyMessage<B> | DurablyBacked
+  readonly message: SendImmediatelyMessage<B> | PersistedRaftMessage
 }
 
-export interface Effects<B extends BatchRef> {
+export interface RaftEffects<B extends BatchOffsetRange> {
   /** The new hard state, to be saved before this step's log operations. */
   readonly hardState: HardState | undefined
   readonly log: readonly LogOp<B>[]
@@ -110,7 +110,7 @@ export interface LocalLogBounds {
 }
 
 /** Describes the leader's next message to a follower. The driver reads the planned batches, sends them, and then calls `Raft.sent`. */
-export type SendPlan =
+export type NextReplicationMessage =
   | {
       readonly kind: 'append'
       readonly prev: Position
@@ -120,9 +120,9 @@ export type SendPlan =
       readonly below: Offset
       readonly probe: boolean
     }
-  | InstallPlan
+  | NextInstallSnapshot
 
-export interface InstallPlan extends InstallPoint {
+export interface NextInstallSnapshot extends LogResetPoint {
   readonly kind: 'install'
   /** A follower whose log holds this position keeps its log instead of resetting it. */
   readonly keep: Position

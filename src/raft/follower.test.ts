@@ -5,7 +5,13 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Cluster } from './testing/cluster.ts'
-import { crashAndNotifyPeers, deliverAll, lead, electUnannounced, electFirstNode } from './testing/scripts.ts'
+import {
+  crashAndNotifyPeers,
+  deliverAll,
+  tickUntilLeader,
+  electUnannounced,
+  electFirstNode,
+} from './testing/scripts.ts'
 import { at } from './testing/single.ts'
 
 const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
@@ -19,7 +25,7 @@ function diverged(): Cluster {
   cluster.append(1, 3)
   cluster.settle()
   cluster.tick(1)
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
   cluster.append(2, 2)
   cluster.settle()
   crashAndNotifyPeers(cluster, 2)
@@ -61,7 +67,7 @@ test('R1: of several epoch starts at one offset, a truncation removes only those
   cluster.isolate(2)
   cluster.start(1)
   cluster.connect(1, 3)
-  lead(cluster, 3)
+  tickUntilLeader(cluster, 3)
   assert.deepEqual(cluster.core(3).end, at(3, 0))
   cluster.connect(2, 3)
   cluster.settle()
@@ -228,7 +234,7 @@ test('R10: a leader adopts a higher log start offset that it learns of later', (
   moveLogStart(cluster, offset)
   cluster.settle()
   crashAndNotifyPeers(cluster, 1)
-  lead(cluster, 3)
+  tickUntilLeader(cluster, 3)
   assert.equal(cluster.core(3).logStart, 0)
   cluster.start(1)
   cluster.connect(1, 3)
@@ -293,7 +299,7 @@ test('R10: an install does not commit the epoch starts that it carries', () => {
   cluster.crash(2)
   for (const id of [1, 2, 3]) cluster.start(id)
   cluster.connectAll()
-  lead(cluster, 1)
+  tickUntilLeader(cluster, 1)
   assert.equal(cluster.core(3).commit.epoch, cluster.core(1).term)
 })
 

@@ -5,11 +5,11 @@ import { assert } from '../base/assert.ts'
 import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
 import { epochEraOf } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import type { InstallPoint } from './events.ts'
-import type { AppendAck, AppendRequest, BatchRef, ClearSuspectRequest, InstallRequest } from './messages.ts'
+import type { LogResetPoint } from './events.ts'
+import type { AppendAck, AppendRequest, BatchOffsetRange, ClearSuspectRequest, InstallRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
-export class Follower<B extends BatchRef> {
+export class Follower<B extends BatchOffsetRange> {
   readonly #replica: Replica<B>
   /** The leader of this term, to which acknowledgements are sent. It stays set even if that leader goes down. */
   #leader: NodeId | undefined
@@ -168,7 +168,7 @@ export class Follower<B extends BatchRef> {
    * Resets the log (law R10). This cannot lose committed data: the leader removes tombstones only from entries that a majority holds,
    * and a replica is reset only if it is not part of that majority, because it lacks the `keep` position or is damaged.
    */
-  #resetLog(point: InstallPoint): void {
+  #resetLog(point: LogResetPoint): void {
     const { log } = this.#replica
     this.#replica.resetLog(point)
     this.#verified = undefined

@@ -4,8 +4,8 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import type { Effects } from './events.ts'
-import type { BatchRef } from './messages.ts'
+import type { RaftEffects } from './events.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import { TIMING } from './testing/test-node.ts'
 import { ACK, at, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
@@ -17,15 +17,16 @@ function leader(options: { voters?: number; logStart?: number } = {}): SingleRep
   return single
 }
 
-const tickAt = (single: SingleReplicaHarness, nowMs: number): Effects<BatchRef> => single.step({ kind: 'tick', nowMs })
+const tickAt = (single: SingleReplicaHarness, nowMs: number): RaftEffects<BatchOffsetRange> =>
+  single.step({ kind: 'tick', nowMs })
 
-const goes = (single: SingleReplicaHarness, peer: number, nowMs = NOW): Effects<BatchRef> =>
+const goes = (single: SingleReplicaHarness, peer: number, nowMs = NOW): RaftEffects<BatchOffsetRange> =>
   single.step({ kind: 'peer-down', peer: asNodeId(peer), nowMs })
 
-const transfer = (single: SingleReplicaHarness, to: number, urgent = false): Effects<BatchRef> =>
+const transfer = (single: SingleReplicaHarness, to: number, urgent = false): RaftEffects<BatchOffsetRange> =>
   single.step({ kind: 'transfer', to: asNodeId(to), urgent, nowMs: NOW })
 
-const defers = (single: SingleReplicaHarness, from: number, nowMs = NOW): Effects<BatchRef> =>
+const defers = (single: SingleReplicaHarness, from: number, nowMs = NOW): RaftEffects<BatchOffsetRange> =>
   single.step({ kind: 'message', from: asNodeId(from), message: { kind: 'deferred', term: term(2) }, nowMs })
 
 const isAsked = (single: SingleReplicaHarness, follower: number): boolean => single.next(follower) !== undefined

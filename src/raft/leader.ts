@@ -8,7 +8,7 @@ import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { RaftEvent } from './events.ts'
 import { ProgressTracker } from './progress-tracker.ts'
-import type { AppendAck, AppendMismatch, BatchRef } from './messages.ts'
+import type { AppendAck, AppendMismatch, BatchOffsetRange } from './messages.ts'
 import type { Replica } from './replica.ts'
 import type { RaftTiming } from './timing.ts'
 import { VoterChange } from './voter-change.ts'
@@ -26,7 +26,7 @@ interface Transfer {
   told: boolean
 }
 
-export interface LeaderOptions<B extends BatchRef> {
+export interface LeaderOptions<B extends BatchOffsetRange> {
   readonly replica: Replica<B>
   /** The configuration of the epoch that begins. */
   readonly voters: VoterSet
@@ -39,12 +39,12 @@ export interface LeaderOptions<B extends BatchRef> {
 }
 
 /** The ways in which a leader ends its own leadership. */
-export type LeaderExit =
+export type LeadershipEndAction =
   | { readonly kind: 'step-down' }
   /** Campaign at once, and on winning begin the next epoch with these voters. */
   | { readonly kind: 'campaign'; readonly voters: VoterSet }
 
-export class RaftLeader<B extends BatchRef> {
+export class RaftLeader<B extends BatchOffsetRange> {
   readonly tracker: ProgressTracker<B>
   readonly #change: VoterChange<B>
   /**
@@ -92,7 +92,7 @@ export class RaftLeader<B extends BatchRef> {
     return this.#change.isDraining || this.#introduced !== undefined
   }
 
-  tick(nowMs: number): LeaderExit | undefined {
+  tick(nowMs: number): LeadershipEndAction | undefined {
     if (nowMs >= (this.#introduced?.untilMs ?? Infinity)) return this.#stepDown()
     if (nowMs >= this.#quorumUntilMs) {
       if (!this.tracker.reachesQuorum || nowMs >= this.#answersUntilMs) return this.#stepDown()
@@ -115,7 +115,7 @@ export class RaftLeader<B extends BatchRef> {
    * can be re-elected without the new voters. This is safe because no commit has counted the entry, so the result is the same as a
    * crash before the entry was synced.
    */
-  #stepDown(): LeaderExit {
+  #stepDown(): LeadershipEndAction {
     if (this.#introduced !== undefined) this.#replica.cut(this.#introduced.after)
     return { kind: 'step-down' }
   }

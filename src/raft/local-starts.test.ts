@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asLocalLogStartOffset, asNodeId, asOffset } from '../base/brand.ts'
 import { Cluster } from './testing/cluster.ts'
-import { lead, electFirstNode } from './testing/scripts.ts'
+import { tickUntilLeader, electFirstNode } from './testing/scripts.ts'
 import { APPEND, at, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Node 1 has all records, node 2 leads epoch 2 with only the latest records on disk, and node 3 has none. */
@@ -18,7 +18,7 @@ function apart(): Cluster {
   cluster.tell(2, 1)
   cluster.start(1)
   cluster.connect(1, 2)
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
   cluster.append(2, 3)
   cluster.settle()
   const begin = cluster.node(2).accepted.batches[4]!.baseOffset

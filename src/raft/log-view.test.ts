@@ -7,13 +7,13 @@ import { EpochTable, type EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import { LogView } from './log-view.ts'
 import { firstVoters } from './testing/voters.ts'
-import type { BatchRef } from './messages.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import { at, term } from './testing/single.ts'
 
 const start = (epoch: number, offset: number): EpochStart => ({ epoch: term(epoch), start: asOffset(offset) })
 
 /** Builds a log with offsets 0 to 6 in epoch 1, an empty epoch 2, and offsets 6 to 9 in epoch 4. */
-const logView = (logStart = 0): LogView<BatchRef> =>
+const logView = (logStart = 0): LogView<BatchOffsetRange> =>
   new LogView(
     { logStart: asOffset(logStart), end: at(4, 9), epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]) },
     firstVoters(3),

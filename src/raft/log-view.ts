@@ -7,24 +7,24 @@ import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type Offset } fro
 import { EpochTable, NO_EPOCH, type EpochStart } from '../base/epoch-table.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { InstallPoint, LogOp } from './events.ts'
-import type { BatchRef } from './messages.ts'
+import type { LogResetPoint, LogOp } from './events.ts'
+import type { BatchOffsetRange } from './messages.ts'
 
-export interface LogShape {
+export interface LogBoundsAndEpochs {
   readonly logStart: Offset
   readonly localStart: LocalLogStartOffset
   readonly end: Position
   readonly epochs: EpochTable
 }
 
-export class LogView<B extends BatchRef> {
+export class LogView<B extends BatchOffsetRange> {
   readonly #initialVoters: VoterSet
   #epochs: EpochTable
   #end: Position
   #logStart: Offset
   #ops: LogOp<B>[] | undefined
 
-  constructor({ logStart, end, epochs }: Omit<LogShape, 'localStart'>, initialVoters: VoterSet) {
+  constructor({ logStart, end, epochs }: Omit<LogBoundsAndEpochs, 'localStart'>, initialVoters: VoterSet) {
     this.#initialVoters = initialVoters
     this.#epochs = new EpochTable(epochs.entries)
     this.#end = end
@@ -149,7 +149,7 @@ export class LogView<B extends BatchRef> {
     this.#addOp({ kind: 'truncate', to })
   }
 
-  install(point: InstallPoint): void {
+  install(point: LogResetPoint): void {
     const { logStart, begin, epochs } = point
     assert(begin >= logStart, () => `a log from ${logStart} that begins at ${begin}`)
     this.#epochs = new EpochTable(epochs)

@@ -1,4 +1,4 @@
-// The messages between the replicas of a Raft group. Votes and acknowledgements are sent as `Promised` values, which can be
+// The messages between the replicas of a Raft group. Votes and acknowledgements are sent as `PersistedRaftMessage` values, which can be
 // created only once the state that they report is durable (law R2, `durability.ts`).
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
@@ -6,7 +6,7 @@ import type { EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 
 /** The offsets of a record batch. The Raft core does not look at its contents. */
-export interface BatchRef {
+export interface BatchOffsetRange {
   readonly baseOffset: Offset
   /** The offset after the batch. In a compacted log, the next batch may begin later. */
   readonly nextOffset: Offset
@@ -61,7 +61,7 @@ export interface VoteRefusal {
  * AppendEntries (thesis 3.5, law R1). The follower appends `starts` directly after `prev`, and then `batches`, which all belong to
  * the resulting last epoch. Both lists may be empty.
  */
-export interface AppendRequest<B extends BatchRef> {
+export interface AppendRequest<B extends BatchOffsetRange> {
   readonly kind: 'append'
   readonly term: LeaderEpoch
   readonly prev: Position
@@ -169,13 +169,13 @@ export interface TimeoutNow {
 }
 
 /** Tells the receiver that a higher term exists, so its own term is over. */
-export interface HigherTerm {
+export interface HigherTermNotice {
   readonly kind: 'higher-term'
   readonly term: LeaderEpoch
 }
 
 /** A message that may be sent immediately, without waiting for a sync. */
-export type SendImmediatelyMessage<B extends BatchRef> =
+export type SendImmediatelyMessage<B extends BatchOffsetRange> =
   | PreVoteRequest
   | PreVoteReply
   | VoteRefusal
@@ -185,9 +185,9 @@ export type SendImmediatelyMessage<B extends BatchRef> =
   | InstallRequest
   | ClearSuspectRequest
   | TimeoutNow
-  | HigherTerm
+  | HigherTermNotice
 
 /** A message that may be sent only after the state that it reports is durable. */
 export type SendAfterSyncMessage = VoteRequest | VoteGrant | AppendAck
 
-export type Message<B extends BatchRef = BatchRef> = SendImmediatelyMessage<B> | SendAfterSyncMessage
+export type Message<B extends BatchOffsetRange = BatchOffsetRange> = SendImmediatelyMessage<B> | SendAfterSyncMessage

@@ -3,11 +3,11 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
-import type { HardState, DurablyBacked } from './durability.ts'
-import type { Effects, LogOp, OutgoingRaftMessage } from './events.ts'
-import type { BatchRef, SendImmediatelyMessage } from './messages.ts'
+import type { HardState, PersistedRaftMessage } from './durability.ts'
+import type { RaftEffects, LogOp, OutgoingRaftMessage } from './events.ts'
+import type { BatchOffsetRange, SendImmediatelyMessage } from './messages.ts'
 
-export class Outbox<B extends BatchRef> {
+export class Outbox<B extends BatchOffsetRange> {
   #hardState: HardState | undefined
   /** The messages to send. The array is created with its first message, because a push onto `[]` makes V8 allocate 17 slots. */
   #send: OutgoingRaftMessage<B>[] | undefined
@@ -16,7 +16,7 @@ export class Outbox<B extends BatchRef> {
   #votersChanged = false
   #replicate = false
 
-  send(to: NodeId, message: SendImmediatelyMessage<B> | DurablyBacked): void {
+  send(to: NodeId, message: SendImmediatelyMessage<B> | PersistedRaftMessage): void {
     if (this.#send === undefined) this.#send = [{ to, message }]
     else this.#send.push({ to, message })
   }
@@ -42,7 +42,7 @@ export class Outbox<B extends BatchRef> {
     this.#replicate = true
   }
 
-  take(log: readonly LogOp<B>[], leads: boolean): Effects<B> {
+  take(log: readonly LogOp<B>[], leads: boolean): RaftEffects<B> {
     const replicate = this.#replicate && leads
     const nothingElse =
       this.#hardState === undefined &&
@@ -52,7 +52,7 @@ export class Outbox<B extends BatchRef> {
       log.length === 0
     this.#replicate = false
     if (nothingElse) return replicate ? ONLY_REPLICATE : NO_EFFECTS
-    const effects: Effects<B> = {
+    const effects: RaftEffects<B> = {
       hardState: this.#hardState,
       log,
       send: this.#send ?? NO_EFFECTS.send,
@@ -70,7 +70,7 @@ export class Outbox<B extends BatchRef> {
   }
 }
 
-const NO_EFFECTS: Effects<never> = {
+const NO_EFFECTS: RaftEffects<never> = {
   hardState: undefined,
   log: [],
   send: [],
@@ -80,4 +80,4 @@ const NO_EFFECTS: Effects<never> = {
   replicate: false,
 }
 
-const ONLY_REPLICATE: Effects<never> = { ...NO_EFFECTS, replicate: true }
+const ONLY_REPLICATE: RaftEffects<never> = { ...NO_EFFECTS, replicate: true }

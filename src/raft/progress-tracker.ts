@@ -7,11 +7,11 @@ import { type LeaderEpoch, type NodeId, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import { EMPTY_LOG_POSITION } from './durability.ts'
-import type { AppendAck, AppendMismatch, BatchRef } from './messages.ts'
-import { Progress, type SuspectProgress } from './progress.ts'
+import type { AppendAck, AppendMismatch, BatchOffsetRange } from './messages.ts'
+import { Progress, type FollowerRecoveryProgress } from './progress.ts'
 import type { Replica } from './replica.ts'
 
-export class ProgressTracker<B extends BatchRef> {
+export class ProgressTracker<B extends BatchOffsetRange> {
   readonly epoch: LeaderEpoch
   /** The configuration of this epoch. */
   readonly voters: VoterSet
@@ -194,10 +194,10 @@ export class ProgressTracker<B extends BatchRef> {
    * - a majority of each voter set, not counting this follower, holds the commit position; and
    * - the follower holds that position too.
    */
-  healedSuspects(): readonly HealedSuspect[] {
+  healedSuspects(): readonly RecoveredFollower[] {
     // Round 0 means that no follower has reported damage in this epoch.
     if (this.#round === 0) return NO_HEALED_SUSPECTS
-    let found: HealedSuspect[] | undefined
+    let found: RecoveredFollower[] | undefined
     for (const [node, { suspicion, isVoter }] of this.#followers) {
       if (suspicion === undefined || suspicion.cleared) continue
       const at = suspicion.confirmed ?? this.#confirmedWithout(node, suspicion)
@@ -222,7 +222,7 @@ export class ProgressTracker<B extends BatchRef> {
     return true
   }
 
-  #confirmedWithout(suspect: NodeId, { round }: SuspectProgress): Position | undefined {
+  #confirmedWithout(suspect: NodeId, { round }: FollowerRecoveryProgress): Position | undefined {
     if (!this.hasSeenAllVoters(suspect, round)) return undefined
     const matchOf = (node: NodeId): Position => (node === suspect ? EMPTY_LOG_POSITION : this.#matchOf(node))
     const at = this.#ownEpoch(this.voters.reachedByQuorum(matchOf, comparePositions))
@@ -255,12 +255,12 @@ export class ProgressTracker<B extends BatchRef> {
 }
 
 /** A damaged follower that may be trusted again once its log is durable up to `at`. */
-export interface HealedSuspect {
+export interface RecoveredFollower {
   readonly node: NodeId
   readonly at: Position
   readonly round: number
 }
 
-const NO_HEALED_SUSPECTS: readonly HealedSuspect[] = []
+const NO_HEALED_SUSPECTS: readonly RecoveredFollower[] = []
 
 const ascending = (a: Offset, b: Offset): number => a - b

@@ -56,7 +56,7 @@ export class Progress {
   /** The highest `begunBelow` that the follower has reported since it was last unreachable. A response with a lower value is stale. */
   #reportedBegunBelow: Offset = asOffset(0)
   /** The recovery state of a follower that reported possible data loss. Undefined for a healthy follower (law R5). */
-  suspicion: SuspectProgress | undefined
+  suspicion: FollowerRecoveryProgress | undefined
 
   constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
     this.isVoter = options.isVoter
@@ -155,7 +155,7 @@ export class Progress {
    * Marks the follower as having possibly lost data, and discards its earlier acknowledgements (law R5). Only responses from `round`
    * on count towards its recovery.
    */
-  markSuspect(round: number): SuspectProgress {
+  markSuspect(round: number): FollowerRecoveryProgress {
     this.match = EMPTY_LOG_POSITION
     this.logStart = asOffset(0)
     this.suspicion = { round, match: EMPTY_LOG_POSITION, logStart: asOffset(0), cleared: false }
@@ -181,7 +181,7 @@ export class Progress {
 }
 
 /** The leader's record of a damaged follower's recovery. It starts over each time the follower rejoins (law R5). */
-export interface SuspectProgress {
+export interface FollowerRecoveryProgress {
   /** Responses that echo this round or a later one were sent after the damaged follower rejoined. */
   readonly round: number
   /** The durable position that the damaged follower last reported. */

@@ -4,11 +4,11 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
-import type { Effects } from './events.ts'
-import type { AppendAck, BatchRef } from './messages.ts'
+import type { RaftEffects } from './events.ts'
+import type { AppendAck, BatchOffsetRange } from './messages.ts'
 import { ACK, APPEND, at, batch, INSTALL, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
-const acks = ({ send }: Effects<BatchRef>): AppendAck[] =>
+const acks = ({ send }: RaftEffects<BatchOffsetRange>): AppendAck[] =>
   send.flatMap(({ message }) => (message.kind === 'ack' ? [message] : []))
 
 test('9.6: a leader that sends a pre-vote for a later term is considered lost, despite its late messages', () => {

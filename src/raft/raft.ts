@@ -11,9 +11,16 @@ import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { Effects, InstallPlan, LocalLogBounds, LogOp, RaftEvent, SendPlan } from './events.ts'
+import type {
+  RaftEffects,
+  NextInstallSnapshot,
+  LocalLogBounds,
+  LogOp,
+  RaftEvent,
+  NextReplicationMessage,
+} from './events.ts'
 import type { ProgressTracker } from './progress-tracker.ts'
-import type { BatchRef } from './messages.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import type { Progress } from './progress.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
 import { type RaftRole, Roles } from './roles.ts'
@@ -32,7 +39,7 @@ export interface RaftOptions extends ReplicaOptions {
   readonly nowMs: number
 }
 
-export class Raft<B extends BatchRef = BatchRef> {
+export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
   readonly self: NodeId
   readonly #replica: Replica<B>
   readonly #roles: Roles<B>
@@ -146,7 +153,7 @@ export class Raft<B extends BatchRef = BatchRef> {
   }
 
   /** Plans the next message to a follower. `local` must be current, so call this again after reading the planned batches (law R10). */
-  nextFor(node: NodeId, local: LocalLogBounds): SendPlan | undefined {
+  nextFor(node: NodeId, local: LocalLogBounds): NextReplicationMessage | undefined {
     const tracker = this.#tracker
     const follower = tracker?.follower(node)
     if (tracker === undefined || follower === undefined) return undefined
@@ -160,7 +167,7 @@ export class Raft<B extends BatchRef = BatchRef> {
    * Plans an install for a follower whose log is fine, but which needs a state machine snapshot for records that the leader no longer
    * has on disk.
    */
-  startPlan(local: LocalLogBounds): InstallPlan {
+  startPlan(local: LocalLogBounds): NextInstallSnapshot {
     const { log, commit } = this.#replica
     // Limit the install to committed epochs, because the receiver may be a learner. The log's first epoch is always included.
     const first = log.epochs.entries[0]?.epoch ?? commit.epoch
@@ -185,7 +192,7 @@ export class Raft<B extends BatchRef = BatchRef> {
   }
 
   /** Processes one event. The caller must not modify or retain the returned effects. */
-  step(event: RaftEvent<B>): Effects<B> {
+  step(event: RaftEvent<B>): RaftEffects<B> {
     switch (event.kind) {
       case 'tick':
         this.#roles.tick(event.nowMs)
@@ -261,6 +268,6 @@ export class Raft<B extends BatchRef = BatchRef> {
   }
 }
 
-const mayChangeVoters = ({ kind }: LogOp<BatchRef>): boolean => kind !== 'append'
+const mayChangeVoters = ({ kind }: LogOp<BatchOffsetRange>): boolean => kind !== 'append'
 
 const NO_FOLLOWERS: ReadonlyMap<NodeId, Progress> = new Map()

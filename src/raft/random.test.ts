@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import { Cluster } from './testing/cluster.ts'
 import { type PlantedRaftBug } from './testing/test-node.ts'
 import { Violation } from './testing/invariants.ts'
-import { randomOf, runSchedule } from './testing/schedule.ts'
+import { seededScheduleRandom, runSchedule } from './testing/schedule.ts'
 import * as scripts from './testing/scripts.ts'
 import * as variants from './testing/variants.ts'
 
@@ -42,27 +42,27 @@ test('a schedule is fully determined by its seed', () => {
 
 /** Each planted bug, with the number of random schedules within which it must be found, or the script that finds it. */
 const planted: readonly { variant: PlantedRaftBug; within: number | ((cluster: Cluster) => void) }[] = [
-  { variant: variants.promisesBeforeSync, within: 100 },
-  { variant: variants.forgetsVotes, within: scripts.voterRestarts },
+  { variant: variants.acksAndVotesBeforeFsync, within: 100 },
+  { variant: variants.forgetsVotes, within: scripts.runVoterRestartScenario },
   { variant: variants.votesByOffset, within: 200 },
-  { variant: variants.commitsOldEpochs, within: scripts.figure37 },
+  { variant: variants.commitsOldEpochs, within: scripts.runThesisFigure37Scenario },
   { variant: variants.commitsByLogEnd, within: 200 },
   { variant: variants.truncatesAtMessageEnd, within: 200 },
   { variant: variants.truncatesByOffset, within: 200 },
   { variant: variants.acknowledgesLate, within: 100 },
-  { variant: variants.acknowledgesLateVotesByDurableEnd, within: scripts.acknowledgedLate },
-  { variant: variants.unnoticedDamage, within: 100 },
-  { variant: variants.healsSuspectImmediately, within: 300 },
-  { variant: variants.healsSuspectByMajority, within: scripts.forgottenVote },
-  { variant: variants.continuesAcrossTombstones, within: 200 },
+  { variant: variants.acknowledgesLateVotesByDurableEnd, within: scripts.runLateAckScenario },
+  { variant: variants.votesAfterDataLoss, within: 100 },
+  { variant: variants.trustsDamagedReplicaImmediately, within: 300 },
+  { variant: variants.trustsDamagedReplicaOnMajority, within: scripts.runForgottenVoteScenario },
+  { variant: variants.ignoresRemovedTombstones, within: 200 },
   { variant: variants.resetsLogUnconditionally, within: 300 },
-  { variant: variants.countsVotesOfOldCandidacy, within: scripts.forgottenCandidacy },
+  { variant: variants.countsVotesOfOldCandidacy, within: scripts.runForgottenCandidacyScenario },
 ]
 
 for (const { variant, within } of planted) {
   test(`detects a core that ${variant.name}`, () => {
     if (typeof within !== 'number') {
-      const options = { voters: variant.voters ?? 3, random: randomOf(1) }
+      const options = { voters: variant.voters ?? 3, random: seededScheduleRandom(1) }
       within(new Cluster(options))
       assert.throws(() => within(new Cluster({ ...options, variant })), Violation)
       return
@@ -79,7 +79,7 @@ for (const { variant, within } of planted) {
 }
 
 test('the generator is uniform enough', () => {
-  const random = randomOf(1)
+  const random = seededScheduleRandom(1)
   const counts = Array.from({ length: 10 }, () => 0)
   for (let i = 0; i < 10_000; i++) counts[Math.floor(random() * 10)]!++
   for (const count of counts) assert.ok(count > 900 && count < 1100, counts.join(' '))

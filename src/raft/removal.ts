@@ -25,7 +25,7 @@ export interface ReplicaRemoval {
  * for a candidate that does not know of the removal, and `term` stops it from following such a leader. Its vote in that term is
  * marked as used.
  */
-export function replicaTombstoneOf({ self, epoch, hardState }: ReplicaRemoval): HardState {
+export function hardStateAfterRemoval({ self, epoch, hardState }: ReplicaRemoval): HardState {
   // Positions compare by epoch first, so offset 0 can stand in for the epoch's actual start offset.
   const start = { epoch, offset: asOffset(0) }
   const earlier = hardState?.floor

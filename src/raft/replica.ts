@@ -6,9 +6,9 @@ import { asOffset, type LeaderEpoch, type NodeId, type Offset } from '../base/br
 import { comparePositions, type Position } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import { DurableStateTracker, type HardState } from './durability.ts'
-import type { InstallPoint } from './events.ts'
-import { LogView, type LogShape } from './log-view.ts'
-import type { BatchRef } from './messages.ts'
+import type { LogResetPoint } from './events.ts'
+import { LogView, type LogBoundsAndEpochs } from './log-view.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import { Outbox } from './outbox.ts'
 
 export interface ReplicaOptions {
@@ -20,10 +20,10 @@ export interface ReplicaOptions {
   /** The recovered hard state, which must be durable. */
   readonly hardState: HardState
   /** The recovered log, which must be fully durable. */
-  readonly log: LogShape
+  readonly log: LogBoundsAndEpochs
 }
 
-export class Replica<B extends BatchRef> {
+export class Replica<B extends BatchOffsetRange> {
   readonly self: NodeId
   readonly log: LogView<B>
   readonly durability: DurableStateTracker
@@ -125,7 +125,7 @@ export class Replica<B extends BatchRef> {
   }
 
   /** Replaces the log with an empty one (law R10). Discarded committed entries exist on other replicas and will be replicated again. */
-  resetLog(point: InstallPoint): void {
+  resetLog(point: LogResetPoint): void {
     this.log.install(point)
     this.durability.replaced()
     const first = this.log.before(point.begin)

@@ -3,12 +3,12 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import type { Effects } from './events.ts'
-import type { BatchRef } from './messages.ts'
+import type { RaftEffects } from './events.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import { TIMING } from './testing/test-node.ts'
 import { ACK, APPEND, at, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
 
-const claim = (single: SingleReplicaHarness, leader: number, epoch = 1): Effects<BatchRef> =>
+const claim = (single: SingleReplicaHarness, leader: number, epoch = 1): RaftEffects<BatchOffsetRange> =>
   single.step({ kind: 'leader-claim', leader: asNodeId(leader), epoch: term(epoch), nowMs: NOW })
 
 const reply = (forTerm: number) =>
@@ -200,7 +200,7 @@ test('a won election does not increase the backoff of the next one', () => {
 })
 
 /** Reports the replica's last saved state as durable at `nowMs`. */
-const durableAt = (single: SingleReplicaHarness, nowMs: number): Effects<BatchRef> => {
+const durableAt = (single: SingleReplicaHarness, nowMs: number): RaftEffects<BatchOffsetRange> => {
   const { end: log, logStart } = single.raft
   return single.step({ kind: 'durable', log, logStart, hardState: single.hardState, nowMs })
 }

@@ -18,7 +18,7 @@ import { Follower } from './follower.ts'
 import { RaftLeader } from './leader.ts'
 import type {
   AppendRequest,
-  BatchRef,
+  BatchOffsetRange,
   InstallRequest,
   Message,
   PreVoteReply,
@@ -31,7 +31,7 @@ import { ElectionTimer } from './election-timer.ts'
 
 export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 
-export interface RolesOptions<B extends BatchRef> {
+export interface RolesOptions<B extends BatchOffsetRange> {
   readonly replica: Replica<B>
   readonly timing: RaftTiming
   /** Returns uniform numbers in [0, 1), to add jitter to election retries. */
@@ -40,7 +40,7 @@ export interface RolesOptions<B extends BatchRef> {
   readonly nowMs: number
 }
 
-export class Roles<B extends BatchRef> {
+export class Roles<B extends BatchOffsetRange> {
   readonly #timing: RaftTiming
   readonly #replica: Replica<B>
   readonly #elections: Elections<B>

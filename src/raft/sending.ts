@@ -3,12 +3,12 @@
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { comparePositions, type Position } from '../base/position.ts'
-import type { InstallPlan, LocalLogBounds, SendPlan } from './events.ts'
+import type { NextInstallSnapshot, LocalLogBounds, NextReplicationMessage } from './events.ts'
 import { type LogView, NO_EPOCH_STARTS } from './log-view.ts'
-import type { BatchRef } from './messages.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import type { Progress } from './progress.ts'
 
-export interface LeaderSendState<B extends BatchRef> {
+export interface LeaderSendState<B extends BatchOffsetRange> {
   readonly log: LogView<B>
   readonly commit: Position
   /** The highest position that may be sent: the log end or the commit (see `ProgressTracker.sendLimit`). */
@@ -21,7 +21,10 @@ export interface LeaderSendState<B extends BatchRef> {
  * Plans the next message to a follower, or returns undefined if there is nothing to send. Switches the follower to the `install`
  * state if it needs records or tombstones that the leader has removed.
  */
-export function planNextSend<B extends BatchRef>(follower: Progress, leader: LeaderSendState<B>): SendPlan | undefined {
+export function planNextSend<B extends BatchOffsetRange>(
+  follower: Progress,
+  leader: LeaderSendState<B>,
+): NextReplicationMessage | undefined {
   switch (follower.state) {
     case 'down':
     case 'deferred':
@@ -38,7 +41,10 @@ export function planNextSend<B extends BatchRef>(follower: Progress, leader: Lea
   }
 }
 
-function hasUnsent<B extends BatchRef>(follower: Progress, { log, commit, limit }: LeaderSendState<B>): boolean {
+function hasUnsent<B extends BatchOffsetRange>(
+  follower: Progress,
+  { log, commit, limit }: LeaderSendState<B>,
+): boolean {
   return (
     comparePositions(follower.next, limit) < 0 ||
     comparePositions(follower.commitSent, commit) < 0 ||
@@ -46,11 +52,11 @@ function hasUnsent<B extends BatchRef>(follower: Progress, { log, commit, limit 
   )
 }
 
-function append<B extends BatchRef>(
+function append<B extends BatchOffsetRange>(
   follower: Progress,
   leader: LeaderSendState<B>,
   probe: boolean,
-): SendPlan | undefined {
+): NextReplicationMessage | undefined {
   const { log, limit } = leader
   const prev = follower.next
   if (prev.offset < firstSendableOffset(leader) || !log.holds(prev) || lacksTombstones(follower, leader)) {
@@ -71,14 +77,14 @@ function append<B extends BatchRef>(
  * Whether the follower has missed tombstones that the leader has since removed, and so would keep deleted keys (law R10). This is not
  * the case if the leader has reset the follower's log since the removal.
  */
-function lacksTombstones<B extends BatchRef>(
+function lacksTombstones<B extends BatchOffsetRange>(
   { next, begunBelow }: Progress,
   { local: { tombstonesRemovedBelow } }: LeaderSendState<B>,
 ): boolean {
   return next.offset < tombstonesRemovedBelow && begunBelow < tombstonesRemovedBelow
 }
 
-function install<B extends BatchRef>(leader: LeaderSendState<B>): InstallPlan | undefined {
+function install<B extends BatchOffsetRange>(leader: LeaderSendState<B>): NextInstallSnapshot | undefined {
   const { log, limit } = leader
   // An install must contain an epoch start, so wait until `limit` allows the first one to be sent.
   if (limit.epoch < log.epochs.entries[0]!.epoch) return undefined
@@ -88,14 +94,17 @@ function install<B extends BatchRef>(leader: LeaderSendState<B>): InstallPlan | 
   return { ...plan, keep: leader.log.before(tombstonesRemovedBelow) }
 }
 
-type Beginning<B extends BatchRef> = Pick<LeaderSendState<B>, 'log' | 'local'>
+type Beginning<B extends BatchOffsetRange> = Pick<LeaderSendState<B>, 'log' | 'local'>
 
 /** The first offset that the leader can send. Storage may lag behind the log start offset, so the larger of the two bounds applies. */
-const firstSendableOffset = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
+const firstSendableOffset = <B extends BatchOffsetRange>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 
 /** Plans an install at the first offset that the leader can send. A follower whose log holds that position keeps its log. */
-export function planInstallAtLocalStart<B extends BatchRef>(leader: Beginning<B>, epochMax: LeaderEpoch): InstallPlan {
+export function planInstallAtLocalStart<B extends BatchOffsetRange>(
+  leader: Beginning<B>,
+  epochMax: LeaderEpoch,
+): NextInstallSnapshot {
   const { logStart, epochs: table } = leader.log
   const { tombstonesRemovedBelow } = leader.local
   const begin = firstSendableOffset(leader)

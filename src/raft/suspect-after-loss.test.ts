@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
-import type { AppendRequest, BatchRef } from './messages.ts'
+import type { AppendRequest, BatchOffsetRange } from './messages.ts'
 import { APPEND, at, batch, sentMessageKinds, SingleReplicaHarness, term } from './testing/single.ts'
 
 /** Returns a replica whose log the leader of epoch 1 has committed up to offset 6. */
@@ -16,7 +16,7 @@ function committedUpTo6({ suspect }: { readonly suspect: boolean }): SingleRepli
 }
 
 /** An append from a leader of `epoch` whose log has only four records of epoch 1. */
-const shorter = (epoch: number): AppendRequest<BatchRef> => ({
+const shorter = (epoch: number): AppendRequest<BatchOffsetRange> => ({
   ...APPEND,
   term: term(epoch),
   prev: at(1, 4),

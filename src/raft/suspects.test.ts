@@ -5,17 +5,17 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asLeaderEpoch } from '../base/brand.ts'
 import { Cluster } from './testing/cluster.ts'
-import { randomOf } from './testing/schedule.ts'
+import { seededScheduleRandom } from './testing/schedule.ts'
 import {
-  acknowledgedLate,
+  runLateAckScenario,
   crashAndNotifyPeers,
   deliverAll,
-  figure37,
-  forgottenCandidacy,
-  forgottenVote,
-  lead,
+  runThesisFigure37Scenario,
+  runForgottenCandidacyScenario,
+  runForgottenVoteScenario,
+  tickUntilLeader,
   electFirstNode,
-  voterRestarts,
+  runVoterRestartScenario,
 } from './testing/scripts.ts'
 import { at } from './testing/single.ts'
 
@@ -33,7 +33,7 @@ const suspicionOf = (cluster: Cluster, id: number) =>
 
 test("3.6.2, figure 3.7: an old epoch's entry commits through the leader's own epoch, not by counting replicas", () => {
   const cluster = new Cluster({ voters: 5 })
-  figure37(cluster)
+  runThesisFigure37Scenario(cluster)
   assert.equal(cluster.core(5).role, 'leader')
   assert.deepEqual(cluster.core(3).end, cluster.core(5).end)
   assert.deepEqual(cluster.node(3).accepted.batches, [])
@@ -41,14 +41,14 @@ test("3.6.2, figure 3.7: an old epoch's entry commits through the leader's own e
 
 test('3.8, R2: a vote survives a restart', () => {
   const cluster = new Cluster({ voters: 3 })
-  voterRestarts(cluster)
+  runVoterRestartScenario(cluster)
   assert.equal(cluster.core(1).role, 'leader')
   assert.equal(cluster.core(2).role, 'candidate')
 })
 
 test('R2: votes compare the accepted end, synced or not', () => {
   const cluster = new Cluster({ voters: 3 })
-  acknowledgedLate(cluster)
+  runLateAckScenario(cluster)
   assert.notEqual(cluster.core(3).role, 'leader')
 })
 
@@ -198,7 +198,7 @@ test('R5: a suspect heals in an idle group when the confirmation arrives last', 
 
 test("R5: every other voter must respond after the suspect's return, or a forgotten vote loses data", () => {
   const cluster = new Cluster({ voters: 5 })
-  forgottenVote(cluster)
+  runForgottenVoteScenario(cluster)
   assert.equal(cluster.node(4).durable.hardState.suspect, true)
   // Node 5 wins with the vote that the damaged node forgot. No data is lost, because the entries on nodes 1 and 2 were never committed.
   assert.equal(cluster.core(5).role, 'leader')
@@ -206,8 +206,8 @@ test("R5: every other voter must respond after the suspect's return, or a forgot
 })
 
 test('R5: a vote for a forgotten candidacy does not count for the next one', () => {
-  const cluster = new Cluster({ voters: 3, random: randomOf(1) })
-  forgottenCandidacy(cluster)
+  const cluster = new Cluster({ voters: 3, random: seededScheduleRandom(1) })
+  runForgottenCandidacyScenario(cluster)
   assert.equal(cluster.core(2).role, 'candidate')
   assert.equal(cluster.node(3).durable.hardState.votedFor, 2)
   assert.deepEqual(cluster.core(1).commit, at(1, 1))
@@ -351,7 +351,7 @@ test('R5: a replica that is cleared and disconnects before reporting it counts a
   cluster.append(1)
   cluster.settle()
   assert.deepEqual(cluster.core(1).commit, cluster.core(1).end)
-  lead(cluster, 1)
+  tickUntilLeader(cluster, 1)
 })
 
 test('R5: an idle leader learns that a replica has healed, despite acknowledgements sent before that was durable', () => {
@@ -432,7 +432,7 @@ test('R5: the round in which a log was discarded in one term does not affect the
   cluster.start(1)
   cluster.connect(1, 2)
   cluster.cut(2, 3)
-  lead(cluster, 2)
+  tickUntilLeader(cluster, 2)
   assert.equal(cluster.core(3).suspect, true)
   cluster.connectAll()
   cluster.settle()

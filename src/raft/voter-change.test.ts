@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import { acceptLossEvents } from './accepted-loss.ts'
-import { mayDeleteReplica, replicaTombstoneOf } from './removal.ts'
+import { mayDeleteReplica, hardStateAfterRemoval } from './removal.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
 import { ACK, at, INSTALL, sentMessageKinds, NOW, SingleReplicaHarness, term } from './testing/single.ts'
@@ -277,10 +277,10 @@ test('accepting loss drops the floor, and can restore the voters', () => {
 test('a replica tombstone keeps the floor, the term and a used vote, even if only the epoch is known', () => {
   const removal = { self: asNodeId(3), epoch: term(5) }
   const least = { term: 5, votedFor: 3, suspect: false, floor: at(5, 0) }
-  assert.deepEqual(replicaTombstoneOf(removal), least)
-  assert.deepEqual(replicaTombstoneOf({ ...removal, hardState: { ...NO_VOTE, floor: at(4, 9) } }), least)
+  assert.deepEqual(hardStateAfterRemoval(removal), least)
+  assert.deepEqual(hardStateAfterRemoval({ ...removal, hardState: { ...NO_VOTE, floor: at(4, 9) } }), least)
   const later = { term: term(8), votedFor: undefined, suspect: true, floor: at(6, 1) }
-  assert.deepEqual(replicaTombstoneOf({ ...removal, hardState: later }), { ...later, votedFor: 3 })
+  assert.deepEqual(hardStateAfterRemoval({ ...removal, hardState: later }), { ...later, votedFor: 3 })
   assert.deepEqual(
     [at(5, 9), at(6, 9)].map((end) => mayDeleteReplica(end, term(5))),
     [true, false],
@@ -302,7 +302,7 @@ test('a deleted replica does not elect an old voter that never heard of the chan
     }
     return cluster.core(2).role
   }
-  assert.equal(run(replicaTombstoneOf({ self: asNodeId(3), epoch: term(3) })), 'pre-candidate')
+  assert.equal(run(hardStateAfterRemoval({ self: asNodeId(3), epoch: term(3) })), 'pre-candidate')
   assert.throws(() => run(NO_VOTE), /lead epoch 2/)
 })
 

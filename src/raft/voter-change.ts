@@ -11,12 +11,12 @@ import type { NodeId } from '../base/brand.ts'
 import { comparePositions } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import { VoterSet, voterSetProblem } from '../base/voter-set.ts'
-import type { BatchRef } from './messages.ts'
+import type { BatchOffsetRange } from './messages.ts'
 import type { ProgressTracker } from './progress-tracker.ts'
 import type { Replica } from './replica.ts'
 import type { RaftTiming } from './timing.ts'
 
-export interface VoterChangeOptions<B extends BatchRef> {
+export interface VoterChangeOptions<B extends BatchOffsetRange> {
   readonly replica: Replica<B>
   readonly tracker: ProgressTracker<B>
   readonly timing: RaftTiming
@@ -29,7 +29,7 @@ export type VoterChangeStep =
   | { readonly kind: 'campaign'; readonly voters: VoterSet }
   | { readonly kind: 'transfer'; readonly to: NodeId }
 
-export class VoterChange<B extends BatchRef> {
+export class VoterChange<B extends BatchOffsetRange> {
   readonly #replica: Replica<B>
   readonly #tracker: ProgressTracker<B>
   readonly #timing: RaftTiming

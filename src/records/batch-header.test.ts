@@ -10,18 +10,18 @@ import * as header from './batch-header.ts'
 function rawBatch(payload: number, lastOffsetDelta: number): Uint8Array {
   const bytes = new Uint8Array(header.BATCH_HEADER_BYTES + payload)
   const view = new DataView(bytes.buffer)
-  view.setInt32(header.BATCH_LENGTH_AT, bytes.length - header.BATCH_LENGTH_OVERHEAD)
-  view.setInt32(header.LEADER_EPOCH_AT, -1)
-  view.setInt8(header.MAGIC_AT, 2)
-  view.setUint32(header.CRC_AT, 0xdeadbeef)
-  view.setInt16(header.ATTRIBUTES_AT, 0x7c)
-  view.setInt32(header.LAST_OFFSET_DELTA_AT, lastOffsetDelta)
-  view.setBigInt64(header.BASE_TIMESTAMP_AT, 1_700_000_000_000n)
-  view.setBigInt64(header.MAX_TIMESTAMP_AT, 1_700_000_000_001n)
-  view.setBigInt64(header.PRODUCER_ID_AT, -1n)
-  view.setInt16(header.PRODUCER_EPOCH_AT, -1)
-  view.setInt32(header.BASE_SEQUENCE_AT, 0x7fff_fffe)
-  view.setInt32(header.RECORD_COUNT_AT, lastOffsetDelta + 1)
+  view.setInt32(header.BATCH_LENGTH_FIELD_POS, bytes.length - header.BATCH_LENGTH_OVERHEAD)
+  view.setInt32(header.LEADER_EPOCH_FIELD_POS, -1)
+  view.setInt8(header.MAGIC_FIELD_POS, 2)
+  view.setUint32(header.CRC_FIELD_POS, 0xdeadbeef)
+  view.setInt16(header.ATTRIBUTES_FIELD_POS, 0x7c)
+  view.setInt32(header.LAST_OFFSET_DELTA_FIELD_POS, lastOffsetDelta)
+  view.setBigInt64(header.BASE_TIMESTAMP_FIELD_POS, 1_700_000_000_000n)
+  view.setBigInt64(header.MAX_TIMESTAMP_FIELD_POS, 1_700_000_000_001n)
+  view.setBigInt64(header.PRODUCER_ID_FIELD_POS, -1n)
+  view.setInt16(header.PRODUCER_EPOCH_FIELD_POS, -1)
+  view.setInt32(header.BASE_SEQUENCE_FIELD_POS, 0x7fff_fffe)
+  view.setInt32(header.RECORD_COUNT_FIELD_POS, lastOffsetDelta + 1)
   return bytes
 }
 
@@ -104,13 +104,13 @@ test('concatenated batches are found, stamped contiguously and summarised', () =
 test('an incomplete batch is not mistaken for a complete one', () => {
   const bytes = rawBatch(3, 0)
   for (let cut = 0; cut < bytes.length; cut++) {
-    assert.equal(header.wholeBatchBytesAt(bytes.subarray(0, cut), 0), undefined)
+    assert.equal(header.completeBatchSizeAt(bytes.subarray(0, cut), 0), undefined)
   }
-  assert.equal(header.wholeBatchBytesAt(bytes, 0), 64)
-  header.putInt32(bytes, header.BATCH_LENGTH_AT, 48)
-  assert.equal(header.wholeBatchBytesAt(bytes, 0), undefined)
-  header.putInt32(bytes, header.BATCH_LENGTH_AT, -1)
-  assert.equal(header.wholeBatchBytesAt(bytes, 0), undefined)
+  assert.equal(header.completeBatchSizeAt(bytes, 0), 64)
+  header.putInt32(bytes, header.BATCH_LENGTH_FIELD_POS, 48)
+  assert.equal(header.completeBatchSizeAt(bytes, 0), undefined)
+  header.putInt32(bytes, header.BATCH_LENGTH_FIELD_POS, -1)
+  assert.equal(header.completeBatchSizeAt(bytes, 0), undefined)
   assert.throws(() => [...header.batchPositionsIn(bytes)], /no whole batch at byte 0/)
 })
 

@@ -6,21 +6,21 @@
 import { assert } from '../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 
-export const BASE_OFFSET_AT = 0
+export const BASE_OFFSET_FIELD_POS = 0
 /** Position of the int32 length field, which counts the bytes of the batch that follow it. */
-export const BATCH_LENGTH_AT = 8
-export const LEADER_EPOCH_AT = 12
-export const MAGIC_AT = 16
+export const BATCH_LENGTH_FIELD_POS = 8
+export const LEADER_EPOCH_FIELD_POS = 12
+export const MAGIC_FIELD_POS = 16
 /** Position of the uint32 CRC-32C, which covers everything from the attributes to the end of the batch. */
-export const CRC_AT = 17
-export const ATTRIBUTES_AT = 21
-export const LAST_OFFSET_DELTA_AT = 23
-export const BASE_TIMESTAMP_AT = 27
-export const MAX_TIMESTAMP_AT = 35
-export const PRODUCER_ID_AT = 43
-export const PRODUCER_EPOCH_AT = 51
-export const BASE_SEQUENCE_AT = 53
-export const RECORD_COUNT_AT = 57
+export const CRC_FIELD_POS = 17
+export const ATTRIBUTES_FIELD_POS = 21
+export const LAST_OFFSET_DELTA_FIELD_POS = 23
+export const BASE_TIMESTAMP_FIELD_POS = 27
+export const MAX_TIMESTAMP_FIELD_POS = 35
+export const PRODUCER_ID_FIELD_POS = 43
+export const PRODUCER_EPOCH_FIELD_POS = 51
+export const BASE_SEQUENCE_FIELD_POS = 53
+export const RECORD_COUNT_FIELD_POS = 57
 /** Bytes of the whole header; the records (or their compressed form) start here. */
 export const BATCH_HEADER_BYTES = 61
 /** The hard limit on a batch's size, regardless of topic configs. A batch must fit in one inter-node frame. */
@@ -83,23 +83,24 @@ export function putInt64(bytes: Uint8Array, at: number, value: number): void {
   putInt32(bytes, at + 4, value - high * 0x1_0000_0000)
 }
 
-export const baseOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(int64At(bytes, at + BASE_OFFSET_AT))
+export const baseOffsetAt = (bytes: Uint8Array, at: number): Offset =>
+  asOffset(int64At(bytes, at + BASE_OFFSET_FIELD_POS))
 
 /** The size of the whole batch, including its header. A corrupt batch may report less than `BATCH_HEADER_BYTES`. */
 export const batchBytesAt = (bytes: Uint8Array, at: number): number =>
-  int32At(bytes, at + BATCH_LENGTH_AT) + BATCH_LENGTH_OVERHEAD
+  int32At(bytes, at + BATCH_LENGTH_FIELD_POS) + BATCH_LENGTH_OVERHEAD
 
 export const leaderEpochAt = (bytes: Uint8Array, at: number): LeaderEpoch =>
-  asLeaderEpoch(int32At(bytes, at + LEADER_EPOCH_AT))
+  asLeaderEpoch(int32At(bytes, at + LEADER_EPOCH_FIELD_POS))
 
-export const magicAt = (bytes: Uint8Array, at: number): number => int8At(bytes, at + MAGIC_AT)
+export const magicAt = (bytes: Uint8Array, at: number): number => int8At(bytes, at + MAGIC_FIELD_POS)
 
 /** The batch's stored CRC as an unsigned integer, comparable with the result of `crc32c`. */
-export const crcAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + CRC_AT) >>> 0
+export const crcAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + CRC_FIELD_POS) >>> 0
 
-export const attributesAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + ATTRIBUTES_AT)
+export const attributesAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + ATTRIBUTES_FIELD_POS)
 
-export const codecIdAt = (bytes: Uint8Array, at: number): number => bytes[at + ATTRIBUTES_AT + 1]! & CODEC_MASK
+export const codecIdAt = (bytes: Uint8Array, at: number): number => bytes[at + ATTRIBUTES_FIELD_POS + 1]! & CODEC_MASK
 
 export const isTransactionalAt = (bytes: Uint8Array, at: number): boolean =>
   (attributesAt(bytes, at) & TRANSACTIONAL_BIT) !== 0
@@ -109,7 +110,8 @@ export const isControlAt = (bytes: Uint8Array, at: number): boolean => (attribut
 export const isLogAppendTimeAt = (bytes: Uint8Array, at: number): boolean =>
   (attributesAt(bytes, at) & TIMESTAMP_TYPE_BIT) !== 0
 
-export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + LAST_OFFSET_DELTA_AT)
+export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number =>
+  int32At(bytes, at + LAST_OFFSET_DELTA_FIELD_POS)
 
 /** The batch's last offset, inclusive. Compaction preserves it even if it removes the last record. */
 export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
@@ -119,30 +121,30 @@ export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
 export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(lastOffsetAt(bytes, at) + 1)
 
 /** The base timestamp in epoch milliseconds. If `DELETE_HORIZON_BIT` is set, this field holds the delete horizon instead. */
-export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + BASE_TIMESTAMP_AT)
+export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + BASE_TIMESTAMP_FIELD_POS)
 
 /**
  * The maximum timestamp in epoch milliseconds, or -1 if there is none. It is clamped to [-1, 2^53 − 1], because a copied batch may
  * hold any int64, while the journal, indexes and manifests support only that range.
  */
 export function maxTimestampAt(bytes: Uint8Array, at: number): number {
-  const ms = int64At(bytes, at + MAX_TIMESTAMP_AT)
+  const ms = int64At(bytes, at + MAX_TIMESTAMP_FIELD_POS)
   if (ms < NO_TIMESTAMP) return NO_TIMESTAMP
   return ms > Number.MAX_SAFE_INTEGER ? Number.MAX_SAFE_INTEGER : ms
 }
 
 /** The producer id, or -1 if the producer is not idempotent. It is rounded beyond ±2^53, which occurs only in copied batches. */
-export const producerIdAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + PRODUCER_ID_AT)
+export const producerIdAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + PRODUCER_ID_FIELD_POS)
 
 /** The exact producer id: a number if it is a safe integer, and a bigint otherwise. Each id thus has one representation as a map key. */
 export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigint {
   const producerId = producerIdAt(bytes, at)
-  return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_AT)
+  return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_FIELD_POS)
 }
 
-export const producerEpochAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + PRODUCER_EPOCH_AT)
+export const producerEpochAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + PRODUCER_EPOCH_FIELD_POS)
 
-export const baseSequenceAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + BASE_SEQUENCE_AT)
+export const baseSequenceAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + BASE_SEQUENCE_FIELD_POS)
 
 /** The sequence number of the batch's last record, or -1. Sequence numbers wrap from 2^31 − 1 to 0. */
 export const lastSequenceAt = (bytes: Uint8Array, at: number): number => {
@@ -155,12 +157,12 @@ export function incrementSequence(sequence: number, count: number): number {
   return (sequence + count) & 0x7fff_ffff
 }
 
-export const recordCountAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + RECORD_COUNT_AT)
+export const recordCountAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + RECORD_COUNT_FIELD_POS)
 
 /** Sets the base offset and leader epoch in place. Both lie outside the CRC, so it stays valid. */
 export function stampBatch(bytes: Uint8Array, at: number, baseOffset: Offset, leaderEpoch: LeaderEpoch): void {
-  putInt64(bytes, at + BASE_OFFSET_AT, baseOffset)
-  putInt32(bytes, at + LEADER_EPOCH_AT, leaderEpoch)
+  putInt64(bytes, at + BASE_OFFSET_FIELD_POS, baseOffset)
+  putInt32(bytes, at + LEADER_EPOCH_FIELD_POS, leaderEpoch)
 }
 
 /** The header fields that a log needs, extracted so that the batch is not parsed again. */
@@ -188,7 +190,7 @@ export function summarizeBatch(bytes: Uint8Array, at: number): BatchSummary {
  * Returns the size of the batch at `at`, or undefined if it is incomplete or its length field is invalid. Use it on bytes that may
  * end in the middle of a batch, such as a fetch response or the tail of a segment.
  */
-export function wholeBatchBytesAt(bytes: Uint8Array, at: number): number | undefined {
+export function completeBatchSizeAt(bytes: Uint8Array, at: number): number | undefined {
   if (at + BATCH_HEADER_BYTES > bytes.length) return undefined
   const length = batchBytesAt(bytes, at)
   return length < BATCH_HEADER_BYTES || at + length > bytes.length ? undefined : length
@@ -198,7 +200,7 @@ export function wholeBatchBytesAt(bytes: Uint8Array, at: number): number | undef
 export function* batchPositionsIn(bytes: Uint8Array): Generator<number, void, void> {
   let at = 0
   while (at < bytes.length) {
-    const length = wholeBatchBytesAt(bytes, at)
+    const length = completeBatchSizeAt(bytes, at)
     assert(length !== undefined, () => `no whole batch at byte ${at} of ${bytes.length}`)
     yield at
     at += length
@@ -207,7 +209,7 @@ export function* batchPositionsIn(bytes: Uint8Array): Generator<number, void, vo
 
 /** Returns a summary of each of the concatenated batches, which must be complete and already validated. */
 export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
-  if (wholeBatchBytesAt(bytes, 0) === bytes.length) return [summarizeBatch(bytes, 0)]
+  if (completeBatchSizeAt(bytes, 0) === bytes.length) return [summarizeBatch(bytes, 0)]
   const summaries: BatchSummary[] = []
   for (const at of batchPositionsIn(bytes)) summaries.push(summarizeBatch(bytes, at))
   return summaries
@@ -218,7 +220,7 @@ export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch:
   let summaries: BatchSummary[] | undefined
   let next = baseOffset
   for (let at = 0; at < bytes.length;) {
-    assert(wholeBatchBytesAt(bytes, at) !== undefined, 'no whole batch is to be stamped')
+    assert(completeBatchSizeAt(bytes, at) !== undefined, 'no whole batch is to be stamped')
     stampBatch(bytes, at, next, leaderEpoch)
     const summary = summarizeBatch(bytes, at)
     at += summary.bytes

@@ -88,19 +88,19 @@ export class BatchBuilder {
     const codec = options.codec ?? 'none'
     const head = this.#bytes.subarray(0, header.BATCH_HEADER_BYTES)
     const producer = options.producer
-    header.putInt64(head, header.BASE_OFFSET_AT, 0)
-    header.putInt32(head, header.LEADER_EPOCH_AT, -1)
-    head[header.MAGIC_AT] = header.MAGIC_V2
-    header.putInt16(head, header.ATTRIBUTES_AT, attributesOf(codec, options))
-    header.putInt32(head, header.LAST_OFFSET_DELTA_AT, this.#count - 1)
-    header.putInt64(head, header.BASE_TIMESTAMP_AT, this.#baseTimestampMs)
-    header.putInt64(head, header.MAX_TIMESTAMP_AT, this.#maxTimestampMs)
-    header.putInt64(head, header.PRODUCER_ID_AT, producer?.producerId ?? header.NO_PRODUCER_ID)
-    header.putInt16(head, header.PRODUCER_EPOCH_AT, producer?.producerEpoch ?? header.NO_PRODUCER_EPOCH)
-    header.putInt32(head, header.BASE_SEQUENCE_AT, producer?.baseSequence ?? header.NO_SEQUENCE)
-    header.putInt32(head, header.RECORD_COUNT_AT, this.#count)
+    header.putInt64(head, header.BASE_OFFSET_FIELD_POS, 0)
+    header.putInt32(head, header.LEADER_EPOCH_FIELD_POS, -1)
+    head[header.MAGIC_FIELD_POS] = header.MAGIC_V2
+    header.putInt16(head, header.ATTRIBUTES_FIELD_POS, attributesOf(codec, options))
+    header.putInt32(head, header.LAST_OFFSET_DELTA_FIELD_POS, this.#count - 1)
+    header.putInt64(head, header.BASE_TIMESTAMP_FIELD_POS, this.#baseTimestampMs)
+    header.putInt64(head, header.MAX_TIMESTAMP_FIELD_POS, this.#maxTimestampMs)
+    header.putInt64(head, header.PRODUCER_ID_FIELD_POS, producer?.producerId ?? header.NO_PRODUCER_ID)
+    header.putInt16(head, header.PRODUCER_EPOCH_FIELD_POS, producer?.producerEpoch ?? header.NO_PRODUCER_EPOCH)
+    header.putInt32(head, header.BASE_SEQUENCE_FIELD_POS, producer?.baseSequence ?? header.NO_SEQUENCE)
+    header.putInt32(head, header.RECORD_COUNT_FIELD_POS, this.#count)
     const payload = this.#bytes.subarray(header.BATCH_HEADER_BYTES, this.#end)
-    return sealBatch(head, compress(codec, payload, options.level))
+    return assembleBatchWithCrc(head, compress(codec, payload, options.level))
   }
 
   #bodyBytes(record: NewRecord): number {
@@ -129,12 +129,12 @@ export function buildBatch(records: readonly NewRecord[], options: BatchOptions 
 }
 
 /** Concatenates a header and a payload into a new batch, and sets its length and CRC. */
-export function sealBatch(head: Uint8Array, payload: Uint8Array): Uint8Array {
+export function assembleBatchWithCrc(head: Uint8Array, payload: Uint8Array): Uint8Array {
   const batch = new Uint8Array(header.BATCH_HEADER_BYTES + payload.length)
   batch.set(head)
   batch.set(payload, header.BATCH_HEADER_BYTES)
-  header.putInt32(batch, header.BATCH_LENGTH_AT, batch.length - header.BATCH_LENGTH_OVERHEAD)
-  header.putInt32(batch, header.CRC_AT, crc32c(batch.subarray(header.ATTRIBUTES_AT)))
+  header.putInt32(batch, header.BATCH_LENGTH_FIELD_POS, batch.length - header.BATCH_LENGTH_OVERHEAD)
+  header.putInt32(batch, header.CRC_FIELD_POS, crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)))
   return batch
 }
 

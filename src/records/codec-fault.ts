@@ -20,4 +20,4 @@ export function outputTooLargeFault(maxBytes: number): CodecFault {
 }
 
 /** `lenient` also accepts the format violations that Kafka's reader ignores. */
-export type Strictness = 'strict' | 'lenient'
+export type DecompressionStrictness = 'strict' | 'lenient'

@@ -7,7 +7,7 @@ import { createZstdDecompress, gzipSync, zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { CODECS, codecId, codecOf, compress, decompress, type Codec } from './codecs.ts'
-import { StreamDecoder, type StreamFormat } from './stream-decoder.ts'
+import { ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const snappyjs: { compress(input: Uint8Array): Uint8Array; uncompress(input: Uint8Array): Uint8Array } = createRequire(
@@ -307,9 +307,9 @@ test('a zlib handle with an unexpected shape is not used', () => {
   assertHandleIsUnused(() => Object.assign(createZstdDecompress(), { _writeState: undefined }))
 })
 
-function assertHandleIsUnused(create: StreamFormat['create']): void {
+function assertHandleIsUnused(create: ZlibStreamFormat['create']): void {
   const decodeFirst = () => ({ buffer: Buffer.from('public'), consumed: 3 })
-  const decoder = new StreamDecoder({ create, finish: 0, decodeFirst }, MAX)
+  const decoder = new ConcatenatedStreamDecoder({ create, finish: 0, decodeFirst }, MAX)
   assert.equal(decoder.decode(new Uint8Array(5), 2), 5)
   assert.deepEqual(decoder.output(), Buffer.from('public'))
   decoder.close()

@@ -14,10 +14,10 @@ import {
   zstdDecompressSync,
 } from 'node:zlib'
 import { assert, unreachable } from '../base/assert.ts'
-import { CodecFault, corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
+import { CodecFault, corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
-import { type DecodedStream, StreamDecoder, type StreamFormat } from './stream-decoder.ts'
+import { type DecodedStream, ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
@@ -51,13 +51,13 @@ const smallChunkOptions = (input: Uint8Array, maxBytes: number) => ({
   chunkSize: OUTPUT_CHUNK_BYTES_MIN,
 })
 
-const DEFLATE_STREAMS: StreamFormat = {
+const DEFLATE_STREAMS: ZlibStreamFormat = {
   create: createInflateRaw,
   finish: constants.Z_FINISH,
   decodeFirst: (input, maxBytes) => inflated(inflateRawSync(input, smallChunkOptions(input, maxBytes))),
 }
 
-const ZSTD_FRAMES: StreamFormat = {
+const ZSTD_FRAMES: ZlibStreamFormat = {
   create: createZstdDecompress,
   finish: constants.ZSTD_e_end,
   decodeFirst: (input, maxBytes) => inflated(zstdDecompressSync(input, smallChunkOptions(input, maxBytes))),
@@ -75,7 +75,7 @@ export function decompress(
   codec: Codec,
   bytes: Uint8Array,
   maxBytes: number,
-  strictness: Strictness = 'strict',
+  strictness: DecompressionStrictness = 'strict',
 ): DecompressResult {
   try {
     return { kind: 'ok', bytes: decompressed(codec, bytes, maxBytes, strictness) }
@@ -85,7 +85,7 @@ export function decompress(
 }
 
 /** Decompresses strictly, then retries leniently, to accept everything that Kafka's reader does. */
-export function decompressAsKafka(codec: Codec, bytes: Uint8Array, maxBytes: number): DecompressResult {
+export function decompressWithLenientFallback(codec: Codec, bytes: Uint8Array, maxBytes: number): DecompressResult {
   const strict = decompress(codec, bytes, maxBytes)
   return strict.kind === 'corrupt' ? decompress(codec, bytes, maxBytes, 'lenient') : strict
 }
@@ -110,7 +110,12 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
   }
 }
 
-function decompressed(codec: Codec, bytes: Uint8Array, maxBytes: number, strictness: Strictness): Uint8Array {
+function decompressed(
+  codec: Codec,
+  bytes: Uint8Array,
+  maxBytes: number,
+  strictness: DecompressionStrictness,
+): Uint8Array {
   switch (codec) {
     case 'none':
       if (bytes.length > maxBytes) throw new CodecFault('too-large', `more than ${maxBytes} bytes`)
@@ -138,7 +143,7 @@ function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
 /** Decompresses gzip like Java, ignoring any bytes after the last member. Node ignores them only if they begin with a zero. */
 function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (!isGzipMemberAt(bytes, 0)) throw corruptDataFault('gzip: the data contains no gzip stream')
-  const decoder = new StreamDecoder(DEFLATE_STREAMS, maxBytes)
+  const decoder = new ConcatenatedStreamDecoder(DEFLATE_STREAMS, maxBytes)
   try {
     for (let at = 0; isGzipMemberAt(bytes, at); at += GZIP_TRAILER_BYTES) {
       const from = decoder.length
@@ -176,7 +181,7 @@ function wholeZstd(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (consumed === 0) throw corruptDataFault('zstd: the data contains no frame')
   if (buffer.length > maxBytes) throw outputTooLargeFault(maxBytes)
   if (consumed === bytes.length) return buffer
-  const decoder = new StreamDecoder(ZSTD_FRAMES, maxBytes - buffer.length)
+  const decoder = new ConcatenatedStreamDecoder(ZSTD_FRAMES, maxBytes - buffer.length)
   try {
     for (let at = consumed; at < bytes.length;) {
       const end = decoder.decode(bytes, at)

@@ -7,25 +7,25 @@ import fc from 'fast-check'
 import * as header from './batch-header.ts'
 import {
   copiedBatchesProblem,
-  hasWideTimestamps,
-  uncopyableProblem,
+  hasTimestampsBeyondSafeRange,
+  copiedBatchHeaderProblem,
   withClampedMaxTimestamp,
 } from './copied-batches.ts'
 import { filterBatch } from './filter.ts'
 import { BadBatchError, recordsOf } from './read.ts'
 import {
   BOUNDARY_VALUES,
-  BOUNDARY_BATCH_CHOICES,
-  type ForeignBatch,
-  foreignBatch,
+  BOUNDARY_BATCH_INPUT_LENGTH,
+  type UncheckedBatchSpec,
+  buildUncheckedBatch,
   NANOSECOND_TIMESTAMP,
-  nearestSafe,
+  clampToSafeInteger,
   boundaryValueBatch,
 } from './testing/boundary-values.ts'
 
 const SEEDED = { seed: 53, numRuns: process.env['EXHAUSTIVE_TESTS'] === undefined ? 300 : 20_000 }
 const boundaryValue = fc.constantFrom(...BOUNDARY_VALUES)
-const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch)
 const RECORD = { timestamp: 5n, key: 0, valueBytes: 1 }
 
 const readBack = (batch: Uint8Array) =>
@@ -37,17 +37,17 @@ const readBack = (batch: Uint8Array) =>
 
 test('records keep their exact timestamps and their places in the batch, also through compaction', () => {
   const property = fc.property(oddBatches, fc.nat(3), boundaryValue, (given, removed, horizon) => {
-    const batch = foreignBatch(given)
+    const batch = buildUncheckedBatch(given)
     const isAppendTime = header.isLogAppendTimeAt(batch, 0)
     const expected = given.records.map(({ timestamp, valueBytes }, offset) => ({
       offset,
-      timestamp: isAppendTime ? header.bigInt64At(batch, header.MAX_TIMESTAMP_AT) : timestamp,
+      timestamp: isAppendTime ? header.bigInt64At(batch, header.MAX_TIMESTAMP_FIELD_POS) : timestamp,
       valueBytes: Math.max(valueBytes, -1),
     }))
     assert.equal(copiedBatchesProblem(batch, 0), undefined)
     assert.deepEqual(readBack(batch), expected)
     const isKept = ({ offset }: { readonly offset: number }): boolean => offset !== removed
-    const left = filterBatch(batch, 0, isKept, nearestSafe(horizon)).batch
+    const left = filterBatch(batch, 0, isKept, clampToSafeInteger(horizon)).batch
     assert.deepEqual(left === undefined ? [] : readBack(left), expected.filter(isKept))
   })
   fc.assert(property, SEEDED)
@@ -55,19 +55,19 @@ test('records keep their exact timestamps and their places in the batch, also th
 
 test('a maximum timestamp is clamped to what storage can hold, and no other field changes', () => {
   const property = fc.property(oddBatches, boundaryValue, (given, maxTimestamp) => {
-    const batch = foreignBatch({ ...given, maxTimestamp })
-    const clamped = Math.max(-1, nearestSafe(maxTimestamp))
+    const batch = buildUncheckedBatch({ ...given, maxTimestamp })
+    const clamped = Math.max(-1, clampToSafeInteger(maxTimestamp))
     assert.equal(header.maxTimestampAt(batch, 0), clamped)
-    const expected = foreignBatch({ ...given, maxTimestamp: BigInt(clamped) })
+    const expected = buildUncheckedBatch({ ...given, maxTimestamp: BigInt(clamped) })
     assert.deepEqual(withClampedMaxTimestamp(batch), expected)
-    assert.equal(header.bigInt64At(batch, header.MAX_TIMESTAMP_AT), maxTimestamp)
+    assert.equal(header.bigInt64At(batch, header.MAX_TIMESTAMP_FIELD_POS), maxTimestamp)
   })
   fc.assert(property, SEEDED)
 })
 
 test('a batch that no log can hold is rejected, and the error shows its exact values', () => {
   const transactional = header.TRANSACTIONAL_BIT
-  const cases: readonly (readonly [Partial<ForeignBatch>, RegExp])[] = [
+  const cases: readonly (readonly [Partial<UncheckedBatchSpec>, RegExp])[] = [
     [{ baseOffset: 2n ** 63n - 1n }, /offset 9223372036854775807 lies outside/],
     [{ baseOffset: 2n ** 52n }, /lies outside/],
     [{ baseOffset: -1n }, /lies outside/],
@@ -79,29 +79,32 @@ test('a batch that no log can hold is rejected, and the error shows its exact va
     [{ attributes: header.CONTROL_BIT, producerId: 1n }, /nor its marker/],
   ]
   for (const [fields, reason] of cases) {
-    assert.match(uncopyableProblem(foreignBatch({ records: [RECORD], ...fields }), 0) ?? '', reason)
+    assert.match(copiedBatchHeaderProblem(buildUncheckedBatch({ records: [RECORD], ...fields }), 0) ?? '', reason)
   }
-  const last = foreignBatch({ records: [RECORD], baseOffset: 2n ** 52n - 1n })
-  assert.equal(uncopyableProblem(last, 0), undefined)
+  const last = buildUncheckedBatch({ records: [RECORD], baseOffset: 2n ** 52n - 1n })
+  assert.equal(copiedBatchHeaderProblem(last, 0), undefined)
 })
 
 test('a record is never read at a rounded offset', () => {
-  const batch = foreignBatch({ records: [RECORD], baseOffset: 2n ** 53n + 1n })
+  const batch = buildUncheckedBatch({ records: [RECORD], baseOffset: 2n ** 53n + 1n })
   assert.throws(() => readBack(batch), BadBatchError)
 })
 
 test('a wide timestamp is found in any record of a compressed batch', () => {
-  const ordinary = foreignBatch({ records: [RECORD, RECORD] })
+  const ordinary = buildUncheckedBatch({ records: [RECORD, RECORD] })
   const records = [RECORD, { ...RECORD, timestamp: -NANOSECOND_TIMESTAMP }]
-  assert.equal(hasWideTimestamps(ordinary), false)
-  assert.equal(hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])), true)
+  assert.equal(hasTimestampsBeyondSafeRange(ordinary), false)
+  assert.equal(
+    hasTimestampsBeyondSafeRange(Buffer.concat([ordinary, buildUncheckedBatch({ records, codec: 'lz4' })])),
+    true,
+  )
 })
 
 test('records in a batch with gaps get ascending offsets despite bad deltas, and keep them through compaction', () => {
   const deltas = fc.array(fc.integer({ min: -2, max: 9 }), { minLength: 1, maxLength: 5 })
   const property = fc.property(deltas, fc.integer({ min: 4, max: 7 }), fc.nat(7), (given, lastOffsetDelta, removed) => {
     const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))
-    const batch = foreignBatch({ records, lastOffsetDelta })
+    const batch = buildUncheckedBatch({ records, lastOffsetDelta })
     const offsetsOf = (bytes: Uint8Array): number[] => readBack(bytes).map(({ offset }) => offset)
     const isAscending = (offsets: readonly number[]): boolean =>
       offsets.every((offset, i) => offset > (offsets[i - 1] ?? -1) && offset <= lastOffsetDelta)

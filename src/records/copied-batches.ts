@@ -5,8 +5,8 @@ import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
 import { isTransactionalOrControlAt, markerAt } from './markers.ts'
-import { BadBatchError, payloadCursor } from './read.ts'
-import { putCrc } from './rewrite.ts'
+import { BadBatchError, openRecordCursor } from './read.ts'
+import { updateBatchCrc } from './rewrite.ts'
 import { isTimestampBeyondSafeRange } from './timestamps.ts'
 
 /** The highest offset that a copied log may reach. The other half of the safe integer range is left for records produced later. */
@@ -17,16 +17,16 @@ export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | 
   let next = from
   let at = 0
   while (at < bytes.length) {
-    const length = header.wholeBatchBytesAt(bytes, at)
+    const length = header.completeBatchSizeAt(bytes, at)
     if (length === undefined || header.magicAt(bytes, at) !== header.MAGIC_V2) {
       return `there is no whole batch for offset ${next}`
     }
     if (header.baseOffsetAt(bytes, at) !== next) {
       return `a batch does not begin at offset ${next}, where the one before it ends`
     }
-    const crc = crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length))
+    const crc = crc32c(bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, at + length))
     if (crc !== header.crcAt(bytes, at)) return `the batch at offset ${next} has a wrong CRC`
-    const problem = uncopyableProblem(bytes, at)
+    const problem = copiedBatchHeaderProblem(bytes, at)
     if (problem !== undefined) return problem
     next = header.nextOffsetAt(bytes, at)
     at += length
@@ -35,10 +35,10 @@ export function copiedBatchesProblem(bytes: Uint8Array, from: number): string | 
 }
 
 /** Returns an error message if the v2 batch at `at` has header values that Chronik cannot store. */
-export function uncopyableProblem(bytes: Uint8Array, at: number): string | undefined {
+export function copiedBatchHeaderProblem(bytes: Uint8Array, at: number): string | undefined {
   const fault = headerFault(bytes, at) ?? transactionFault(bytes, at)
   if (fault === undefined) return undefined
-  return `the batch at offset ${header.bigInt64At(bytes, at + header.BASE_OFFSET_AT)} ${fault}`
+  return `the batch at offset ${header.bigInt64At(bytes, at + header.BASE_OFFSET_FIELD_POS)} ${fault}`
 }
 
 function headerFault(bytes: Uint8Array, at: number): string | undefined {
@@ -77,20 +77,20 @@ export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   let result = batches
   for (const at of header.batchPositionsIn(batches)) {
     const clamped = header.maxTimestampAt(batches, at)
-    if (clamped === header.int64At(batches, at + header.MAX_TIMESTAMP_AT)) continue
+    if (clamped === header.int64At(batches, at + header.MAX_TIMESTAMP_FIELD_POS)) continue
     if (result === batches) result = new Uint8Array(batches)
-    header.putInt64(result, at + header.MAX_TIMESTAMP_AT, clamped)
-    putCrc(result, at)
+    header.putInt64(result, at + header.MAX_TIMESTAMP_FIELD_POS, clamped)
+    updateBatchCrc(result, at)
   }
   return result
 }
 
 /** Whether any record in the batches needs `Level.WIDE_TIMESTAMPS`. This decompresses the batches. */
-export function hasWideTimestamps(batches: Uint8Array): boolean {
+export function hasTimestampsBeyondSafeRange(batches: Uint8Array): boolean {
   for (const at of header.batchPositionsIn(batches)) {
     const baseMs = header.baseTimestampAt(batches, at)
     try {
-      const cursor = payloadCursor(batches, at, STORED_UNCOMPRESSED_BYTES_MAX)
+      const cursor = openRecordCursor(batches, at, STORED_UNCOMPRESSED_BYTES_MAX)
       while (cursor.next()) if (isTimestampBeyondSafeRange(baseMs, cursor.timestampDelta)) return true
     } catch (error) {
       // Ignore a malformed batch: no feature level can read it, so it does not require a higher one.

@@ -27,7 +27,7 @@ export function copyLiteral(source: Uint8Array, from: number, out: Uint8Array, t
 }
 
 /** Whether the four bytes at `a` and at `b` are the same. */
-export function sameWord(bytes: Uint8Array, a: number, b: number): boolean {
+export function fourBytesEqual(bytes: Uint8Array, a: number, b: number): boolean {
   return (
     bytes[a] === bytes[b] &&
     bytes[a + 1] === bytes[b + 1] &&

@@ -6,25 +6,25 @@ import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import {
-  ATTRIBUTES_AT,
-  BASE_SEQUENCE_AT,
-  BASE_TIMESTAMP_AT,
+  ATTRIBUTES_FIELD_POS,
+  BASE_SEQUENCE_FIELD_POS,
+  BASE_TIMESTAMP_FIELD_POS,
   BATCH_HEADER_BYTES,
-  BATCH_LENGTH_AT,
+  BATCH_LENGTH_FIELD_POS,
   BATCH_LENGTH_OVERHEAD,
-  CRC_AT,
-  LAST_OFFSET_DELTA_AT,
-  MAGIC_AT,
+  CRC_FIELD_POS,
+  LAST_OFFSET_DELTA_FIELD_POS,
+  MAGIC_FIELD_POS,
   MAGIC_V2,
-  MAX_TIMESTAMP_AT,
+  MAX_TIMESTAMP_FIELD_POS,
   NO_PRODUCER_EPOCH,
   NO_PRODUCER_ID,
   NO_SEQUENCE,
   NO_TIMESTAMP,
   producerIdAt,
   recordCountAt,
-  PRODUCER_EPOCH_AT,
-  PRODUCER_ID_AT,
+  PRODUCER_EPOCH_FIELD_POS,
+  PRODUCER_ID_FIELD_POS,
   putInt16,
   putInt32,
   putInt64,
@@ -38,15 +38,15 @@ export const FILLER_OFFSETS_MAX = 0x7fff_ffff
 export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch): Uint8Array {
   assert(last >= base && last - base < FILLER_OFFSETS_MAX, () => `a filler from ${base} to ${last}`)
   const bytes = new Uint8Array(BATCH_HEADER_BYTES)
-  putInt32(bytes, BATCH_LENGTH_AT, BATCH_HEADER_BYTES - BATCH_LENGTH_OVERHEAD)
-  bytes[MAGIC_AT] = MAGIC_V2
-  putInt32(bytes, LAST_OFFSET_DELTA_AT, last - base)
-  putInt64(bytes, BASE_TIMESTAMP_AT, NO_TIMESTAMP)
-  putInt64(bytes, MAX_TIMESTAMP_AT, NO_TIMESTAMP)
-  putInt64(bytes, PRODUCER_ID_AT, NO_PRODUCER_ID)
-  putInt16(bytes, PRODUCER_EPOCH_AT, NO_PRODUCER_EPOCH)
-  putInt32(bytes, BASE_SEQUENCE_AT, NO_SEQUENCE)
-  putInt32(bytes, CRC_AT, crc32c(bytes.subarray(ATTRIBUTES_AT)))
+  putInt32(bytes, BATCH_LENGTH_FIELD_POS, BATCH_HEADER_BYTES - BATCH_LENGTH_OVERHEAD)
+  bytes[MAGIC_FIELD_POS] = MAGIC_V2
+  putInt32(bytes, LAST_OFFSET_DELTA_FIELD_POS, last - base)
+  putInt64(bytes, BASE_TIMESTAMP_FIELD_POS, NO_TIMESTAMP)
+  putInt64(bytes, MAX_TIMESTAMP_FIELD_POS, NO_TIMESTAMP)
+  putInt64(bytes, PRODUCER_ID_FIELD_POS, NO_PRODUCER_ID)
+  putInt16(bytes, PRODUCER_EPOCH_FIELD_POS, NO_PRODUCER_EPOCH)
+  putInt32(bytes, BASE_SEQUENCE_FIELD_POS, NO_SEQUENCE)
+  putInt32(bytes, CRC_FIELD_POS, crc32c(bytes.subarray(ATTRIBUTES_FIELD_POS)))
   stampBatch(bytes, 0, base, epoch)
   return bytes
 }

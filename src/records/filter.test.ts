@@ -30,7 +30,7 @@ const plain = (bytes: Uint8Array | null): number[] | null => (bytes === null ? n
 const plainRecord = (one: LogRecord) => ({ ...one, key: plain(one.key), value: plain(one.value) })
 
 const crcIsRight = (batch: Uint8Array): boolean =>
-  crc32c(batch.subarray(header.ATTRIBUTES_AT)) === header.crcAt(batch, 0)
+  crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) === header.crcAt(batch, 0)
 
 test('any subset of records that is kept is unchanged', () => {
   fc.assert(
@@ -92,7 +92,7 @@ test('a LogAppendTime batch keeps its timestamp', () => {
 
 test('a batch that is damaged is not filtered', () => {
   const batch = batchOf([{ key: Buffer.from('key'), value: null, timestampMs: 5 }])
-  for (const at of [header.RECORD_COUNT_AT + 3, header.BATCH_HEADER_BYTES, header.MAGIC_AT]) {
+  for (const at of [header.RECORD_COUNT_FIELD_POS + 3, header.BATCH_HEADER_BYTES, header.MAGIC_FIELD_POS]) {
     const bad = batch.slice()
     bad[at]! ^= 4
     assert.throws(() => filterBatch(bad, 0, () => true), BadBatchError)

@@ -5,14 +5,14 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
-import { sealBatch } from './build.ts'
+import { assembleBatchWithCrc } from './build.ts'
 import { codecOf, compress, STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
-import { BadBatchError, correctedOffsetDelta, payloadCursor } from './read.ts'
+import { BadBatchError, correctedOffsetDelta, openRecordCursor } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 import { endOfVarint, putVarint, varintBytes, encodeBigIntVarlong } from './varint.ts'
 
-export interface FilterRecord {
+export interface CompactionCandidateRecord {
   readonly offset: Offset
   /** Milliseconds since 1970. In a LogAppendTime batch, it is the broker's append time. */
   readonly timestampMs: number
@@ -46,11 +46,11 @@ export function deleteHorizonAt(bytes: Uint8Array, at: number): number | undefin
 export function filterBatch(
   bytes: Uint8Array,
   at: number,
-  keep: (record: FilterRecord) => boolean,
+  keep: (record: CompactionCandidateRecord) => boolean,
   deleteHorizonMs?: number,
 ): FilterBatchResult {
   const whole = bytes.subarray(at, at + header.batchBytesAt(bytes, at))
-  const cursor = payloadCursor(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
+  const cursor = openRecordCursor(bytes, at, STORED_UNCOMPRESSED_BYTES_MAX)
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
   const appendTimeMs = appendTimeAt(bytes, at)
@@ -82,11 +82,11 @@ export function filterBatch(
     return { batch: records === 0 ? undefined : whole, records, kept: records, tombstones }
   if (kept.length === 0) return { batch: undefined, records, kept: 0, tombstones }
   const head = headOf(bytes, at)
-  header.putInt32(head, header.RECORD_COUNT_AT, kept.length)
-  if (appendTimeMs === undefined) header.putInt64(head, header.MAX_TIMESTAMP_AT, maxTimestampMs)
+  header.putInt32(head, header.RECORD_COUNT_FIELD_POS, kept.length)
+  if (appendTimeMs === undefined) header.putInt64(head, header.MAX_TIMESTAMP_FIELD_POS, maxTimestampMs)
   const stored = horizonMs === undefined ? kept : rebased(head, kept, horizonMs)
   const codec = codecOf(header.codecIdAt(bytes, at)) ?? 'none'
-  const batch = sealBatch(head, compress(codec, Buffer.concat(stored)))
+  const batch = assembleBatchWithCrc(head, compress(codec, Buffer.concat(stored)))
   return { batch, records, kept: kept.length, tombstones }
 }
 
@@ -94,7 +94,7 @@ export function filterBatch(
 export function markerWithDeleteHorizon(bytes: Uint8Array, at: number, horizonMs: number): Uint8Array {
   const head = headOf(bytes, at)
   const record = bytes.subarray(at + head.length, at + header.batchBytesAt(bytes, at))
-  return sealBatch(head, Buffer.concat(rebased(head, [record], horizonMs)))
+  return assembleBatchWithCrc(head, Buffer.concat(rebased(head, [record], horizonMs)))
 }
 
 /** Copies the batch header. This avoids `slice`, which returns a view instead of a copy for a Buffer. */
@@ -110,9 +110,9 @@ function rebased(head: Uint8Array, records: readonly Uint8Array[], horizonMs: nu
     const delta = exactTimestamp(cursor, head, 0) - BigInt(horizonMs)
     return withTimestampDelta(record, BigInt.asIntN(64, delta))
   })
-  header.putInt64(head, header.BASE_TIMESTAMP_AT, horizonMs)
+  header.putInt64(head, header.BASE_TIMESTAMP_FIELD_POS, horizonMs)
   const attributes = header.attributesAt(head, 0) | header.DELETE_HORIZON_BIT
-  header.putInt16(head, header.ATTRIBUTES_AT, attributes)
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, attributes)
   return moved
 }
 
@@ -144,7 +144,7 @@ function withVarint(record: Uint8Array, at: number, value: bigint): Uint8Array {
 /** Returns the batch at `at` without its records. Its offsets, epoch, producer and sequence are kept. */
 export function emptiedBatch(bytes: Uint8Array, at: number): Uint8Array {
   const head = headOf(bytes, at)
-  header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~header.CODEC_MASK)
-  header.putInt32(head, header.RECORD_COUNT_AT, 0)
-  return sealBatch(head, new Uint8Array(0))
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, header.attributesAt(head, 0) & ~header.CODEC_MASK)
+  header.putInt32(head, header.RECORD_COUNT_FIELD_POS, 0)
+  return assembleBatchWithCrc(head, new Uint8Array(0))
 }

@@ -7,8 +7,8 @@ import { test } from 'node:test'
 import { buildBatch, type NewRecord } from './build.ts'
 import { CODECS, type Codec } from './codecs.ts'
 import { recordsOf } from './read.ts'
-import { recompressed } from './testing/recompressed.ts'
-import { validateProduced } from './validate.ts'
+import { copyBatchWithCodec } from './testing/recompressed.ts'
+import { validateProducedBatch } from './validate.ts'
 
 const JAVA: Record<Codec, string> = createRequire(import.meta.url)('./fixtures/java-batches.json')
 const java = (codec: Codec): Uint8Array => new Uint8Array(Buffer.from(JAVA[codec], 'hex'))
@@ -42,7 +42,7 @@ test('an uncompressed batch comes out as from Java, byte for byte', () => {
 for (const codec of CODECS) {
   test(`Java's ${codec} batch is valid and reads the same`, () => {
     const batch = java(codec)
-    const result = validateProduced(batch, {
+    const result = validateProducedBatch(batch, {
       nowMs: 1_700_000_000_000,
       timestampType: 'CreateTime',
       timestampBeforeMaxMs: Infinity,
@@ -60,6 +60,9 @@ for (const codec of CODECS) {
 
   test(`Java's ${codec} batch equals ours once it is decompressed`, () => {
     const transactional = codec === 'lz4'
-    assert.deepEqual(recompressed(java(codec), 0, 'none'), buildBatch(RECORDS, { producer: PRODUCER, transactional }))
+    assert.deepEqual(
+      copyBatchWithCodec(java(codec), 0, 'none'),
+      buildBatch(RECORDS, { producer: PRODUCER, transactional }),
+    )
   })
 }

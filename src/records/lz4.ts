@@ -2,8 +2,8 @@
 // read it. The format follows lz4_Frame_format.md and lz4_Block_format.md. Chronik has its own decoder so that it can limit the
 // output size and handle malicious input safely.
 
-import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
-import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
+import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
+import { copyLiteral, copyMatch, hashWord, fourBytesEqual } from './copy-match.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
@@ -38,7 +38,11 @@ interface Frame {
  * Decompresses one LZ4 frame, or throws CodecFault. Lenient mode ignores the content size, the content checksum and trailing bytes,
  * like Kafka's reader.
  */
-export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
+export function lz4Decompress(
+  bytes: Uint8Array,
+  maxBytes: number,
+  strictness: DecompressionStrictness = 'strict',
+): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
   if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw outputTooLargeFault(maxBytes)
@@ -222,7 +226,7 @@ function encodeBlock(source: Uint8Array, from: number, to: number, out: Uint8Arr
     const hash = hashWord(source, position, HASH_BITS)
     const candidate = table[hash]! - 1
     table[hash] = position + 1
-    if (candidate < from || !sameWord(source, candidate, position)) {
+    if (candidate < from || !fourBytesEqual(source, candidate, position)) {
       position += misses++ >>> 6
       continue
     }

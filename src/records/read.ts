@@ -3,7 +3,12 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
-import { codecOf, decompressAsKafka, STORED_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
+import {
+  codecOf,
+  decompressWithLenientFallback,
+  STORED_UNCOMPRESSED_BYTES_MAX,
+  UNCOMPRESSED_BYTES_MAX,
+} from './codecs.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 
@@ -73,9 +78,9 @@ function* readRecords(
   const baseOffset = header.baseOffsetAt(bytes, at)
   const baseTimestampMs = header.baseTimestampAt(bytes, at)
   const appendTimeMs = appendTimeAt(bytes, at)
-  const cursor = payloadCursor(bytes, at, maxBytes)
+  const cursor = openRecordCursor(bytes, at, maxBytes)
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(header.nextOffsetAt(bytes, at))) {
-    const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_AT)
+    const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_FIELD_POS)
     throw new BadBatchError(`the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`)
   }
   let count = 0
@@ -123,7 +128,7 @@ export function correctedOffsetDelta(
 
 function withExactTimestamp(record: LogRecord, cursor: RecordCursor, bytes: Uint8Array, at: number): LogRecord {
   const exact = header.isLogAppendTimeAt(bytes, at)
-    ? header.bigInt64At(bytes, at + header.MAX_TIMESTAMP_AT)
+    ? header.bigInt64At(bytes, at + header.MAX_TIMESTAMP_FIELD_POS)
     : exactTimestamp(cursor, bytes, at)
   return exact === BigInt(record.timestampMs) ? record : { ...record, exactTimestamp: exact }
 }
@@ -136,8 +141,8 @@ export function* dataRecordsIn(bytes: Uint8Array): Generator<LogRecord, void, vo
 }
 
 /** A cursor over the batch's records, decompressed if need be. Throws BadBatchError. */
-export function payloadCursor(bytes: Uint8Array, at: number, maxBytes: number): RecordCursor {
-  const length = header.wholeBatchBytesAt(bytes, at)
+export function openRecordCursor(bytes: Uint8Array, at: number, maxBytes: number): RecordCursor {
+  const length = header.completeBatchSizeAt(bytes, at)
   if (length === undefined || header.magicAt(bytes, at) !== header.MAGIC_V2) {
     throw new BadBatchError(`there is no complete v2 record batch at byte ${at}`)
   }
@@ -146,7 +151,7 @@ export function payloadCursor(bytes: Uint8Array, at: number, maxBytes: number): 
     throw new BadBatchError(`the batch has the unknown compression codec ${header.codecIdAt(bytes, at)}`)
   const from = at + header.BATCH_HEADER_BYTES
   if (codec === 'none') return new RecordCursor(bytes, from, at + length, 'lenient')
-  const payload = decompressAsKafka(codec, bytes.subarray(from, at + length), maxBytes)
+  const payload = decompressWithLenientFallback(codec, bytes.subarray(from, at + length), maxBytes)
   if (payload.kind !== 'ok') throw new BadBatchError(payload.message)
   return new RecordCursor(payload.bytes, 0, payload.bytes.length, 'lenient')
 }

@@ -2,7 +2,7 @@
 // the record layout, which is Kafka's `DefaultRecord` (KIP-98). In strict mode, a null must have length -1 rather than any negative
 // length, and a varint must fit its type.
 
-import type { Strictness } from './codec-fault.ts'
+import type { DecompressionStrictness } from './codec-fault.ts'
 
 /** The maximum size of a record's varints and attributes byte, if no varint is longer than two bytes. */
 const SHORT_BYTES_MAX = 12
@@ -33,7 +33,7 @@ export class RecordCursor {
   #wideDelta = 0n
 
   /** Creates a cursor over the records in `bytes[from, to)`. */
-  constructor(bytes: Uint8Array, from: number, to: number, strictness: Strictness = 'strict') {
+  constructor(bytes: Uint8Array, from: number, to: number, strictness: DecompressionStrictness = 'strict') {
     this.#isLenient = strictness === 'lenient'
     this.bytes = bytes
     this.at = from

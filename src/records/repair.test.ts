@@ -6,14 +6,14 @@ import { join as joinPath } from 'node:path'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import * as header from './batch-header.ts'
-import { buildBatch, sealBatch } from './build.ts'
+import { buildBatch, assembleBatchWithCrc } from './build.ts'
 import { type Codec, CODECS, compress } from './codecs.ts'
 import { filterBatch } from './filter.ts'
-import { payloadCursor, recordsOf, recordsWithoutHeaders } from './read.ts'
+import { openRecordCursor, recordsOf, recordsWithoutHeaders } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { validateOrRepairBatch } from './repair.ts'
 import { exactTimestamp } from './timestamps.ts'
-import { validateProduced, type ValidationRules } from './validate.ts'
+import { validateProducedBatch, type ValidationRules } from './validate.ts'
 import { encodeBigIntVarlong } from './varint.ts'
 import { xxhash32 } from './xxhash32.ts'
 
@@ -41,7 +41,7 @@ const PAYLOAD = PLAIN.subarray(header.BATCH_HEADER_BYTES)
 function batchOf(codec: Codec, payload: Uint8Array, change?: (head: Buffer) => void): Uint8Array {
   const head = Buffer.from(buildBatch(RECORDS, { codec }).subarray(0, header.BATCH_HEADER_BYTES))
   change?.(head)
-  return sealBatch(head, payload)
+  return assembleBatchWithCrc(head, payload)
 }
 
 const withHead = (change: (head: Buffer) => void): Uint8Array => batchOf('none', PAYLOAD, change)
@@ -63,13 +63,13 @@ test('a malformed batch that Kafka accepts is stored as a well-formed batch with
   const skippable = [0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7]
   const sent: Record<string, Uint8Array> = {
     padding: join(PLAIN, [0, 0, 0]),
-    'delete horizon': withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_AT)),
-    'LogAppendTime bit': withHead((head) => head.writeInt16BE(0x08, header.ATTRIBUTES_AT)),
-    'maximum timestamp': withHead((head) => head.writeInt32BE(2 ** 31 - 1, header.MAX_TIMESTAMP_AT)),
-    'producer id -2': withHead((head) => head.writeBigInt64BE(-2n, header.PRODUCER_ID_AT)),
+    'delete horizon': withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_FIELD_POS)),
+    'LogAppendTime bit': withHead((head) => head.writeInt16BE(0x08, header.ATTRIBUTES_FIELD_POS)),
+    'maximum timestamp': withHead((head) => head.writeInt32BE(2 ** 31 - 1, header.MAX_TIMESTAMP_FIELD_POS)),
+    'producer id -2': withHead((head) => head.writeBigInt64BE(-2n, header.PRODUCER_ID_FIELD_POS)),
     'producer without an epoch': withHead((head) => {
-      head.writeBigInt64BE(0n, header.PRODUCER_ID_AT)
-      head.writeInt32BE(0, header.BASE_SEQUENCE_AT)
+      head.writeBigInt64BE(0n, header.PRODUCER_ID_FIELD_POS)
+      head.writeInt32BE(0, header.BASE_SEQUENCE_FIELD_POS)
     }),
     'gzip members, then bytes': batchOf('gzip', join(halves('gzip'), [7, 7, 7])),
     'gzip, then zeros': batchOf('gzip', join(compress('gzip', PAYLOAD), [0, 0])),
@@ -81,7 +81,7 @@ test('a malformed batch that Kafka accepts is stored as a well-formed batch with
   for (const [name, bytes] of Object.entries(sent)) {
     const { records, valid } = validateOrRepairBatch(bytes, RULES)
     assert.equal(valid.kind === 'invalid' ? valid.message : 'valid', 'valid', name)
-    assert.equal(validateProduced(records, RULES).kind, 'valid', name)
+    assert.equal(validateProducedBatch(records, RULES).kind, 'valid', name)
     const stored = buildBatch([...recordsOf(records, 0)])
     assert.deepEqual(stored, PLAIN, name)
   }
@@ -103,7 +103,7 @@ test('offset deltas are renumbered and any negative length is a null, in every c
 })
 
 test('a repair neither hides damage nor drops a record', () => {
-  const odd = withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_AT))
+  const odd = withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_FIELD_POS))
   const gzip = join(compress('gzip', PAYLOAD), [7])
   const refused = [
     odd.with(100, odd[100]! ^ 1),
@@ -138,13 +138,13 @@ function withTimestamps(times: readonly bigint[]): Uint8Array {
     return join([body.length * 2], body)
   })
   return batchOf('none', join(...records), (head) => {
-    head.writeBigInt64BE(times[0]!, header.BASE_TIMESTAMP_AT)
-    head.writeBigInt64BE(2n ** 63n - 1n, header.MAX_TIMESTAMP_AT)
+    head.writeBigInt64BE(times[0]!, header.BASE_TIMESTAMP_FIELD_POS)
+    head.writeBigInt64BE(2n ** 63n - 1n, header.MAX_TIMESTAMP_FIELD_POS)
   })
 }
 
 function exactTimestampsIn(batch: Uint8Array): bigint[] {
-  const cursor = payloadCursor(batch, 0, 1 << 20)
+  const cursor = openRecordCursor(batch, 0, 1 << 20)
   const times: bigint[] = []
   while (cursor.next()) times.push(exactTimestamp(cursor, batch, 0))
   return times

@@ -4,10 +4,10 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { sealBatch } from './build.ts'
+import { assembleBatchWithCrc } from './build.ts'
 import { codecOf, compress, decompress } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { type InvalidBatch, validateProduced, type ValidationRules, type ValidBatch } from './validate.ts'
+import { type InvalidBatch, validateProducedBatch, type ValidationRules, type ValidBatch } from './validate.ts'
 import { endOfVarint, putVarint, varintBytes } from './varint.ts'
 
 /** The most that renumbering can grow a record: four bytes for its offset delta and one for its length. */
@@ -23,26 +23,26 @@ export function validateOrRepairBatch(
   sent: Uint8Array,
   rules: ValidationRules,
 ): { readonly records: Uint8Array; readonly valid: ValidBatch | InvalidBatch } {
-  const valid = validateProduced(sent, rules)
+  const valid = validateProducedBatch(sent, rules)
   const isFinal = valid.kind === 'valid' || valid.recordErrors.length > 0
   const records = isFinal ? undefined : repairedBatch(sent, rules)
   if (records === undefined) return { records: sent, valid }
-  return { records, valid: validateProduced(records, rules) }
+  return { records, valid: validateProducedBatch(records, rules) }
 }
 
 /** Returns undefined if the batch is corrupt or has nothing to repair. */
 function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | undefined {
-  const length = header.wholeBatchBytesAt(sent, 0)
+  const length = header.completeBatchSizeAt(sent, 0)
   if (length === undefined || length > rules.batchBytesMax) return undefined
   // Do not repair by dropping a truncated second batch, as Kafka does, because that would acknowledge records that were never stored.
   if (sent.length - length >= header.BATCH_LENGTH_OVERHEAD) return undefined
   const batch = sent.subarray(0, length)
   if (header.magicAt(batch, 0) !== header.MAGIC_V2) return undefined
   // Verify the original CRC first, because the repair computes a new CRC that would hide any corruption.
-  if (crc32c(batch.subarray(header.ATTRIBUTES_AT)) !== header.crcAt(batch, 0)) return undefined
+  if (crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS)) !== header.crcAt(batch, 0)) return undefined
   const payload = repairedPayload(batch, rules.uncompressedBytesMax)
   if (payload === undefined) return undefined
-  const repaired = sealBatch(repairedHead(batch, rules), payload)
+  const repaired = assembleBatchWithCrc(repairedHead(batch, rules), payload)
   return Buffer.compare(repaired, sent) === 0 ? undefined : repaired
 }
 
@@ -51,15 +51,15 @@ function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Ui
   // Clear the attribute bits that only a broker may set, which a batch copied from another log can have. On a LogAppendTime topic the
   // timestamp type bit is kept, so that validation rejects the batch as Kafka does.
   const cleared = header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
-  header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~cleared)
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, header.attributesAt(head, 0) & ~cleared)
   // Clear an out-of-range maximum timestamp. The correct value is computed from the records when the batch is appended.
-  if (!Number.isSafeInteger(header.int64At(head, header.MAX_TIMESTAMP_AT))) {
-    header.putInt64(head, header.MAX_TIMESTAMP_AT, header.NO_TIMESTAMP)
+  if (!Number.isSafeInteger(header.int64At(head, header.MAX_TIMESTAMP_FIELD_POS))) {
+    header.putInt64(head, header.MAX_TIMESTAMP_FIELD_POS, header.NO_TIMESTAMP)
   }
   const producerId = header.producerIdAt(head, 0)
   const hasNoEpoch = header.producerEpochAt(head, 0) === header.NO_PRODUCER_EPOCH && header.baseSequenceAt(head, 0) >= 0
   if (producerId < header.NO_PRODUCER_ID || (producerId >= 0 && hasNoEpoch)) {
-    header.putInt64(head, header.PRODUCER_ID_AT, header.NO_PRODUCER_ID)
+    header.putInt64(head, header.PRODUCER_ID_FIELD_POS, header.NO_PRODUCER_ID)
   }
   return head
 }

@@ -4,7 +4,7 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { type ProducerHeaderFields, sealBatch } from './build.ts'
+import { type ProducerHeaderFields, assembleBatchWithCrc } from './build.ts'
 import { type Codec, codecId, compress } from './codecs.ts'
 
 /**
@@ -19,11 +19,11 @@ export function setTimestamps(
   const appendTime = timestamps.type === 'LogAppendTime'
   const attributes = header.attributesAt(bytes, at)
   const wanted = appendTime ? attributes | header.TIMESTAMP_TYPE_BIT : attributes & ~header.TIMESTAMP_TYPE_BIT
-  const maxTimestampMs = header.int64At(bytes, at + header.MAX_TIMESTAMP_AT)
+  const maxTimestampMs = header.int64At(bytes, at + header.MAX_TIMESTAMP_FIELD_POS)
   if (wanted === attributes && maxTimestampMs === timestamps.maxTimestampMs) return
-  header.putInt16(bytes, at + header.ATTRIBUTES_AT, wanted)
-  header.putInt64(bytes, at + header.MAX_TIMESTAMP_AT, timestamps.maxTimestampMs)
-  putCrc(bytes, at)
+  header.putInt16(bytes, at + header.ATTRIBUTES_FIELD_POS, wanted)
+  header.putInt64(bytes, at + header.MAX_TIMESTAMP_FIELD_POS, timestamps.maxTimestampMs)
+  updateBatchCrc(bytes, at)
 }
 
 /** Returns the batch with another codec. `payload` holds its uncompressed records. `level` defaults to the codec's own default. */
@@ -34,19 +34,19 @@ export function recompressBatch(
 ): Uint8Array {
   const head = new Uint8Array(batch.subarray(0, header.BATCH_HEADER_BYTES))
   const attributes = (header.attributesAt(head, 0) & ~header.CODEC_MASK) | codecId(codec)
-  header.putInt16(head, header.ATTRIBUTES_AT, attributes)
-  return sealBatch(head, compress(codec, payload, level))
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, attributes)
+  return assembleBatchWithCrc(head, compress(codec, payload, level))
 }
 
 /** Sets the producer id, epoch and base sequence of an already built batch in place, and updates its CRC. */
 export function setProducer(bytes: Uint8Array, at: number, producer: ProducerHeaderFields): void {
-  header.putInt64(bytes, at + header.PRODUCER_ID_AT, producer.producerId)
-  header.putInt16(bytes, at + header.PRODUCER_EPOCH_AT, producer.producerEpoch)
-  header.putInt32(bytes, at + header.BASE_SEQUENCE_AT, producer.baseSequence)
-  putCrc(bytes, at)
+  header.putInt64(bytes, at + header.PRODUCER_ID_FIELD_POS, producer.producerId)
+  header.putInt16(bytes, at + header.PRODUCER_EPOCH_FIELD_POS, producer.producerEpoch)
+  header.putInt32(bytes, at + header.BASE_SEQUENCE_FIELD_POS, producer.baseSequence)
+  updateBatchCrc(bytes, at)
 }
 
-export function putCrc(bytes: Uint8Array, at: number): void {
+export function updateBatchCrc(bytes: Uint8Array, at: number): void {
   const end = at + header.batchBytesAt(bytes, at)
-  header.putInt32(bytes, at + header.CRC_AT, crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, end)))
+  header.putInt32(bytes, at + header.CRC_FIELD_POS, crc32c(bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, end)))
 }

@@ -3,8 +3,8 @@
 // writes the xerial framing. Raw blocks follow google/snappy's format_description.txt. Chronik has its own decoder so that it can
 // limit the output size and handle malicious input safely.
 
-import { corruptDataFault, type Strictness, outputTooLargeFault } from './codec-fault.ts'
-import { copyLiteral, copyMatch, hashWord, sameWord } from './copy-match.ts'
+import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
+import { copyLiteral, copyMatch, hashWord, fourBytesEqual } from './copy-match.ts'
 import { int32At, putInt32 } from './batch-header.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00)
@@ -16,7 +16,11 @@ const EXPANSION_MAX = 22
 const HASH_BITS = 13
 
 /** Decompresses xerial-framed or raw Snappy data. Throws CodecFault. */
-export function snappyDecompress(sent: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
+export function snappyDecompress(
+  sent: Uint8Array,
+  maxBytes: number,
+  strictness: DecompressionStrictness = 'strict',
+): Uint8Array {
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
   if (!isXerial(bytes)) {
     const raw = rawHeader(bytes, 0, bytes.length)
@@ -171,7 +175,7 @@ function encodeRaw(
     const hash = hashWord(source, position, HASH_BITS)
     const candidate = table[hash]! - 1
     table[hash] = position + 1
-    if (candidate < from || !sameWord(source, candidate, position)) {
+    if (candidate < from || !fourBytesEqual(source, candidate, position)) {
       position += misses++ >>> 5
       continue
     }

@@ -30,7 +30,7 @@ export interface DecodedStream {
   readonly consumed: number
 }
 
-export interface StreamFormat {
+export interface ZlibStreamFormat {
   readonly create: () => Stream
   /** The codec's flush mode for the end of the input. */
   readonly finish: number
@@ -50,8 +50,8 @@ function engineOf(stream: Stream): Engine | undefined {
   return isKnown ? { _handle: handle, _writeState: state } : undefined
 }
 
-export class StreamDecoder {
-  readonly #format: StreamFormat
+export class ConcatenatedStreamDecoder {
+  readonly #format: ZlibStreamFormat
   readonly #stream: Stream
   readonly #engine: Engine | undefined
   readonly #bytesMax: number
@@ -59,7 +59,7 @@ export class StreamDecoder {
   #length = 0
 
   /** `bytesMax` limits the total output of all streams. */
-  constructor(format: StreamFormat, bytesMax: number) {
+  constructor(format: ZlibStreamFormat, bytesMax: number) {
     this.#format = format
     this.#stream = format.create()
     this.#engine = engineOf(this.#stream)

@@ -1,7 +1,13 @@
 // Record timestamps may be any int64, and consumers get them back exactly. Internally (time index, retention, ListOffsets, a batch
 // header's maximum), a timestamp beyond ±2^53 is clamped to the nearest safe integer.
 
-import { BASE_TIMESTAMP_AT, bigInt64At, int64At, isLogAppendTimeAt, MAX_TIMESTAMP_AT } from './batch-header.ts'
+import {
+  BASE_TIMESTAMP_FIELD_POS,
+  bigInt64At,
+  int64At,
+  isLogAppendTimeAt,
+  MAX_TIMESTAMP_FIELD_POS,
+} from './batch-header.ts'
 import type { RecordCursor } from './record-cursor.ts'
 
 /** Two integers whose magnitudes are below this value can be added without losing precision. */
@@ -21,7 +27,7 @@ const nearestSafe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Ma
 /** The timestamp of every record of a LogAppendTime batch; undefined for a CreateTime batch. */
 export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined {
   if (!isLogAppendTimeAt(bytes, at)) return undefined
-  return nearestSafe(int64At(bytes, at + MAX_TIMESTAMP_AT))
+  return nearestSafe(int64At(bytes, at + MAX_TIMESTAMP_FIELD_POS))
 }
 
 /** Returns the timestamp of the cursor's record, clamped to the safe integers. `baseMs` is the `baseTimestampAt` of the batch at `at`. */
@@ -36,6 +42,6 @@ export function recordTimestamp(cursor: RecordCursor, baseMs: number, bytes: Uin
  * bits.
  */
 export function exactTimestamp(cursor: RecordCursor, bytes: Uint8Array, at: number): bigint {
-  const base = bigInt64At(bytes, at + BASE_TIMESTAMP_AT)
+  const base = bigInt64At(bytes, at + BASE_TIMESTAMP_FIELD_POS)
   return BigInt.asIntN(64, base + cursor.exactTimestampDelta)
 }

@@ -5,13 +5,13 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { buildBatch, sealBatch, type BatchOptions, type NewRecord } from './build.ts'
+import { buildBatch, assembleBatchWithCrc, type BatchOptions, type NewRecord } from './build.ts'
 import { CODECS, compress } from './codecs.ts'
 import { recordsOf } from './read.ts'
 import { setProducer, setTimestamps } from './rewrite.ts'
-import { recompressed } from './testing/recompressed.ts'
+import { copyBatchWithCodec } from './testing/recompressed.ts'
 import { putVarint, putVarlong } from './varint.ts'
-import { validateProduced, VALIDATION_ERRORS, type ValidationError, type ValidationRules } from './validate.ts'
+import { validateProducedBatch, VALIDATION_ERRORS, type ValidationError, type ValidationRules } from './validate.ts'
 
 const NOW_MS = 1_700_000_000_000
 const RULES: ValidationRules = {
@@ -42,7 +42,7 @@ function records(count: number): NewRecord[] {
 }
 
 function expectInvalid(bytes: Uint8Array, error: ValidationError, match: RegExp, rules = RULES): void {
-  const result = validateProduced(bytes, rules)
+  const result = validateProducedBatch(bytes, rules)
   assert(result.kind === 'invalid', `valid, but expected ${error} ${match}`)
   assert.equal(result.error, error, result.message)
   assert.equal(result.code, VALIDATION_ERRORS[error])
@@ -53,14 +53,14 @@ function expectInvalid(bytes: Uint8Array, error: ValidationError, match: RegExp,
 function changed(bytes: Uint8Array, change: (copy: Uint8Array) => void): Uint8Array {
   const copy = bytes.slice()
   change(copy)
-  header.putInt32(copy, header.CRC_AT, crc32c(copy.subarray(header.ATTRIBUTES_AT)))
+  header.putInt32(copy, header.CRC_FIELD_POS, crc32c(copy.subarray(header.ATTRIBUTES_FIELD_POS)))
   return copy
 }
 
 /** Builds a batch from a raw payload, with `count` as its declared record count. */
 function handmade(payload: readonly number[], count = 1, codec: BatchOptions['codec'] = 'none'): Uint8Array {
   const head = buildBatch(records(count), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
-  return sealBatch(head, compress(codec, Uint8Array.from(payload)))
+  return assembleBatchWithCrc(head, compress(codec, Uint8Array.from(payload)))
 }
 
 test('a batch in every codec validates, stays unmodified and decodes to its records', () => {
@@ -68,7 +68,7 @@ test('a batch in every codec validates, stays unmodified and decodes to its reco
     const sent = records(50)
     const batch = buildBatch(sent, { codec, producer: { producerId: 7, producerEpoch: 0, baseSequence: 5 } })
     const before = batch.slice()
-    const result = validateProduced(batch, RULES)
+    const result = validateProducedBatch(batch, RULES)
     assert(result.kind === 'valid', JSON.stringify(result))
     assert.equal(result.codec, codec)
     assert.equal(result.recordCount, 50)
@@ -109,7 +109,7 @@ test('any records round-trip through builder, validation and reader', () => {
   fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 20 }), fc.constantFrom(...CODECS), (sent, codec) => {
       const batch = buildBatch(sent, { codec })
-      const result = validateProduced(batch, rules)
+      const result = validateProducedBatch(batch, rules)
       assert(result.kind === 'valid', JSON.stringify(result))
       assert.equal(result.maxTimestampMs, Math.max(...sent.map((r) => r.timestampMs)))
       assert.deepEqual([...recordsOf(batch, 0)].map(plain), sent.map(plain))
@@ -127,13 +127,13 @@ test('anything but exactly one complete v2 batch is rejected', () => {
   }
   for (const magic of [0, 1]) {
     expectInvalid(
-      changed(batch, (b) => (b[header.MAGIC_AT] = magic)),
+      changed(batch, (b) => (b[header.MAGIC_FIELD_POS] = magic)),
       'INVALID_RECORD',
       /format v[01]/,
     )
   }
   expectInvalid(
-    changed(batch, (b) => (b[header.MAGIC_AT] = 3)),
+    changed(batch, (b) => (b[header.MAGIC_FIELD_POS] = 3)),
     'CORRUPT_MESSAGE',
     /magic byte 3/,
   )
@@ -144,39 +144,40 @@ test('every flipped bit is detected, except in the fields that the log stamps', 
   const batch = buildBatch(records(3))
   for (let bit = 0; bit < batch.length * 8; bit++) {
     const at = bit >> 3
-    if (at >= header.LEADER_EPOCH_AT && at < header.MAGIC_AT) continue
+    if (at >= header.LEADER_EPOCH_FIELD_POS && at < header.MAGIC_FIELD_POS) continue
     const copy = batch.slice()
     copy[at] = copy[at]! ^ (1 << (bit & 7))
-    assert.equal(validateProduced(copy, RULES).kind, 'invalid', `bit ${bit}`)
+    assert.equal(validateProducedBatch(copy, RULES).kind, 'invalid', `bit ${bit}`)
   }
 })
 
 test('header values that a client may not send are rejected', () => {
   const batch = buildBatch(records(3), { producer: { producerId: 7, producerEpoch: 1, baseSequence: 0 } })
   const with32 = (at: number, value: number): Uint8Array => changed(batch, (b) => header.putInt32(b, at, value))
-  const withBits = (bits: number): Uint8Array => changed(batch, (b) => header.putInt16(b, header.ATTRIBUTES_AT, bits))
+  const withBits = (bits: number): Uint8Array =>
+    changed(batch, (b) => header.putInt16(b, header.ATTRIBUTES_FIELD_POS, bits))
   expectInvalid(
     changed(batch, (b) => header.putInt64(b, 0, 5)),
     'INVALID_RECORD',
     /base offset .* is 5/,
   )
-  expectInvalid(with32(header.RECORD_COUNT_AT, 0), 'INVALID_RECORD', /record count .* is 0/)
-  expectInvalid(with32(header.RECORD_COUNT_AT, -1), 'INVALID_RECORD', /record count .* is -1/)
-  expectInvalid(with32(header.LAST_OFFSET_DELTA_AT, 3), 'INVALID_RECORD', /last offset delta of the batch is 3/)
-  expectInvalid(with32(header.BASE_SEQUENCE_AT, -1), 'INVALID_RECORD', /base sequence is negative \(-1\)/)
+  expectInvalid(with32(header.RECORD_COUNT_FIELD_POS, 0), 'INVALID_RECORD', /record count .* is 0/)
+  expectInvalid(with32(header.RECORD_COUNT_FIELD_POS, -1), 'INVALID_RECORD', /record count .* is -1/)
+  expectInvalid(with32(header.LAST_OFFSET_DELTA_FIELD_POS, 3), 'INVALID_RECORD', /last offset delta of the batch is 3/)
+  expectInvalid(with32(header.BASE_SEQUENCE_FIELD_POS, -1), 'INVALID_RECORD', /base sequence is negative \(-1\)/)
   expectInvalid(
-    changed(batch, (b) => header.putInt16(b, header.PRODUCER_EPOCH_AT, -1)),
+    changed(batch, (b) => header.putInt16(b, header.PRODUCER_EPOCH_FIELD_POS, -1)),
     'INVALID_RECORD',
     /producer epoch is negative \(-1\)/,
   )
   expectInvalid(
-    changed(batch, (b) => header.putInt64(b, header.PRODUCER_ID_AT, -2)),
+    changed(batch, (b) => header.putInt64(b, header.PRODUCER_ID_FIELD_POS, -2)),
     'INVALID_RECORD',
     /id -2/,
   )
-  expectInvalid(with32(header.PRODUCER_ID_AT, 0x7fff_ffff), 'INVALID_RECORD', /producer id/)
-  expectInvalid(with32(header.BASE_TIMESTAMP_AT, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
-  expectInvalid(with32(header.MAX_TIMESTAMP_AT, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
+  expectInvalid(with32(header.PRODUCER_ID_FIELD_POS, 0x7fff_ffff), 'INVALID_RECORD', /producer id/)
+  expectInvalid(with32(header.BASE_TIMESTAMP_FIELD_POS, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
+  expectInvalid(with32(header.MAX_TIMESTAMP_FIELD_POS, 0x7fff_ffff), 'INVALID_TIMESTAMP', /out of range/)
   expectInvalid(withBits(header.CONTROL_BIT), 'INVALID_RECORD', /control/)
   expectInvalid(withBits(header.DELETE_HORIZON_BIT), 'INVALID_RECORD', /delete horizon/)
   expectInvalid(withBits(header.TIMESTAMP_TYPE_BIT), 'INVALID_TIMESTAMP', /LogAppendTime/)
@@ -191,8 +192,8 @@ test('counts and offset deltas must be exact, compressed or not', () => {
     const batch = buildBatch(records(4), { codec })
     const declare = (count: number): Uint8Array =>
       changed(batch, (b) => {
-        header.putInt32(b, header.RECORD_COUNT_AT, count)
-        header.putInt32(b, header.LAST_OFFSET_DELTA_AT, count - 1)
+        header.putInt32(b, header.RECORD_COUNT_FIELD_POS, count)
+        header.putInt32(b, header.LAST_OFFSET_DELTA_FIELD_POS, count - 1)
       })
     expectInvalid(declare(3), 'INVALID_RECORD', /more records than the 3/)
     expectInvalid(declare(5), 'INVALID_RECORD', /4 records, but declares 5/)
@@ -200,7 +201,7 @@ test('counts and offset deltas must be exact, compressed or not', () => {
     const record = (offset: number): number[] => [12, 0, 0, offset * 2, 1, 1, 0]
     expectInvalid(handmade([...record(0), ...record(2)], 2, codec), 'INVALID_RECORD', /record 1 has the offset delta 2/)
     expectInvalid(handmade([...record(1)], 1, codec), 'INVALID_RECORD', /offset delta 1/)
-    assert.equal(validateProduced(handmade([...record(0), ...record(1)], 2, codec), RULES).kind, 'valid')
+    assert.equal(validateProducedBatch(handmade([...record(0), ...record(1)], 2, codec), RULES).kind, 'valid')
   }
 })
 
@@ -227,7 +228,7 @@ test('every malformed record is refused', () => {
   const readByKafka = ['key length -2', 'value length -2', 'varint above 32 bits']
   for (const [name, payload, match] of cases) {
     for (const codec of CODECS) {
-      const result = validateProduced(handmade(payload, 1, codec), RULES)
+      const result = validateProducedBatch(handmade(payload, 1, codec), RULES)
       assert(result.kind === 'invalid', `${name}, ${codec}`)
       assert.match(result.message, match, `${name}, ${codec}`)
       const read = () => [...recordsOf(handmade(payload, 1, codec), 0)]
@@ -235,7 +236,7 @@ test('every malformed record is refused', () => {
       else assert.throws(read, match, `${name}, ${codec}`)
     }
   }
-  assert.equal(validateProduced(handmade([12, 0, 0, 0, 1, 1, 0]), RULES).kind, 'valid')
+  assert.equal(validateProducedBatch(handmade([12, 0, 0, 0, 1, 1, 0]), RULES).kind, 'valid')
 })
 
 test('a truncated payload is refused at every byte', () => {
@@ -243,7 +244,7 @@ test('a truncated payload is refused at every byte', () => {
     const batch = buildBatch(records(3), { codec })
     const head = batch.subarray(0, header.BATCH_HEADER_BYTES)
     for (let end = header.BATCH_HEADER_BYTES; end < batch.length; end++) {
-      const cut = sealBatch(head, batch.subarray(header.BATCH_HEADER_BYTES, end))
+      const cut = assembleBatchWithCrc(head, batch.subarray(header.BATCH_HEADER_BYTES, end))
       expectInvalid(cut, 'INVALID_RECORD', /./)
     }
   }
@@ -253,7 +254,7 @@ test('hostile payloads with a valid CRC never throw', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(...CODECS), fc.boolean(), (payload, codec, raw) => {
       const head = buildBatch(records(2), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
-      validateProduced(sealBatch(head, raw ? payload : compress(codec, payload)), RULES)
+      validateProducedBatch(assembleBatchWithCrc(head, raw ? payload : compress(codec, payload)), RULES)
     }),
     { numRuns: 2000 },
   )
@@ -274,8 +275,8 @@ test('errors for out-of-range timestamps and missing keys identify the records',
   const at = (timestampMs: number): NewRecord => ({ key: text('k'), value: null, timestampMs })
   const rules = { ...RULES, timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 500 }
   const edges = buildBatch([at(NOW_MS - 1000), at(NOW_MS + 500), at(-1)])
-  assert.equal(validateProduced(edges, rules).kind, 'valid')
-  const result = validateProduced(buildBatch([at(NOW_MS), at(NOW_MS - 1001), at(NOW_MS), at(NOW_MS + 501)]), rules)
+  assert.equal(validateProducedBatch(edges, rules).kind, 'valid')
+  const result = validateProducedBatch(buildBatch([at(NOW_MS), at(NOW_MS - 1001), at(NOW_MS), at(NOW_MS + 501)]), rules)
   assert(result.kind === 'invalid')
   assert.equal(result.error, 'INVALID_TIMESTAMP')
   assert.deepEqual(
@@ -283,9 +284,9 @@ test('errors for out-of-range timestamps and missing keys identify the records',
     [1, 3],
   )
   const appendTime = { ...rules, timestampType: 'LogAppendTime' as const }
-  assert.equal(validateProduced(buildBatch([at(5)]), appendTime).kind, 'valid')
+  assert.equal(validateProducedBatch(buildBatch([at(5)]), appendTime).kind, 'valid')
 
-  const keyless = validateProduced(buildBatch(records(5)), { ...RULES, keyRequired: true })
+  const keyless = validateProducedBatch(buildBatch(records(5)), { ...RULES, keyRequired: true })
   assert(keyless.kind === 'invalid')
   assert.equal(keyless.error, 'INVALID_RECORD')
   assert.deepEqual(
@@ -295,8 +296,8 @@ test('errors for out-of-range timestamps and missing keys identify the records',
 })
 
 test('a wrong maximum timestamp is reported, and corrected with a new CRC', () => {
-  const batch = changed(buildBatch(records(5)), (b) => header.putInt64(b, header.MAX_TIMESTAMP_AT, 5))
-  const result = validateProduced(batch, RULES)
+  const batch = changed(buildBatch(records(5)), (b) => header.putInt64(b, header.MAX_TIMESTAMP_FIELD_POS, 5))
+  const result = validateProducedBatch(batch, RULES)
   assert(result.kind === 'valid')
   assert.equal(result.maxTimestampRight, false)
   assert.equal(result.maxTimestampMs, NOW_MS + 4)
@@ -311,7 +312,7 @@ test('LogAppendTime stamps type and maximum, and readers see it on every record'
   assert.deepEqual(batch.subarray(0, sent.length), sent)
   assert.deepEqual(batch.subarray(sent.length * 2), sent)
   const middle = batch.subarray(sent.length, sent.length * 2)
-  assert.equal(header.crcAt(middle, 0), crc32c(middle.subarray(header.ATTRIBUTES_AT)))
+  assert.equal(header.crcAt(middle, 0), crc32c(middle.subarray(header.ATTRIBUTES_FIELD_POS)))
   assert.ok(header.isLogAppendTimeAt(middle, 0))
   assert.ok([...recordsOf(batch, sent.length)].every((record) => record.timestampMs === NOW_MS + 99))
   const once = batch.slice()
@@ -323,7 +324,7 @@ test('recompression keeps everything but codec, length and CRC', () => {
   const options = { producer: { producerId: 7, producerEpoch: 1, baseSequence: 9 } }
   for (const from of CODECS) {
     for (const to of CODECS) {
-      const batch = recompressed(buildBatch(records(20), { ...options, codec: from }), 0, to)
+      const batch = copyBatchWithCodec(buildBatch(records(20), { ...options, codec: from }), 0, to)
       assert.deepEqual(batch, buildBatch(records(20), { ...options, codec: to }), `${from} to ${to}`)
     }
   }

@@ -69,14 +69,14 @@ export interface RecordError {
 export const RECORD_ERRORS_MAX = 100
 
 /** Validates `bytes`, the records that a Produce request sent for one partition. */
-export function validateProduced(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
+export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkRecords(bytes, rules)
 }
 
 /** Checks that the input is exactly one complete v2 batch with a valid CRC. */
 function checkFrame(bytes: Uint8Array, rules: ValidationRules): InvalidBatch | undefined {
   if (bytes.length === 0) return invalid('INVALID_RECORD', 'there is no record batch')
-  if (bytes.length <= header.MAGIC_AT) return invalid('CORRUPT_MESSAGE', 'the batch is cut off')
+  if (bytes.length <= header.MAGIC_FIELD_POS) return invalid('CORRUPT_MESSAGE', 'the batch is cut off')
   const magic = header.magicAt(bytes, 0)
   if (magic === 0 || magic === 1) {
     return invalid('INVALID_RECORD', `message format v${magic} is not accepted; send record batches of format v2`)
@@ -95,7 +95,7 @@ function checkFrame(bytes: Uint8Array, rules: ValidationRules): InvalidBatch | u
       `the batch of ${length} bytes exceeds max.message.bytes (${rules.batchBytesMax})`,
     )
   }
-  if (crc32c(bytes.subarray(header.ATTRIBUTES_AT)) !== header.crcAt(bytes, 0)) {
+  if (crc32c(bytes.subarray(header.ATTRIBUTES_FIELD_POS)) !== header.crcAt(bytes, 0)) {
     return invalid('CORRUPT_MESSAGE', 'the CRC is wrong')
   }
   return undefined
@@ -156,7 +156,7 @@ function checkProducer(bytes: Uint8Array): InvalidBatch | undefined {
 }
 
 function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
-  return Number.isSafeInteger(header.int64At(bytes, header.MAX_TIMESTAMP_AT))
+  return Number.isSafeInteger(header.int64At(bytes, header.MAX_TIMESTAMP_FIELD_POS))
     ? undefined
     : invalid('INVALID_TIMESTAMP', 'the maximum timestamp of the batch is out of range')
 }
@@ -219,7 +219,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
     decompressed: codec === 'none' ? undefined : cursor.bytes,
     recordCount: count,
     maxTimestampMs,
-    maxTimestampRight: maxTimestampMs === header.int64At(bytes, header.MAX_TIMESTAMP_AT),
+    maxTimestampRight: maxTimestampMs === header.int64At(bytes, header.MAX_TIMESTAMP_FIELD_POS),
   }
 }
 

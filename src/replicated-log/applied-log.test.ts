@@ -7,7 +7,7 @@ import { FakeClock } from '../env/testing/fake-clock.ts'
 import { leaderEpochAt } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { fillerBatch } from '../records/filler.ts'
-import { AppliedLog } from './applied-log.ts'
+import { LogApplier } from './applied-log.ts'
 import { readRecordBatches } from './record-batches.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 
@@ -19,7 +19,7 @@ function follower() {
   const time = new FakeClock()
   const state = new Map<string, string>()
   const begun = { count: 0 }
-  const applied = new AppliedLog<{ key: string; value: string | undefined }>({
+  const applied = new LogApplier<{ key: string; value: string | undefined }>({
     log,
     env: time,
     handlers: {

@@ -7,10 +7,10 @@ import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import type { Host, Timers } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { StoreError } from '../storage/store.ts'
-import { AppliedSnapshots, type SnapshotInterval } from './applied-snapshots.ts'
+import { StateSnapshotter, type SnapshotInterval } from './applied-snapshots.ts'
 import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
-export interface AppliedLogHandlers<Entry> {
+export interface LogApplierHandlers<Entry> {
   /** Decodes concatenated batches into their entries. Throws if this version cannot read them. */
   decode(batches: Uint8Array): readonly DecodedBatch<Entry>[]
   /** Applies one committed batch. `next` is the offset after it. Must not throw. */
@@ -42,10 +42,10 @@ export interface DecodedBatch<Entry> {
   readonly next: Offset
 }
 
-export interface AppliedLogOptions<Entry> {
+export interface LogApplierOptions<Entry> {
   readonly log: ReplicatedLog
   readonly env: { readonly timers: Timers; readonly host: Pick<Host, 'fatal'> }
-  readonly handlers: AppliedLogHandlers<Entry>
+  readonly handlers: LogApplierHandlers<Entry>
 }
 
 export type ProposeResult =
@@ -63,11 +63,11 @@ const REPLAY_READ_BYTES_MAX = 1 << 20
 /** The delay before a damaged range is read again, which gives the repair time to finish. */
 const DAMAGE_RETRY_MS = 100
 
-export class AppliedLog<Entry> {
+export class LogApplier<Entry> {
   readonly log: ReplicatedLog
   readonly #timers: Timers
   readonly #host: Pick<Host, 'fatal'>
-  readonly #handlers: AppliedLogHandlers<Entry>
+  readonly #handlers: LogApplierHandlers<Entry>
   readonly #stopObserving: () => void
   /** The batches that this leader has proposed but not applied yet, in offset order and without gaps. */
   #pending: Pending<Entry>[] = []
@@ -77,7 +77,7 @@ export class AppliedLog<Entry> {
   #reading = false
   /** True if `#advance` was called while a read was in progress. */
   #advancePending = false
-  readonly #snapshots: AppliedSnapshots | undefined
+  readonly #snapshots: StateSnapshotter | undefined
   /** True once the newest snapshot has been looked up. That happens at startup, and again if the log is damaged. */
   #snapshotChecked = false
   /** Incremented on each reset, so that the results of earlier reads are not applied. */
@@ -87,7 +87,7 @@ export class AppliedLog<Entry> {
   #proposing = false
   #closed = false
 
-  constructor({ log, env, handlers }: AppliedLogOptions<Entry>) {
+  constructor({ log, env, handlers }: LogApplierOptions<Entry>) {
     this.log = log
     this.#timers = env.timers
     this.#host = env.host
@@ -111,10 +111,10 @@ export class AppliedLog<Entry> {
     })
   }
 
-  #newSnapshots(): AppliedSnapshots | undefined {
+  #newSnapshots(): StateSnapshotter | undefined {
     const { snapshots } = this.#handlers
     if (snapshots === undefined) return undefined
-    return new AppliedSnapshots({
+    return new StateSnapshotter({
       log: this.log,
       timers: this.#timers,
       every: snapshots.every,
@@ -248,7 +248,7 @@ export class AppliedLog<Entry> {
     return this.#snapshots !== undefined && (!this.#snapshotChecked || this.#isBehindStart)
   }
 
-  #restore(snapshots: AppliedSnapshots): void {
+  #restore(snapshots: StateSnapshotter): void {
     this.#reading = true
     this.#advancePending = false
     const restored = snapshots.find(this.#appliedTo).then((found) => {

@@ -17,7 +17,7 @@ export interface SnapshotInterval {
   readonly bytes: number
 }
 
-export interface AppliedSnapshotsOptions {
+export interface StateSnapshotterOptions {
   readonly log: ReplicatedLog
   readonly timers: Timers
   readonly every: SnapshotInterval
@@ -33,8 +33,8 @@ export interface AppliedSnapshotsOptions {
 /** The delay before a failed snapshot write is retried. */
 const RETRY_MS = 1_000
 
-export class AppliedSnapshots {
-  readonly #options: AppliedSnapshotsOptions
+export class StateSnapshotter {
+  readonly #options: StateSnapshotterOptions
   #records = 0
   #bytes = 0
   #taking: Promise<boolean> | undefined
@@ -42,7 +42,7 @@ export class AppliedSnapshots {
   #newest: Offset = asOffset(0)
   #closed = false
 
-  constructor(options: AppliedSnapshotsOptions) {
+  constructor(options: StateSnapshotterOptions) {
     this.#options = options
   }
 

@@ -8,7 +8,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { NO_PRODUCER_ID, NO_SEQUENCE } from '../records/batch-header.ts'
 import { type BatchOptions, buildBatch } from '../records/build.ts'
 import type { LogRecord } from '../records/read.ts'
-import { AppliedLog } from './applied-log.ts'
+import { LogApplier } from './applied-log.ts'
 import { CommitDeadlines } from './commit-deadlines.ts'
 import { outcomeErrorCode, coordinatorRejectionCode, unknownOutcomeErrorCode } from './coordinator-errors.ts'
 import { readRecordBatches, type RecordBatch } from './record-batches.ts'
@@ -91,7 +91,7 @@ const BACKGROUND_BATCH_ENTRIES_MAX = 1000
 
 export class CoordinatorPartition<Entry> {
   readonly #options: CoordinatorPartitionOptions<Entry>
-  readonly #applied: AppliedLog<Replayed<Entry>>
+  readonly #applied: LogApplier<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
   readonly #timers = new Set<Timer>()
   /** The last pending write per key, and for the whole partition. Earlier writes need no tracking, because writes commit in order. */
@@ -102,7 +102,7 @@ export class CoordinatorPartition<Entry> {
     const { env, log, state } = options
     this.#options = options
     this.#deadlines = new CommitDeadlines(env.clock, env.timers)
-    this.#applied = new AppliedLog<Replayed<Entry>>({
+    this.#applied = new LogApplier<Replayed<Entry>>({
       log,
       env,
       handlers: {
@@ -138,7 +138,7 @@ export class CoordinatorPartition<Entry> {
   }
 
   /** The epoch in which this node serves as coordinator, or undefined if it does not. */
-  get serving(): AppliedLog<Entry>['serving'] {
+  get serving(): LogApplier<Entry>['serving'] {
     return this.#applied.serving
   }
 

@@ -3,7 +3,7 @@
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
-import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
 import type { RaftRole } from '../raft/roles.ts'
 
@@ -21,7 +21,7 @@ type ElectionReason =
 export class LogMetrics {
   readonly clock: Clock
   readonly commits: Histogram
-  readonly elections: LabelledInstruments<Counter>
+  readonly elections: LabelledMetric<Counter>
   readonly leaderChanges: Counter
   readonly isUp: (node: NodeId) => boolean
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { type RoutedPartition, PartitionRouter } from './partition-router.ts'
+import { type RoutedPartition, CoordinatorRouter } from './partition-router.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 
 class Shard implements RoutedPartition {
@@ -19,7 +19,7 @@ class Shard implements RoutedPartition {
 function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   const topic = { partitions: options.partitions }
   const log = new FakeLogger()
-  const router = new PartitionRouter({
+  const router = new CoordinatorRouter({
     log,
     open: () => new Shard(),
     topic: {

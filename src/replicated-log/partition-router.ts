@@ -13,7 +13,7 @@ export interface RoutedPartition {
 }
 
 /** The serving coordinator partition for a key, or the error code if there is none. */
-export type Route<Routed> =
+export type CoordinatorRoute<Routed> =
   | { readonly coordinatorPartition: Routed; readonly errorCode: typeof ErrorCode.NONE }
   | { readonly coordinatorPartition: undefined; readonly errorCode: ErrorCode }
 
@@ -25,7 +25,7 @@ export interface CoordinatorLookup {
   readonly partition: number
 }
 
-export interface PartitionRouterOptions<Routed> {
+export interface CoordinatorRouterOptions<Routed> {
   readonly log: Logger
   readonly open: (log: ReplicatedLog) => Routed
   readonly topic: {
@@ -39,12 +39,12 @@ export interface PartitionRouterOptions<Routed> {
   }
 }
 
-export class PartitionRouter<Routed extends RoutedPartition> {
-  readonly #options: PartitionRouterOptions<Routed>
+export class CoordinatorRouter<Routed extends RoutedPartition> {
+  readonly #options: CoordinatorRouterOptions<Routed>
   readonly #partitions = new Map<number, Routed>()
   #closed = false
 
-  constructor(options: PartitionRouterOptions<Routed>) {
+  constructor(options: CoordinatorRouterOptions<Routed>) {
     this.#options = options
   }
 
@@ -76,7 +76,7 @@ export class PartitionRouter<Routed extends RoutedPartition> {
     return this.#partitions.get(partition)
   }
 
-  route(key: string): Route<Routed> {
+  route(key: string): CoordinatorRoute<Routed> {
     const { topic } = this.#options
     const count = this.#closed ? undefined : topic.partitionCount()
     if (count === undefined) return noRoute(ErrorCode.COORDINATOR_NOT_AVAILABLE)

@@ -5,7 +5,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
-import { mayDeleteReplica, replicaTombstoneOf } from '../raft/removal.ts'
+import { mayDeleteReplica, hardStateAfterRemoval } from '../raft/removal.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { declareReplicationMetrics } from '../replication/replication-metrics.ts'
 import { LogMetrics } from './log-metrics.ts'
@@ -152,7 +152,7 @@ export class RaftLogHost implements LogHost {
     )
     const hardState = { ...stored.hardState, term: raft.term }
     this.#shut(id)
-    this.#node.store.drop(id, replicaTombstoneOf({ self: this.nodeId, epoch, hardState }))
+    this.#node.store.drop(id, hardStateAfterRemoval({ self: this.nodeId, epoch, hardState }))
     await stored.settled()
   }
 

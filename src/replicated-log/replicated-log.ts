@@ -7,7 +7,7 @@ import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { CatchUp } from '../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../replication/catch-up/catch-ups.ts'
 import type { TransferOutcome } from '../replication/leader/leader-transfers.ts'
 import type { QuorumDescription } from '../replication/leader/quorum.ts'
 import type {
@@ -209,7 +209,7 @@ export interface LogHost {
   /** The voters' replication progress, as the leader sees it. Undefined if no leader is known or it does not respond. */
   describeQuorum(id: LogId): Promise<QuorumDescription | undefined>
   /** The learners of the whole cluster that are catching up, with one RPC to each live node. */
-  describeCatchUps(): Promise<readonly CatchUp[]>
+  describeCatchUps(): Promise<readonly LearnerProgress[]>
   logs(): Iterable<ReplicatedLog>
   get(id: LogId): ReplicatedLog | undefined
   /** Creates (durably, before it resolves) or opens the log. */
@@ -233,7 +233,7 @@ export interface LogHost {
   close(): Promise<void>
 }
 
-export type { CatchUp, QuorumDescription, TransferOutcome }
+export type { LearnerProgress as CatchUp, QuorumDescription, TransferOutcome }
 
 export interface Leader {
   readonly nodeId: NodeId

@@ -6,7 +6,7 @@
 // pending changes. The tip is discarded when leadership is lost.
 
 import type { Clock, Host, Timers } from '../env/env.ts'
-import { AppliedLog, type SnapshotHandlers } from './applied-log.ts'
+import { LogApplier, type SnapshotHandlers } from './applied-log.ts'
 import type { SnapshotInterval } from './applied-snapshots.ts'
 import { readRecordBatches } from './record-batches.ts'
 import { buildBatch } from '../records/build.ts'
@@ -32,7 +32,7 @@ export interface StateSnapshots<State> {
   decode(snapshot: Uint8Array, next: Offset): State
 }
 
-export interface Decision<Change, Response> {
+export interface CommandDecision<Change, Response> {
   /** May be empty. Even then the response waits until the earlier changes that the decision saw have committed. */
   readonly changes: readonly Change[]
   readonly response: Response
@@ -60,7 +60,7 @@ export interface StateMachineOptions<State, Change> {
 export class ReplicatedStateMachine<State, Change> {
   readonly #definition: StateDefinition<State, Change>
   readonly #clock: Clock
-  readonly #log: AppliedLog<Change>
+  readonly #log: LogApplier<Change>
   readonly #onApplied: StateMachineOptions<State, Change>['onApplied']
   readonly #onRestored: StateMachineOptions<State, Change>['onRestored']
   #applied: State
@@ -76,7 +76,7 @@ export class ReplicatedStateMachine<State, Change> {
     const { snapshots } = definition
     this.#applied = definition.initial
     this.#tip = definition.initial
-    this.#log = new AppliedLog<Change>({
+    this.#log = new LogApplier<Change>({
       log,
       env,
       handlers: {
@@ -122,7 +122,7 @@ export class ReplicatedStateMachine<State, Change> {
    * apart from random ids that it was given.
    */
   async submit<Response>(
-    decide: (state: State, nowMs: number) => Decision<Change, Response>,
+    decide: (state: State, nowMs: number) => CommandDecision<Change, Response>,
   ): Promise<CommandOutcome<Response>> {
     if (this.#log.serving === undefined) return this.#notServing()
     const { changes, response } = decide(this.#tip, this.#clock.nowMs())

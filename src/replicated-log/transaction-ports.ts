@@ -23,7 +23,7 @@ export function isPositionBelow(a: CoordinatorPosition, b: CoordinatorPosition):
   return a.offset < b.offset
 }
 
-export interface TransactionJoin {
+export interface AddPartitionToTxn {
   readonly transactionalId: string
   readonly producerId: number
   readonly producerEpoch: number
@@ -35,7 +35,7 @@ export interface TransactionJoin {
   readonly verifyOnly: boolean
 }
 
-export type TransactionJoinResult =
+export type AddPartitionToTxnResult =
   | { readonly kind: 'joined'; readonly position: CoordinatorPosition }
   /**
    * Final: INVALID_PRODUCER_EPOCH (fenced), INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE (not part of the transaction, or the
@@ -45,13 +45,13 @@ export type TransactionJoinResult =
   | { readonly kind: 'refused'; readonly errorCode: ErrorCode }
 
 /** Adds a partition to a transaction at its coordinator, or verifies that it was added. Usable from any node. */
-export interface TransactionJoinPort {
+export interface AddPartitionToTxnPort {
   /**
    * Adds the partition to the transaction, or verifies that it was added, and resolves with the coordinator's result. Never rejects.
    * Calls in one event loop turn share one RPC and one coordinator record per transaction. The coordinator delays its response until
    * the producer's previous transaction is complete.
    */
-  join(join: TransactionJoin): Promise<TransactionJoinResult>
+  join(join: AddPartitionToTxn): Promise<AddPartitionToTxnResult>
 }
 
 export interface TransactionMarker {
@@ -76,7 +76,7 @@ export interface TransactionMarker {
 }
 
 /** A transaction that has batches in a partition and no marker yet. */
-export interface UnendedTransaction {
+export interface OngoingTransaction {
   readonly producerId: number
   readonly producerEpoch: number
   readonly firstOffset: number
@@ -95,11 +95,11 @@ export interface TransactionParticipant {
    */
   writeMarker(marker: TransactionMarker): Promise<ErrorCode>
   /** Empty unless this node leads the partition and its producer state is loaded. */
-  unendedTransactions(): readonly UnendedTransaction[]
+  unendedTransactions(): readonly OngoingTransaction[]
   /**
    * Aborts a hanging transaction that no coordinator knows, with a marker of the producer's current epoch and coordinator epoch.
    * Resolves with NONE once that is committed. Writes nothing and returns INVALID_TXN_STATE if the transaction has changed since it
    * was listed, because a version 1 producer may have begun its next transaction in the same epoch.
    */
-  abortOrphan(transaction: UnendedTransaction): Promise<ErrorCode>
+  abortOrphan(transaction: OngoingTransaction): Promise<ErrorCode>
 }

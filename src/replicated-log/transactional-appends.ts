@@ -1,5 +1,5 @@
 // Appends transactional batches to a partition, which must first be added to the transaction (a "join"). Produce and the group
-// coordinator both take a guard, call the transaction coordinator (`TransactionJoinPort`), and pass the guard and the coordinator's
+// coordinator both take a guard, call the transaction coordinator (`AddPartitionToTxnPort`), and pass the guard and the coordinator's
 // position to the append.
 
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
@@ -16,13 +16,13 @@ export interface ProducerAtEpoch {
  * Captures the partition's state before the transaction coordinator is asked to add the partition, like Kafka's VerificationGuard. A
  * leader change or the transaction's marker invalidates the guard. It need not be released.
  */
-export interface JoinGuard extends ProducerAtEpoch {
+export interface TxnVerificationGuard extends ProducerAtEpoch {
   readonly leaderEpoch: LeaderEpoch
   readonly logEndOffset: Offset
 }
 
-export interface VerifiedJoin {
-  readonly guard: JoinGuard
+export interface TxnVerification {
+  readonly guard: TxnVerificationGuard
   readonly position: CoordinatorPosition
 }
 
@@ -42,10 +42,10 @@ export interface TransactionalAppender {
    * Returns the guard to take before asking the coordinator to add this partition to the transaction. Returns undefined if asking is
    * unnecessary or would not help, so that the caller can append at once.
    */
-  beginJoin(producer: ProducerAtEpoch): JoinGuard | undefined
+  beginJoin(producer: ProducerAtEpoch): TxnVerificationGuard | undefined
   /** Like `ReplicatedLog.append`, for a transactional batch written by a coordinator. Such a batch has base sequence -1. */
   appendForCoordinator(
     batch: Uint8Array,
-    options: { readonly expectedEpoch?: LeaderEpoch; readonly join: VerifiedJoin | undefined },
+    options: { readonly expectedEpoch?: LeaderEpoch; readonly join: TxnVerification | undefined },
   ): AppendResult | TransactionalRefusal
 }

@@ -10,7 +10,7 @@ import { readEntry } from './batched/entry-codec.ts'
 import { GroupIndex } from './batched/group-index.ts'
 import type { RaftGroup } from './group/group.ts'
 import { decodeGroupMessage, type GroupMessage } from './group/group-codec.ts'
-import { groupIdOf, readGroupId } from './group/group-id.ts'
+import { decodeGroupId, readGroupId } from './group/group-id.ts'
 import { UnknownGroups } from './unknown-groups.ts'
 
 export class GroupRouter {
@@ -68,7 +68,7 @@ export class GroupRouter {
       const { keyAt, keyEnd } = entry
       const group = this.#index.find(frame, keyAt, keyEnd)
       if (group === undefined) {
-        this.#deliver(from, { ...entry, group: groupIdOf(frame.subarray(keyAt, keyEnd)) })
+        this.#deliver(from, { ...entry, group: decodeGroupId(frame.subarray(keyAt, keyEnd)) })
       } else if (group.peers.admits(from.nodeId, voter)) {
         group.receive(from.nodeId, entry)
       }

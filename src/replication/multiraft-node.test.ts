@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import { KNOWN_LEVELS, Level } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../base/format-level.ts'
 import { buildBatch } from '../records/build.ts'
 import { CallError } from '../peers/rpc.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { Transport } from '../peers/transport/transport.ts'
 import { DEFAULT_TIMING } from './options.ts'
 import { appendBytes, putAppend } from './batched/entry-codec.ts'
-import { groupKeyOf } from './group/group-id.ts'
+import { encodeGroupId } from './group/group-id.ts'
 import { at } from './testing/fake-log.ts'
 import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
 import { voterSetOf } from '../peers/liveness/testing/voters.ts'
@@ -368,11 +368,11 @@ test('frames are batched only at the feature level, and only for a peer whose bu
   t.mock.method(
     node.services,
     'knowsLevel',
-    (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES,
+    (peer: number, level: number) => peer === 2 || level < FeatureLevel.BATCHED_FRAMES,
   )
-  await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES - 1))
+  await simulation.settle(store.raiseLevel(FeatureLevel.BATCHED_FRAMES - 1))
   assert.deepEqual([two, three].map(batchesFor), [false, false])
-  await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES))
+  await simulation.settle(store.raiseLevel(FeatureLevel.BATCHED_FRAMES))
   assert.deepEqual([two, three].map(batchesFor), [true, false])
 })
 
@@ -382,7 +382,7 @@ test('each entry of a batched frame reaches its group, unless that is closed or 
   cluster.node.shut(closed.id)
   const sendAppends = (epoch: number): Promise<unknown> => {
     const fields = { term: term(epoch), commit: at(epoch, 0), logStart: asOffset(0), round: 0 }
-    const entries = [closed.id, open.id].map(groupKeyOf).flatMap((key) => {
+    const entries = [closed.id, open.id].map(encodeGroupId).flatMap((key) => {
       const bytes = new Uint8Array(appendBytes(key, 0))
       putAppend({ bytes, at: 0 }, key, fields, { from: asOffset(0), chunks: [], bytes: 0 })
       return [...bytes]
@@ -455,7 +455,7 @@ test('a closed node takes part in nothing, and closing is idempotent', async () 
 
 test('a node knows its own feature levels, and assumes none for a peer that has not reported them', async () => {
   const { node } = await ScriptedCluster.start()
-  const { max } = KNOWN_LEVELS
+  const { max } = SUPPORTED_FEATURE_LEVELS
   const known = [
     node.services.knowsLevel(one, max),
     node.services.knowsLevel(one, max + 1),
@@ -470,7 +470,7 @@ test('raising the feature level may fail once the node has closed its groups', a
   const failed = t.mock.method(multiraft.services, 'failed', () => {})
   t.mock.method(store, 'raiseLevel', () => Promise.reject(new Error('the store is closed')))
   const raise = async (): Promise<number> => {
-    multiraft.services.raiseLevel(Level.MEMBERSHIP)
+    multiraft.services.raiseLevel(FeatureLevel.MEMBERSHIP)
     await new Promise((resolve) => setImmediate(resolve))
     return failed.mock.callCount()
   }

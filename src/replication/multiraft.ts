@@ -3,13 +3,13 @@
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import { KNOWN_LEVELS, Level } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../base/format-level.ts'
 import { ClusterNode, type ClusterHandlers } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
-import { replicaTombstoneOf } from '../raft/removal.ts'
+import { hardStateAfterRemoval } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
 import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
-import { CATCH_UPS_RPC, CatchUpReporter } from './catch-up/catch-ups.ts'
+import { LEARNER_PROGRESS_RPC, LearnerProgressReporter } from './catch-up/catch-ups.ts'
 import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './group/descriptor.ts'
 import { RaftGroup } from './group/group.ts'
 import type { GroupListener } from './group/group-listener.ts'
@@ -18,7 +18,7 @@ import { ReplicaServices } from './replica-services.ts'
 import { InSyncView } from './leader/in-sync-view.ts'
 import { LeaderTransfers } from './leader/leader-transfers.ts'
 import type { StandaloneRaftOptions, MultiRaftOptions } from './options.ts'
-import { QuorumDescriptions } from './leader/quorum.ts'
+import { QuorumDescriber } from './leader/quorum.ts'
 
 export interface GroupSpec {
   readonly id: LogId
@@ -41,14 +41,14 @@ export class MultiRaft {
   readonly services: ReplicaServices
   readonly isr: InSyncView
   readonly transfers: LeaderTransfers
-  readonly quorums: QuorumDescriptions
-  readonly catchUps: CatchUpReporter
+  readonly quorums: QuorumDescriber
+  readonly catchUps: LearnerProgressReporter
   readonly #groups = new Map<LogId, RaftGroup>()
   readonly #router: GroupRouter
   #closed = false
 
   private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
-    const { env, nodeId, store, levels = KNOWN_LEVELS } = options
+    const { env, nodeId, store, levels = SUPPORTED_FEATURE_LEVELS } = options
     const cluster = new ClusterNode({ env, nodeId, store, peers, levels })
     const { calls } = cluster
     const { clock, timers } = env
@@ -84,11 +84,11 @@ export class MultiRaft {
       isLeaderEligible: (peer: NodeId) => cluster.isLeaderEligible(peer),
     }
     this.transfers = new LeaderTransfers(leaders)
-    this.quorums = new QuorumDescriptions(leaders)
-    this.catchUps = new CatchUpReporter({
+    this.quorums = new QuorumDescriber(leaders)
+    this.catchUps = new LearnerProgressReporter({
       calls,
       peers: () =>
-        cluster.peers.filter((peer) => cluster.isUp(peer) && CATCH_UPS_RPC.isSupportedBy(cluster.buildOf(peer))),
+        cluster.peers.filter((peer) => cluster.isUp(peer) && LEARNER_PROGRESS_RPC.isSupportedBy(cluster.buildOf(peer))),
       local: () => [...this.#groups.values()].flatMap((group) => group.catchUps()),
     })
   }
@@ -159,9 +159,10 @@ export class MultiRaft {
    */
   async open(spec: GroupSpec, listenerOf: (group: RaftGroup) => GroupListener): Promise<RaftGroup> {
     const { id, config, commitMayWait = false } = spec
-    // Raise the directory's feature level first if necessary. A recorded epoch proves that the cluster is already at `Level.MEMBERSHIP`.
-    if (spec.recordedEpoch !== undefined && this.store.level < Level.MEMBERSHIP) {
-      await this.store.raiseLevel(Level.MEMBERSHIP)
+    // Raise the directory's feature level first if necessary. A recorded epoch proves that the cluster is already at
+    // `FeatureLevel.MEMBERSHIP`.
+    if (spec.recordedEpoch !== undefined && this.store.level < FeatureLevel.MEMBERSHIP) {
+      await this.store.raiseLevel(FeatureLevel.MEMBERSHIP)
     }
     assert(!this.#closed, () => `open ${id} on a closed node`)
     assert(!this.#groups.has(id), () => `${id} is open already`)
@@ -203,7 +204,7 @@ export class MultiRaft {
     const tombstone =
       epoch === undefined
         ? undefined
-        : { ...replicaTombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
+        : { ...hardStateAfterRemoval({ self: this.nodeId, epoch }), suspect: this.store.suspect }
     const encoded = encodeDescriptor(descriptor)
     return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
   }

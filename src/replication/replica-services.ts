@@ -1,12 +1,12 @@
-// Implements `GroupNode`, the services that all Raft groups of a node share: scheduling, catch-up limits, replica repair and access
+// Implements `RaftGroupServices`, the services that all Raft groups of a node share: scheduling, catch-up limits, replica repair and access
 // to the peers.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
-import { isLevelInRange, Level } from '../base/format-level.ts'
+import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
-import type { EntrySpace } from '../peers/transport/frame-builder.ts'
+import type { FrameEntrySlot } from '../peers/transport/frame-builder.ts'
 import type { FrameSendOptions } from '../peers/transport/frames.ts'
 import type { Lane } from '../peers/transport/transport.ts'
 import type { Clock, Random } from '../env/env.ts'
@@ -17,7 +17,7 @@ import type { Store } from '../storage/store.ts'
 import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
 import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
-import type { GroupNode } from './group/group-node.ts'
+import type { RaftGroupServices } from './group/group-node.ts'
 import { ReplicaRepairer } from './loss/healing.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
@@ -35,7 +35,7 @@ export interface ReplicaServicesOptions extends Pick<StandaloneRaftOptions, 'env
   readonly handOver: (group: RaftGroup) => void
 }
 
-export class ReplicaServices implements GroupNode {
+export class ReplicaServices implements RaftGroupServices {
   readonly nodeId: NodeId
   readonly cluster: ClusterNode
   readonly store: Store
@@ -47,7 +47,7 @@ export class ReplicaServices implements GroupNode {
   readonly throttle: CatchUpThrottle
   readonly remoteStarts: TieredStartVerifier
   readonly observer: GroupObserver | undefined
-  /** Called from `GroupNode.established`. It runs inside a Raft step, so it must not start another step of the group. */
+  /** Called from `RaftGroupServices.established`. It runs inside a Raft step, so it must not start another step of the group. */
   onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #host: StandaloneRaftOptions['env']['host']
   readonly #scheduler: RaftGroupScheduler
@@ -100,8 +100,8 @@ export class ReplicaServices implements GroupNode {
     return this.cluster.send(to, lane, frame, notes)
   }
 
-  addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined {
-    const level = Level.BATCHED_FRAMES
+  addEntry(to: NodeId, lane: Lane, bytes: number): FrameEntrySlot | undefined {
+    const level = FeatureLevel.BATCHED_FRAMES
     if (this.store.level < level || !this.knowsLevel(to, level)) return undefined
     return this.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes)
   }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Metrics, type MetricSeries } from '../base/metrics/registry.ts'
 import type { RaftGroup } from './group/group.ts'
 import { declareReplicationMetrics } from './replication-metrics.ts'
-import { LoneGroup } from './testing/lone-group.ts'
+import { RaftGroupHarness } from './testing/lone-group.ts'
 
 const LAG = 'chronik_follower_lag_records'
 const SUSPECT = 'chronik_suspect_replicas'
@@ -20,13 +20,13 @@ function read(name: string, groups: readonly RaftGroup[]): (MetricSeries | undef
 }
 
 test('a follower lags by what it has not acknowledged, over all groups that this node leads', () => {
-  const led = new LoneGroup().established()
+  const led = new RaftGroupHarness().established()
   for (let i = 0; i < 3; i++) led.write()
   led.group.pump()
   led.ack(3)
-  const other = new LoneGroup().established()
+  const other = new RaftGroupHarness().established()
   other.write()
-  const follower = new LoneGroup()
+  const follower = new RaftGroupHarness()
   assert.deepEqual(read(LAG, [led.group, other.group, follower.group]), [
     { labels: ['2'], value: 4 },
     { labels: ['3'], value: 1 },
@@ -34,7 +34,7 @@ test('a follower lags by what it has not acknowledged, over all groups that this
 })
 
 test('a follower that has not acknowledged in this epoch is assumed to have all earlier epochs', () => {
-  const led = new LoneGroup({ up: [2] }).established()
+  const led = new RaftGroupHarness({ up: [2] }).established()
   led.write()
   assert.deepEqual(read(LAG, [led.group]), [
     { labels: ['2'], value: 1 },
@@ -43,12 +43,12 @@ test('a follower that has not acknowledged in this epoch is assumed to have all 
 })
 
 test('suspect replicas are counted', () => {
-  const [whole, suspect] = [new LoneGroup(), new LoneGroup({ suspect: true })]
+  const [whole, suspect] = [new RaftGroupHarness(), new RaftGroupHarness({ suspect: true })]
   assert.deepEqual(read(SUSPECT, [suspect.group, whole.group, suspect.group]), [{ labels: [], value: 2 }])
 })
 
 test('at most 500 groups are examined before yielding to the event loop', () => {
-  const { group } = new LoneGroup()
+  const { group } = new RaftGroupHarness()
   for (const name of [LAG, SUSPECT]) {
     for (const [count, pauses] of [
       [499, 0],

@@ -4,7 +4,7 @@
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
-import { groupFrame } from './group/group-codec.ts'
+import { encodeGroupFrame } from './group/group-codec.ts'
 
 const WANTED_MAX = 20_000
 
@@ -31,7 +31,7 @@ export class UnknownGroups {
     }
     wanting.add(from)
     if (kind === 'pre-vote') return
-    const frame = groupFrame(group, { kind: 'deferred', term })
+    const frame = encodeGroupFrame(group, { kind: 'deferred', term })
     this.#send(from, frame)
   }
 

@@ -2,13 +2,13 @@
 // gaps are closed with empty filler batches.
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
-import { baseOffsetAt, nextOffsetAt, wholeBatchBytesAt } from '../records/batch-header.ts'
+import { baseOffsetAt, nextOffsetAt, completeBatchSizeAt } from '../records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
 
 /** The most filler batches created at once, which matters for a log that starts far above offset 0. */
 const FILLERS_MAX = 4096
 
-export interface BufferedPiece {
+export interface BufferedRecordRange {
   /** `to` is exclusive, and `object` names the origin in errors. */
   readonly piece: { readonly to: number; readonly object: string }
   readonly bytes: Uint8Array
@@ -45,10 +45,10 @@ export class BatchWriteBuilder implements BatchesToWrite {
   }
 
   /** Appends the piece's batches. Returns false if they do not all fit. */
-  add(read: BufferedPiece): boolean {
+  add(read: BufferedRecordRange): boolean {
     const { bytes, piece } = read
     for (let at = read.at; at < bytes.length;) {
-      const length = wholeBatchBytesAt(bytes, at)
+      const length = completeBatchSizeAt(bytes, at)
       if (length === undefined) throw new DamagedPiece(`${piece.object}: a batch is truncated`)
       const [base, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
       // Stop at the end of the range. The source lost the batches beyond it, and the next range holds their replacements.

@@ -53,7 +53,7 @@ export async function restoreConfigs(
  * authenticate before its ACLs exist is denied, and librdkafka then fails its queued records. Idempotent. Items that the cluster
  * rejects are added to `failures`. Throws KafkaError, RequestError.
  */
-export async function restoreAccess(
+export async function restoreSecuritySettings(
   cluster: Cluster,
   settings: Settings,
   before: RestoredConfigs,

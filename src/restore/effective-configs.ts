@@ -10,7 +10,7 @@ import {
   type TopicDefaults,
 } from '../backup/topic-defaults.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { retrying } from '../client/retrying.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 
@@ -48,7 +48,7 @@ export class EffectiveConfigs {
     recorded: TopicDefaults | undefined,
     metadata: Pick<MetadataImage, 'brokerConfigs'>,
   ): Promise<EffectiveConfigs> {
-    const targets = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const targets = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
       const { nodes } = await cluster.refresh([])
       return Promise.all(nodes.map((node) => readTopicDefaults(cluster, node)))
     })

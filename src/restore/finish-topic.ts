@@ -1,7 +1,7 @@
 // The end of a topic's restore: its log start offsets are set, its offsets are compared with the backup, groups get their offsets, and the
 // topic is released to clients. The leaders then abort the transactions that the backup left open.
 
-import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
+import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { deleteRecordsBefore } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
@@ -23,7 +23,7 @@ export interface TopicRestore {
 }
 
 /** A transaction that has records but no marker in this partition of the backup. */
-export interface AbortedAtRestore {
+export interface TransactionAbortedByRestore {
   readonly topic: string
   readonly partition: number
   /** The producer id in the cluster that was backed up. */
@@ -36,7 +36,7 @@ export async function finishTopicRestore(
   cluster: Cluster,
   { name, formerId, partitions }: TopicRestore,
   positions: GroupOffsetsRestorer,
-): Promise<readonly AbortedAtRestore[]> {
+): Promise<readonly TransactionAbortedByRestore[]> {
   // Check that this is still the topic being restored, because the steps below delete records and overwrite offsets by topic name.
   const made = (await describeRestoreStates(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
@@ -72,7 +72,7 @@ export async function finishTopicRestore(
 async function openTransactionsIn(
   cluster: Cluster,
   partitions: readonly PartitionRestore[],
-): Promise<readonly AbortedAtRestore[]> {
+): Promise<readonly TransactionAbortedByRestore[]> {
   const asked = partitions
     .filter(({ isTransactional }) => isTransactional)
     .map(({ topic, partition }) => ({ topic, partition }))
@@ -81,7 +81,7 @@ async function openTransactionsIn(
     .flatMap(({ topic, partition, producerId, openSince: firstOffset }) =>
       firstOffset === null
         ? []
-        : [{ topic, partition, producerId: producerId % RETIRED_PRODUCER_IDS_FROM, firstOffset }],
+        : [{ topic, partition, producerId: producerId % RESTORED_PRODUCER_ID_MIN, firstOffset }],
     )
     .toSorted((a, b) => a.partition - b.partition || a.firstOffset - b.firstOffset)
 }

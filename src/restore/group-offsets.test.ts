@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { collected } from '../backup/testing/written-backup.ts'
+import { collectAsync } from '../backup/testing/written-backup.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { offsetsOfTopics } from './group-offsets.ts'
 
@@ -16,7 +16,7 @@ test('offsets follow a renamed topic, and those of an earlier topic with its nam
     },
   }
   const restored = [{ name: 'copy', formerName: 't', formerId: 'current' }]
-  const found = await collected(offsetsOfTopics(backup, restored))
+  const found = await collectAsync(offsetsOfTopics(backup, restored))
   assert.deepEqual(
     found.map(({ group, topic }) => [group, topic]),
     [

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
-import { pieceOf } from '../backup/testing/written-backup.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { testRecordRange } from '../backup/testing/written-backup.ts'
 import {
   baseOffsetAt,
   batchPositionsIn,
   int64At,
-  MAX_TIMESTAMP_AT,
+  MAX_TIMESTAMP_FIELD_POS,
   nextOffsetAt,
   putInt64,
   producerIdAt,
@@ -29,7 +29,7 @@ interface Given {
 
 function partitionOf(
   given: readonly Given[],
-  { logStart = 0, next = 0, level = Level.WIDE_BATCH_HEADERS as number } = {},
+  { logStart = 0, next = 0, level = FeatureLevel.WIDE_BATCH_HEADERS as number } = {},
 ): PartitionRestore {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
@@ -68,7 +68,7 @@ function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[
   return { sent, batches }
 }
 
-const records = (from: number, to: number): Uint8Array => pieceOf(from, to).batches
+const records = (from: number, to: number): Uint8Array => testRecordRange(from, to).batches
 
 test('gaps are filled for any batch layout and any write size', () => {
   const lengths = fc.array(fc.record({ gap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 })
@@ -124,10 +124,10 @@ test('producer ids are retired before batches are sent, since nodes of version 0
 
 test('a cluster of an earlier feature level gets no header timestamp that would crash it', () => {
   const batch = records(0, 2)
-  putInt64(batch, MAX_TIMESTAMP_AT, -5)
+  putInt64(batch, MAX_TIMESTAMP_FIELD_POS, -5)
   const sentAt = (level: number): number => {
     const { parts } = partitionOf([{ from: 0, to: 2, batches: [batch] }], { level }).cut(1000)
-    return int64At(parts[0]!, MAX_TIMESTAMP_AT)
+    return int64At(parts[0]!, MAX_TIMESTAMP_FIELD_POS)
   }
-  assert.deepEqual([Level.WIDE_BATCH_HEADERS - 1, Level.WIDE_BATCH_HEADERS].map(sentAt), [-1, -5])
+  assert.deepEqual([FeatureLevel.WIDE_BATCH_HEADERS - 1, FeatureLevel.WIDE_BATCH_HEADERS].map(sentAt), [-1, -5])
 })

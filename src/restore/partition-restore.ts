@@ -1,21 +1,21 @@
 // Restores one partition: buffers the record batches read from the backup, and assembles them into writes that start at the log end.
 
 import { assert } from '../base/assert.ts'
-import type { PartitionPieces, StoredPiece } from '../backup/open-backup.ts'
-import { Level } from '../base/format-level.ts'
-import { hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
+import type { PartitionRecordRanges, StoredRecordRange } from '../backup/open-backup.ts'
+import { FeatureLevel } from '../base/format-level.ts'
+import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { hasLiveProducerIdAt, retireProducerIds } from '../records/retired-producer-ids.ts'
-import { BatchWriteBuilder, type BatchesToWrite, type BufferedPiece } from './batch-cut.ts'
+import { hasAssignableProducerIdAt, remapRestoredProducerIds } from '../records/retired-producer-ids.ts'
+import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
 
-type Contents = Omit<PartitionPieces, 'beforeLosses'>
+type Contents = Omit<PartitionRecordRanges, 'beforeLosses'>
 
 export class PartitionRestore {
   readonly topic: string
   readonly partition: number
   /** Undefined if the partition never had a record. */
   readonly #pieces: Contents | undefined
-  readonly #read: BufferedPiece[] = []
+  readonly #read: BufferedRecordRange[] = []
   #next = 0
   #isRead = false
   #isAbandoned = false
@@ -60,14 +60,14 @@ export class PartitionRestore {
   }
 
   /** The backup's record ranges that are not in the target's log yet, in offset order. */
-  get missing(): readonly StoredPiece[] {
+  get missing(): readonly StoredRecordRange[] {
     return (this.#pieces?.pieces ?? []).filter(({ to }) => to > this.#next)
   }
 
   /** Buffers a record range read from the backup. Ranges must arrive in offset order. */
-  take(piece: StoredPiece, bytes: Uint8Array): void {
+  take(piece: StoredRecordRange, bytes: Uint8Array): void {
     this.#isTransactional ||= hasTransactionalBatch(bytes)
-    this.#needsWideTimestamps ||= this.#level < Level.WIDE_TIMESTAMPS && hasWideTimestamps(bytes)
+    this.#needsWideTimestamps ||= this.#level < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(bytes)
     this.#read.push({ piece, bytes, at: 0 })
   }
 
@@ -106,7 +106,7 @@ export class PartitionRestore {
   cut(bytesMax: number): BatchesToWrite {
     const cut = new BatchWriteBuilder(this.#next, bytesMax, (batch) =>
       // Clamp the batch's max timestamp for earlier versions, which crash if it is not a safe integer.
-      retired(this.#level < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
+      retired(this.#level < FeatureLevel.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(batch) : batch),
     )
     for (const read of this.#read) {
       if (!cut.add(read)) return cut
@@ -122,8 +122,8 @@ export class PartitionRestore {
  * modified.
  */
 function retired(batch: Uint8Array): Uint8Array {
-  if (!hasLiveProducerIdAt(batch, 0)) return batch
+  if (!hasAssignableProducerIdAt(batch, 0)) return batch
   const copy = new Uint8Array(batch)
-  retireProducerIds(copy)
+  remapRestoredProducerIds(copy)
   return copy
 }

@@ -1,7 +1,7 @@
 // Reads the record ranges of many partitions from a backup, object by object. Nearby ranges share one request, and memory use is bounded.
 
 import { crc32c } from '../base/crc32c.ts'
-import type { StoredPiece } from '../backup/open-backup.ts'
+import type { StoredRecordRange } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
 import { corruptBackupError, isBackupDamage } from '../backup/object-footer.ts'
 import { Condition } from '../env/condition.ts'
@@ -13,7 +13,7 @@ const READS_AT_ONCE = 8
 const GAP_BYTES_MAX = 128 * 1024
 const RANGE_BYTES_MAX = 16 * 1024 * 1024
 
-export interface PieceReaderOptions {
+export interface BackupRecordReaderOptions {
   readonly store: Pick<ObjectStore, 'get'>
   /** The limit on bytes that have been read but not yet written to the cluster. */
   readonly memoryBytes: number
@@ -22,17 +22,17 @@ export interface PieceReaderOptions {
 }
 
 interface WantedPiece {
-  readonly piece: StoredPiece
+  readonly piece: StoredRecordRange
   readonly partition: PartitionRestore
 }
 
-export class PieceReader {
-  readonly #options: PieceReaderOptions
+export class BackupRecordReader {
+  readonly #options: BackupRecordReaderOptions
   readonly #changed = new Condition()
   #held = 0
   #isClosed = false
 
-  constructor(options: PieceReaderOptions) {
+  constructor(options: BackupRecordReaderOptions) {
     this.#options = options
   }
 
@@ -111,7 +111,7 @@ export class PieceReader {
 }
 
 /** Extracts one record range and checks its CRC. `content` starts at byte `start` of the backup object. */
-function checked(content: Uint8Array, piece: StoredPiece, start: number): Uint8Array | Error {
+function checked(content: Uint8Array, piece: StoredRecordRange, start: number): Uint8Array | Error {
   const own = content.subarray(piece.at - start, piece.at - start + piece.bytes)
   return crc32c(own) === piece.crc ? own : corruptBackupError(piece.object)
 }

@@ -1,11 +1,11 @@
 // Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and missing redundancy.
 
-import type { OpenBackup, PartitionPieces } from '../backup/open-backup.ts'
+import type { OpenBackup, PartitionRecordRanges } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 
-export type PlanWarning = { readonly topic: string } & (
+export type RestorePlanWarning = { readonly topic: string } & (
   | { readonly kind: 'unknown-retention' }
   /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
@@ -20,11 +20,11 @@ export async function restorePlanWarnings(facts: {
   readonly effective: EffectiveConfigs
   readonly nodes: number
   readonly nowMs: number
-}): Promise<readonly PlanWarning[]> {
+}): Promise<readonly RestorePlanWarning[]> {
   const { backup, missing, effective, nodes, nowMs } = facts
   const pieces = await backup.pieces(new Set(missing.map(({ formerId }) => formerId)))
   const byTopic = Map.groupBy(pieces.values(), ({ topicId }) => topicId)
-  const warnings: PlanWarning[] = []
+  const warnings: RestorePlanWarning[] = []
   for (const chosen of missing) {
     const { name: topic } = chosen
     const partitions = byTopic.get(chosen.formerId) ?? []
@@ -41,7 +41,7 @@ export async function restorePlanWarnings(facts: {
   return warnings
 }
 
-function bytesBefore(partitions: readonly PartitionPieces[], timeMs: number): number {
+function bytesBefore(partitions: readonly PartitionRecordRanges[], timeMs: number): number {
   return partitions
     .flatMap(({ pieces }) => pieces)
     .filter(({ maxTimestampMs }) => maxTimestampMs >= 0 && maxTimestampMs < timeMs)

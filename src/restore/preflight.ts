@@ -53,7 +53,7 @@ export async function limitProblems(
 }
 
 /** Returns the topics that have records in a missing or truncated object. Throws ObjectStoreError. */
-export async function missingRecords(
+export async function findTopicsWithMissingObjects(
   store: Pick<ObjectStore, 'list'>,
   backup: Pick<OpenBackup, 'pieces' | 'chunkFolder'>,
   topics: readonly TopicToRestore[],

@@ -26,7 +26,7 @@ export interface SendablePartition extends TopicPartition {
 
 export type PartitionWrites<P> = readonly (readonly [P, BatchesToWrite])[]
 
-export interface RecordSenderHost<P, Result> {
+export interface RecordSenderOptions<P, Result> {
   readonly cluster: Cluster
   /** The approximate size of one write. */
   readonly partitionBytes: number
@@ -73,7 +73,7 @@ interface NodeLanes {
 }
 
 export class RecordSender<P extends SendablePartition, Result> {
-  readonly #host: RecordSenderHost<P, Result>
+  readonly #host: RecordSenderOptions<P, Result>
   /** Partitions that have something to send and no write in flight. */
   readonly #ready = new Set<P>()
   readonly #inFlight = new Set<P>()
@@ -82,7 +82,7 @@ export class RecordSender<P extends SendablePartition, Result> {
   #isPumping = false
   #isClosed = false
 
-  constructor(host: RecordSenderHost<P, Result>) {
+  constructor(host: RecordSenderOptions<P, Result>) {
     this.#host = host
   }
 

@@ -2,7 +2,7 @@
 // transactional batches and expose aborted records.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { callController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -24,18 +24,18 @@ export function levelOfCluster(cluster: Cluster): Promise<number> {
       clientSoftwareVersion: 'restore',
     }))
     throwIfError(errorCode, 'feature level of the cluster')
-    const feature = finalizedFeatures.find(({ name }) => name === LEVEL_FEATURE)
-    return feature?.maxVersionLevel ?? Level.FIRST
+    const feature = finalizedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
+    return feature?.maxVersionLevel ?? FeatureLevel.FIRST
   })
 }
 
 export const transactionsRequirement = (topic: string): FeatureLevelRequirement => ({
-  level: Level.TRANSACTIONS,
+  level: FeatureLevel.TRANSACTIONS,
   what: `the transactional records of topic ${topic}`,
 })
 
 export const wideTimestampsRequirement = (topic: string): FeatureLevelRequirement => ({
-  level: Level.WIDE_TIMESTAMPS,
+  level: FeatureLevel.WIDE_TIMESTAMPS,
   what: `the timestamps beyond ±2^53 of topic ${topic}`,
 })
 
@@ -58,8 +58,11 @@ export async function restoreLevelRequirements(
     ...topics
       .filter(({ formerId }) => transactional.has(formerId))
       .map(({ formerName }) => transactionsRequirement(formerName)),
-    ...(groupConfigs === 0 ? [] : [{ level: Level.GROUP_CONFIGS, what: 'group configs' }]),
-    ...Array.from(shareGroups, (group) => ({ level: Level.SHARE_GROUPS, what: `the offsets of share group ${group}` })),
+    ...(groupConfigs === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
+    ...Array.from(shareGroups, (group) => ({
+      level: FeatureLevel.SHARE_GROUPS,
+      what: `the offsets of share group ${group}`,
+    })),
   ]
 }
 

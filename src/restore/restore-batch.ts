@@ -4,13 +4,13 @@ import type { OpenBackup } from '../backup/open-backup.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
-import { retrying } from '../client/retrying.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import { PartitionRestore } from './partition-restore.ts'
-import { type AbortedAtRestore, type TopicRestore, finishTopicRestore } from './finish-topic.ts'
+import { type TransactionAbortedByRestore, type TopicRestore, finishTopicRestore } from './finish-topic.ts'
 import type { GroupOffsetsRestorer } from './group-offsets.ts'
-import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
+import { BackupRecordReader, type BackupRecordReaderOptions } from './piece-reader.ts'
 import { isSingleItemFailure, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { RestoreSender } from './restore-sender.ts'
@@ -18,14 +18,14 @@ import { levelProblems, transactionsRequirement, wideTimestampsRequirement } fro
 
 const FINISHED_AT_ONCE = 32
 
-export interface RestoreBatchOptions extends PieceReaderOptions {
+export interface RestoreBatchOptions extends BackupRecordReaderOptions {
   readonly cluster: Cluster
   readonly positions: GroupOffsetsRestorer
   /** The cluster's feature level. */
   readonly level: number
   /** Called when another `bytes` of the backup have been written to the cluster. */
   onBytes(bytes: number): void
-  onTopic(aborted: readonly AbortedAtRestore[]): void
+  onTopic(aborted: readonly TransactionAbortedByRestore[]): void
   /** Called when a topic fails. It is left as it is, still closed to clients. */
   onFailure(failure: RestoreFailure): void
   onDelay(reason: string): void
@@ -40,7 +40,7 @@ export class RestoreBatch {
   readonly #options: RestoreBatchOptions
   readonly #topics = new Map<string, TopicOfRound>()
   readonly #full = new Set<PartitionRestore>()
-  readonly #reader: PieceReader
+  readonly #reader: BackupRecordReader
   readonly #sender: RestoreSender
   readonly #finishing = new Limiter(FINISHED_AT_ONCE)
   readonly #over = Promise.withResolvers<void>()
@@ -49,7 +49,7 @@ export class RestoreBatch {
 
   constructor(options: RestoreBatchOptions) {
     this.#options = options
-    this.#reader = new PieceReader(options)
+    this.#reader = new BackupRecordReader(options)
     this.#sender = new RestoreSender({
       cluster: options.cluster,
       release: (bytes) => {
@@ -85,7 +85,7 @@ export class RestoreBatch {
     const all = [...this.#topics.values()].flatMap(({ partitions }) => partitions)
     try {
       const { cluster } = this.#options
-      await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+      await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
         cluster.refresh(topics.map(({ name }) => name)),
       )
       const resumed = topics.filter((topic) => begun.has(topic))

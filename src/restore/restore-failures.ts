@@ -15,8 +15,9 @@ export class TopicNotRestored extends Error {
   override readonly name: string = 'TopicNotRestored'
 }
 
-export const isDamagedCopy = (error: unknown): error is Error => error instanceof DamagedPiece || isBackupDamage(error)
+export const isCorruptBackupData = (error: unknown): error is Error =>
+  error instanceof DamagedPiece || isBackupDamage(error)
 
 /** Whether the error affects only one item, unlike an unreachable cluster or store. */
 export const isSingleItemFailure = (error: unknown): error is Error =>
-  error instanceof KafkaError || error instanceof TopicNotRestored || isDamagedCopy(error)
+  error instanceof KafkaError || error instanceof TopicNotRestored || isCorruptBackupData(error)

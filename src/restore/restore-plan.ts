@@ -2,9 +2,9 @@
 // would refuse.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { retrying } from '../client/retrying.ts'
+import { retryKafkaRequest } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -18,7 +18,7 @@ import {
 } from './chosen-topics.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
-import { type PlanWarning, restorePlanWarnings } from './plan-warnings.ts'
+import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, limitProblems } from './preflight.ts'
 import { levelOfCluster, levelProblems, restoreLevelRequirements } from './required-level.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
@@ -51,23 +51,23 @@ export interface RestorePlan {
   readonly hasTransactions: boolean
   readonly effective: EffectiveConfigs
   readonly bytes: BackupRecordSizes
-  readonly warnings: readonly PlanWarning[]
+  readonly warnings: readonly RestorePlanWarning[]
   /** Human-readable descriptions of what will not be restored. */
   readonly leftOut: readonly string[]
 }
 
-export interface PlanOptions extends RestoreTopicSelection {
+export interface RestorePlanOptions extends RestoreTopicSelection {
   readonly cluster: Cluster
   readonly backup: OpenBackup
   readonly sealer: SecretSealer | undefined
 }
 
 /** Changes nothing. Throws RestoreRefused, WrongKey, ObjectStoreError, KafkaError, RequestError. */
-export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
+export async function planRestore(options: RestorePlanOptions): Promise<RestorePlan> {
   const { cluster, backup, sealer } = options
   const metadata = await backup.metadata(sealer)
   const { requestTimeoutMs: timeoutMs } = cluster
-  const there = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  const there = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const denied = await authorizationProblems(cluster)
   if (denied.length > 0) throw new RestoreRefused(denied)
   // Count the nodes in replica lists too, because the Metadata response lists only the nodes that are up.
@@ -107,7 +107,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const warnings = await restorePlanWarnings({ backup, missing, effective, nodes, nowMs })
   const bytes = await backupRecordSizes(backup)
   const topics = { missing, begun, complete, skipped }
-  const hasTransactions = requirements.some((one) => one.level === Level.TRANSACTIONS)
+  const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
   return { metadata, ...topics, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
 }
 

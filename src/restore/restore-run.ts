@@ -7,14 +7,19 @@ import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { SecretSealer } from '../security/sealed.ts'
 import { type TopicToRestore, type RestoreTopicSelection, withConfigs } from './chosen-topics.ts'
-import { reserveOldProducerIds, type RestoredSettings, restoreAccess, restoreConfigs } from './cluster-settings.ts'
+import {
+  reserveOldProducerIds,
+  type RestoredSettings,
+  restoreSecuritySettings,
+  restoreConfigs,
+} from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { RestoreBatch } from './restore-batch.ts'
-import type { AbortedAtRestore } from './finish-topic.ts'
+import type { TransactionAbortedByRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupOffsetsRestorer } from './group-offsets.ts'
 import { clearRestoredFrom, createRestoreTopics } from './target-topics.ts'
-import { missingRecords } from './preflight.ts'
+import { findTopicsWithMissingObjects } from './preflight.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
@@ -53,7 +58,7 @@ export interface RestoredCluster {
   readonly bytes: number
   readonly groups: number
   readonly groupConfigs: number
-  readonly aborted: readonly AbortedAtRestore[]
+  readonly aborted: readonly TransactionAbortedByRestore[]
   /** Undefined if only some topics were requested. */
   readonly settings: RestoredSettings | undefined
   /** Topics that were not restored because the cluster has other topics with their names. */
@@ -68,13 +73,13 @@ export interface RestoreProgress {
   /** Why the cluster refused a write, if it has accepted none since: a full disk, for example. */
   readonly delay: string | undefined
   /** The transactions aborted in the topics that are complete so far. */
-  readonly aborted: readonly AbortedAtRestore[]
+  readonly aborted: readonly TransactionAbortedByRestore[]
 }
 
 export class RestoreRun {
   readonly #options: RestoreOptions
   readonly #retrier: StoreRetrier
-  readonly #aborted: AbortedAtRestore[] = []
+  readonly #aborted: TransactionAbortedByRestore[] = []
   readonly #failures: RestoreFailure[] = []
   #round: RestoreBatch | undefined
   #reason: RestoreEnded | undefined
@@ -105,7 +110,7 @@ export class RestoreRun {
 
   /** For a dry run: the topics that `run` would fail, as far as that is known without reading records. Throws ObjectStoreError. */
   expectedFailures({ begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
-    return missingRecords(this.#options.store, this.#options.backup, [...begun, ...missing])
+    return findTopicsWithMissingObjects(this.#options.store, this.#options.backup, [...begun, ...missing])
   }
 
   /** Carries out the plan. After a failure or `end`, the restore can be run again. Throws as `plan` does, and RestoreIncomplete. */
@@ -133,7 +138,8 @@ export class RestoreRun {
     // Restore group configs after the topics, which they may name, and before clients can authenticate and join the groups.
     const groupsLeftOut: string[] = []
     const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
-    const settings = configs === undefined ? undefined : await restoreAccess(cluster, metadata, configs, this.#failures)
+    const settings =
+      configs === undefined ? undefined : await restoreSecuritySettings(cluster, metadata, configs, this.#failures)
     const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
     const topics = [...begun, ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length

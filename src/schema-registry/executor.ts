@@ -13,12 +13,12 @@ import {
   type RegistryQueryContext,
 } from './commands/context.ts'
 import { runRegistryQuery } from './commands/queries.ts'
-import { findRegistered } from './commands/register.ts'
+import { findExistingRegistration } from './commands/register.ts'
 import { RegistryError } from './errors.ts'
 import type { RegistryCall, RegistryReply } from './rpc.ts'
 import { NOT_REGISTRY_LEADER, type RegistryPartition } from './registry-partition.ts'
-import { currentIdFloors } from './state/ids.ts'
-import type { IdFloors } from './state/records.ts'
+import { currentMinimumSchemaIds } from './state/ids.ts'
+import type { MinimumSchemaIds } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 import { contextOfSubject, isIdContextUnambiguous } from './subjects.ts'
 
@@ -73,7 +73,7 @@ export class RegistryExecutor {
         if (!(await localPartition.confirm())) return NOT_REGISTRY_LEADER
         const context = this.#queryContext(localPartition.table, call)
         if (!isRegistryChange(command)) return runRegistryQuery(context, command)
-        const registered = await findRegistered(context, followAlias(context, command))
+        const registered = await findExistingRegistration(context, followAlias(context, command))
         if (registered !== undefined) return registered
       }
       return localPartition.change({
@@ -92,7 +92,7 @@ export class RegistryExecutor {
     const { command } = call
     const table = new RegistryTable()
     return replyOf(undefined, async () => {
-      const context = this.#changeContext(table, currentIdFloors(table, '', 0), call)
+      const context = this.#changeContext(table, currentMinimumSchemaIds(table, '', 0), call)
       if (!isRegistryChange(command)) return runRegistryQuery(context, command)
       const { records, result } = await decideRegistryChange(context, command)
       if (records.length === 0) return result
@@ -113,7 +113,7 @@ export class RegistryExecutor {
     }
   }
 
-  #changeContext(table: RegistryTable, floors: IdFloors, call: RegistryCall): RegistryChangeContext {
+  #changeContext(table: RegistryTable, floors: MinimumSchemaIds, call: RegistryCall): RegistryChangeContext {
     const { env, configs } = this.#options
     const checkLimit = (config: RegistryLimit, amount: number): void => {
       const max = configs()[config]

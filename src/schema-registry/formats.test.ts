@@ -9,7 +9,7 @@ import type { RegistryCommand } from './commands/commands.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
 import type { SubjectVersion } from './model.ts'
 import { type RegistryCall, type RegistryReply, SCHEMA_REGISTRY_RPC } from './rpc.ts'
-import { currentIdFloors, nextSchemaId } from './state/ids.ts'
+import { currentMinimumSchemaIds, nextSchemaId } from './state/ids.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 import { recordNamesOf, schemaIdProblem } from './validation/subject-names.ts'
@@ -140,7 +140,7 @@ test("schema id validation follows the alias of a topic's subject", () => {
 
 test('a restored log that ends before its id floors still skips ids', () => {
   const table = new RegistryTable()
-  assert.equal(nextSchemaId(table, currentIdFloors(table, 'new', 0), '.'), 1)
+  assert.equal(nextSchemaId(table, currentMinimumSchemaIds(table, 'new', 0), '.'), 1)
   table.apply(schema('a', 5))
-  assert.equal(nextSchemaId(table, currentIdFloors(table, 'new', 0), '.'), 100_006)
+  assert.equal(nextSchemaId(table, currentMinimumSchemaIds(table, 'new', 0), '.'), 100_006)
 })

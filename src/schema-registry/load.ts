@@ -1,7 +1,7 @@
 // Puts together the parts of the registry that a node loads on first use.
 
 import type { Counter } from '../base/metrics/registry.ts'
-import { type RecordCodecs, recordCodecs } from '../schemas/records/codecs.ts'
+import { type RecordCodecs, createRecordCodecs } from '../schemas/records/codecs.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
@@ -23,7 +23,7 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     registry,
     api: new RegistryApi(registry, options),
     validator: new SchemaIdValidator(registry, options, refusedBatches),
-    codecs: recordCodecs(options.env),
+    codecs: createRecordCodecs(options.env),
     resolve: (address, requester) => resolveRegisteredSchema(registry, address, requester),
   }
 }

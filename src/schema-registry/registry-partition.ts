@@ -8,9 +8,14 @@ import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RegistryOptions } from './cluster.ts'
 import type { RegistryDecision } from './commands/context.ts'
 import { RegistryError } from './errors.ts'
-import { currentIdFloors } from './state/ids.ts'
+import { currentMinimumSchemaIds } from './state/ids.ts'
 import { assertRegistryBatch } from './state/invariants.ts'
-import { decodeRegistryRecord, encodeRegistryRecord, type IdFloors, type RegistryRecord } from './state/records.ts'
+import {
+  decodeRegistryRecord,
+  encodeRegistryRecord,
+  type MinimumSchemaIds,
+  type RegistryRecord,
+} from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 
 /** The result when this node cannot answer as the leader and has certainly changed nothing. */
@@ -23,7 +28,7 @@ export interface RegistryWrite {
   readonly topicId: string
   /** On the monotonic clock. After this time the caller has stopped waiting, so the change is dropped. */
   readonly deadlineMs: number
-  decide(table: RegistryTable, floors: IdFloors): Promise<RegistryDecision<unknown>>
+  decide(table: RegistryTable, floors: MinimumSchemaIds): Promise<RegistryDecision<unknown>>
 }
 
 export class RegistryPartition {
@@ -109,7 +114,7 @@ export class RegistryPartition {
     const earlier = await this.#log.whenCommitted(end)
     if (earlier.kind !== 'committed' || !(await this.confirm())) return NOT_REGISTRY_LEADER
     const table = this.#table
-    const floors = currentIdFloors(table, topicId, clock.nowMs() - this.#lastRecordMs)
+    const floors = currentMinimumSchemaIds(table, topicId, clock.nowMs() - this.#lastRecordMs)
     const [decided] = await Promise.allSettled([decide(table, floors)])
     const hasMoved = this.#partition.serving !== epoch || this.#log.logEnd.offset !== end.offset
     if (hasMoved || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER

@@ -1,7 +1,7 @@
 // The entry point of the schema registry, and the only part that a node loads at startup. The rest is loaded by the first request, or
 // when the node gets a replica of the registry's topic.
 
-import type { Counter, LabelledInstruments, Metrics } from '../base/metrics/registry.ts'
+import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '../schemas/records/codecs.ts'
 import type { SchemaSource } from '../schemas/schema.ts'
@@ -15,7 +15,7 @@ import { SCHEMA_REGISTRY_RPC } from './rpc.ts'
 
 export class RegistryService {
   readonly #options: RegistryOptions
-  readonly #requests: LabelledInstruments<Counter>
+  readonly #requests: LabelledMetric<Counter>
   readonly #refusedBatches: Counter
   #loading: Promise<LoadedRegistry> | undefined
   #loaded: LoadedRegistry | undefined

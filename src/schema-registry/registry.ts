@@ -6,7 +6,7 @@ import { CallError } from '../peers/rpc.ts'
 import { Limiter } from '../env/limiter.ts'
 import { Deadline, sleepFor, raceTimeout } from '../env/retry.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { schemaFormats } from '../schemas/formats.ts'
+import { createSchemaFormats } from '../schemas/formats.ts'
 import type { SchemaFormats } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
@@ -42,7 +42,7 @@ export class SchemaRegistry {
 
   constructor(options: RegistryOptions) {
     this.#options = options
-    this.#formats = schemaFormats(options.env)
+    this.#formats = createSchemaFormats(options.env)
     this.#executor = new RegistryExecutor(options, this.#formats)
   }
 

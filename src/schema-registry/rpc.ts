@@ -1,6 +1,6 @@
 // The RPC that carries a command to the registry's leader.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '../peers/rpc-bodies.ts'
 import { json } from '../protocol/json.ts'
@@ -40,7 +40,7 @@ export type RegistryReply = json.Infer<ReturnType<typeof replyWith>>
 
 export const SCHEMA_REGISTRY_RPC = defineRpc({
   name: 'SCHEMA_REGISTRY',
-  since: Level.SCHEMA_REGISTRY,
+  since: FeatureLevel.SCHEMA_REGISTRY,
   request: jsonBody(call),
   response: jsonBodyFor(({ command }: RegistryCall) => replyWith(REGISTRY_COMMANDS[command.kind].result)),
 })

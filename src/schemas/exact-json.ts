@@ -181,7 +181,7 @@ export function toPlainJson(value: ExactJson): unknown {
 }
 
 /** Returns the value of an integer literal, or undefined if it is not one or does not fit in `bits` signed bits. */
-export function exactInteger(value: ExactJson | undefined, bits: number): bigint | undefined {
+export function jsonIntegerAsBigInt(value: ExactJson | undefined, bits: number): bigint | undefined {
   if (!(value instanceof ExactNumber) || !/^-?\d{1,20}$/.test(value.text)) return undefined
   const integer = BigInt(value.text)
   return BigInt.asIntN(bits, integer) === integer ? integer : undefined

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
-import { schemaFormats } from './formats.ts'
+import { createSchemaFormats } from './formats.ts'
 import type { CompatibilityLevel, ReferencedSchema, SchemaSource, SchemaType } from './schema.ts'
 import { inlineSchemaEnv, unwrapSchemaResult } from './testing/inline.ts'
 import { SAMPLE_PROTOS } from './testing/sample-protos.ts'
 
-const formats = schemaFormats(inlineSchemaEnv())
+const formats = createSchemaFormats(inlineSchemaEnv())
 const source =
   (type: SchemaType) =>
   (schema: unknown, references: ReferencedSchema[] = []): SchemaSource => ({

@@ -2,16 +2,16 @@
 
 import { SCHEMA_LIMITS } from './limits.ts'
 import type { CompatibilityCheck, Incompatibility, SchemaFormats, SchemaResult } from './schema.ts'
-import { schemaCharacters, type SchemaEnv, SchemaWorker } from './worker.ts'
+import { schemaTextLength, type SchemaEnv, SchemaWorker } from './worker.ts'
 
 /** Creates the registry's schema operations. Their worker thread starts on first use. */
-export function schemaFormats(env: SchemaEnv): SchemaFormats {
+export function createSchemaFormats(env: SchemaEnv): SchemaFormats {
   const worker = new SchemaWorker(env)
   return {
-    parse: (schema, options = {}) => worker.run({ job: 'parse', schema, options }, schema, schemaCharacters(schema)),
+    parse: (schema, options = {}) => worker.run({ job: 'parse', schema, options }, schema, schemaTextLength(schema)),
     check: (check) => checkInBatches(worker, check),
     render: (schema, format, fileName = 'default') =>
-      worker.run({ job: 'render', schema, format, fileName }, schema, schemaCharacters(schema)),
+      worker.run({ job: 'render', schema, format, fileName }, schema, schemaTextLength(schema)),
     close: () => worker.close(),
   }
 }
@@ -30,12 +30,12 @@ async function checkInBatches(
     let start = pending.length
     let size = 0
     while (start > 0 && size < SCHEMA_LIMITS.textBytesMax) {
-      size += schemaCharacters(pending[--start]?.schema ?? schema)
+      size += schemaTextLength(pending[--start]?.schema ?? schema)
     }
     const result = await worker.run<Incompatibility[]>(
       { job: 'check', check: { ...check, earlier: pending.splice(start) } },
       schema,
-      size + schemaCharacters(schema),
+      size + schemaTextLength(schema),
     )
     if (!result.ok || result.value.length > 0) return result
   }

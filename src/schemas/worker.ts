@@ -36,7 +36,7 @@ export class SchemaWorker {
 
   /** Runs a job. `size` is its weight against the queue limit, and `T` is the result type that the caller expects. */
   async run<T>(job: SchemaJob, schema: SchemaSource, size: number): Promise<SchemaResult<T>> {
-    const message = exceededSchemaLimit(schema)
+    const message = schemaSizeProblem(schema)
     if (message !== undefined) return { ok: false, problem: { kind: 'invalid', message } }
     const outcome = await this.#queue.run(job, size)
     if (outcome.kind !== 'done') return { ok: false, problem: PROBLEMS[outcome.kind] }
@@ -48,11 +48,11 @@ export class SchemaWorker {
   }
 }
 
-export function schemaCharacters({ text, references }: SchemaSource): number {
+export function schemaTextLength({ text, references }: SchemaSource): number {
   return references.reduce((sum, reference) => sum + reference.text.length, text.length)
 }
 
-export function exceededSchemaLimit({ text, references }: SchemaSource): string | undefined {
+export function schemaSizeProblem({ text, references }: SchemaSource): string | undefined {
   const { textBytesMax, referencesMax, closureBytesMax } = SCHEMA_LIMITS
   const bytes = Buffer.byteLength(text)
   if (bytes > textBytesMax) return `the schema has ${bytes} bytes; the limit is ${textBytesMax}`

@@ -1,7 +1,7 @@
 // Authorizes requests by the cluster's ACLs, like Kafka's StandardAuthorizer. Superusers may do everything. For other principals, a
 // Deny ACL takes precedence over an Allow ACL.
 
-import type { AclIndex, AclSubject } from './acl-index.ts'
+import type { AclIndex, AclPrincipalAndHost } from './acl-index.ts'
 import type { Requester, Authorizer } from './authorizer.ts'
 import { AclDecision } from './operation-sets.ts'
 import { isNodePrincipal, principalText } from './principal.ts'
@@ -59,7 +59,7 @@ export class AclAuthorizer implements Authorizer {
     return false
   }
 
-  #decides(requester: Requester, byRules: (rules: AclIndex, ruled: AclSubject) => boolean): boolean {
+  #decides(requester: Requester, byRules: (rules: AclIndex, ruled: AclPrincipalAndHost) => boolean): boolean {
     const { rules, superusers } = this.#options
     if (isNodePrincipal(requester.principal)) return true
     const principal = principalText(requester.principal)
@@ -68,7 +68,13 @@ export class AclAuthorizer implements Authorizer {
     return known !== undefined && byRules(known, { principal, host: normalizeAclHost(requester.clientHost) })
   }
 
-  #allowed(rules: AclIndex, ruled: AclSubject, operation: AclOperation, resource: AclResource, name: string): boolean {
+  #allowed(
+    rules: AclIndex,
+    ruled: AclPrincipalAndHost,
+    operation: AclOperation,
+    resource: AclResource,
+    name: string,
+  ): boolean {
     const ruling = rules.decide(ruled, operation, resource, name)
     if (ruling !== AclDecision.none) return ruling === AclDecision.allowed
     return this.#options.allowsUnruled && !rules.hasAclsFor(resource, name)

@@ -36,7 +36,7 @@ const nameIn = (names: Readonly<Record<string, number>>, code: number): string =
   Object.entries(names).find(([, one]) => one === code)?.[0] ?? String(code)
 
 export const aclOperationName = (operation: number): string => nameIn(ACL_OPERATIONS, operation)
-export const resourceName = (resourceType: number): string => nameIn(ACL_RESOURCES, resourceType)
+export const aclResourceTypeName = (resourceType: number): string => nameIn(ACL_RESOURCES, resourceType)
 
 export interface AclBinding {
   readonly resourceType: number
@@ -64,7 +64,7 @@ export function formatAclBinding(rule: AclBinding): string {
     host === ACL_WILDCARD ? principal : `${principal} at ${host}`,
     rule.permission === Permission.allow ? 'allow' : 'deny',
     aclOperationName(rule.operation),
-    resourceName(rule.resourceType),
+    aclResourceTypeName(rule.resourceType),
     patternType === PatternType.prefixed ? `${name}…` : name,
   ].join(' ')
 }

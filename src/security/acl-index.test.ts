@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { randomIntBelow, pick, mulberry32 } from '../protocol/testing/random.ts'
 import { type AclBinding, type AclBindingFilter, ACL_FILTER_ANY, PatternType, Permission } from './acl-binding.ts'
-import { AclIndex, ANY_ACL } from './acl-index.ts'
+import { AclIndex, MATCH_ALL_ACL_FILTER } from './acl-index.ts'
 import { AclDecision } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
 import { AclOperation, AclResource } from './acl-operations.ts'
-import { scenario } from './testing/decision-cases.ts'
+import { randomAclScenario } from './testing/decision-cases.ts'
 
 const reads: AclBinding = {
   resourceType: AclResource.topic,
@@ -21,7 +21,7 @@ const text = (rules: Iterable<AclBinding>): string[] =>
   Array.from(rules, (rule) => JSON.stringify(Object.entries(rule).toSorted())).toSorted()
 
 test('ACLs are added and removed idempotently, and leave nothing behind', () => {
-  const { rules } = scenario(4)
+  const { rules } = randomAclScenario(4)
   let all = AclIndex.EMPTY
   for (const rule of [...rules, ...rules]) all = all.with(rule)
   const once = new Set(text(rules))
@@ -48,7 +48,7 @@ test('a filter matches on each of its fields, and on the patterns that apply to 
   ]
   const all = rules.reduce((sum, rule) => sum.with(rule), AclIndex.EMPTY)
   const found = (filter: Partial<AclBindingFilter>): number[] =>
-    text(all.matching({ ...ANY_ACL, ...filter }))
+    text(all.matching({ ...MATCH_ALL_ACL_FILTER, ...filter }))
       .map((one) => rules.findIndex((rule) => text([rule])[0] === one))
       .toSorted()
   const orders = { resourceType: AclResource.topic, resourceName: 'orders' }

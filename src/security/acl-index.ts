@@ -44,7 +44,7 @@ const NO_HOSTS: ReadonlyMap<string, AclOperationSets> = new Map()
 const EVERYBODY = 'User:*'
 
 /** The requester's principal and host, in the format that ACLs use. */
-export interface AclSubject {
+export interface AclPrincipalAndHost {
   readonly principal: string
   readonly host: string
 }
@@ -76,7 +76,7 @@ export class AclIndex {
   }
 
   /** Evaluates the ACLs for an operation on a resource. Deny takes precedence over Allow. */
-  decide(requester: AclSubject, operation: number, resourceType: number, name: string): AclDecision {
+  decide(requester: AclPrincipalAndHost, operation: number, resourceType: number, name: string): AclDecision {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return AclDecision.none
     let found: number = AclDecision.none
@@ -102,7 +102,7 @@ export class AclIndex {
    * Whether the requester may perform the operation on at least one resource of the type. As in Kafka, implied operations are
    * ignored, and an Allow ACL does not count if a Deny ACL covers its whole pattern.
    */
-  allowsAny({ principal, host }: AclSubject, operation: number, resourceType: number): boolean {
+  allowsAny({ principal, host }: AclPrincipalAndHost, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return false
     const both = [principals.get(principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
@@ -149,7 +149,7 @@ export class AclIndex {
   }
 
   [Symbol.iterator](): Iterator<AclBinding> {
-    return this.matching(ANY_ACL)[Symbol.iterator]()
+    return this.matching(MATCH_ALL_ACL_FILTER)[Symbol.iterator]()
   }
 
   #changed(rule: AclBinding, isThere: boolean): AclIndex {
@@ -172,7 +172,7 @@ export class AclIndex {
   }
 }
 
-export const ANY_ACL: AclBindingFilter = {
+export const MATCH_ALL_ACL_FILTER: AclBindingFilter = {
   resourceType: ACL_FILTER_ANY,
   resourceName: null,
   patternType: ACL_FILTER_ANY,

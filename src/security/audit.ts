@@ -65,7 +65,7 @@ export function truncateForAudit(text: string, charactersMax: number = NAME_CHAR
 }
 
 /** Returns the audit log fields that identify who sent a request, from where and through which interface. */
-export function actorFields(actor: AuditActor): LogFields {
+export function auditActorLogFields(actor: AuditActor): LogFields {
   const { principal, clientHost, listener, via = 'kafka', clientId } = actor
   return {
     event: 'access',
@@ -80,7 +80,7 @@ export function actorFields(actor: AuditActor): LogFields {
 
 export function auditChange(log: Logger, actor: AuditActor, change: AuditedChange): void {
   const { action, message, outcome, list } = change
-  const fields = { ...change.fields, action, outcome, ...actorFields(actor) }
+  const fields = { ...change.fields, action, outcome, ...auditActorLogFields(actor) }
   if (list === undefined) return log.info(message, fields)
   for (const items of splitIntoRecords(list.items)) {
     log.info(message, { [list.name]: items.join(', '), count: items.length, ...fields })

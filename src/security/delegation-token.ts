@@ -4,7 +4,7 @@
 import { createHmac } from 'node:crypto'
 import type { Principal } from './principal.ts'
 import {
-  credentialOf,
+  deriveScramCredential,
   scramSaltFrom,
   saltPassword,
   SCRAM_ITERATIONS,
@@ -47,5 +47,5 @@ export function tokenCredential(mechanism: ScramMechanism, secret: Uint8Array): 
   const password = Buffer.from(secret).toString('base64')
   const salt = scramSaltFrom(createHmac('sha512', secret).update(`salt ${mechanism}`).digest())
   const options = { salt, iterations: SCRAM_ITERATIONS.min }
-  return credentialOf(mechanism, saltPassword(mechanism, password, options), options)
+  return deriveScramCredential(mechanism, saltPassword(mechanism, password, options), options)
 }

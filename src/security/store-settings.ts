@@ -8,7 +8,7 @@ import { caCertificatesOf, tlsIdentityFromKeyStore, KeyStoreError, pemIdentity }
 export type SettingLookup = (name: string) => string
 
 /** The contents of the files that the settings refer to, keyed by path. */
-export type StoreFileContents = ReadonlyMap<string, Uint8Array>
+export type KeyStoreFilesByPath = ReadonlyMap<string, Uint8Array>
 
 const KEY_STORE = 'ssl.keystore.location'
 const KEY_FILE = 'chronik.ssl.key.location'
@@ -19,7 +19,7 @@ export function tlsStorePaths(text: SettingLookup): readonly string[] {
 }
 
 /** Returns the configured certificate chain and private key, or undefined if none is set. Throws KeyStoreError. */
-export function tlsIdentityFromSettings(text: SettingLookup, files: StoreFileContents): TlsIdentity | undefined {
+export function tlsIdentityFromSettings(text: SettingLookup, files: KeyStoreFilesByPath): TlsIdentity | undefined {
   const path = text(KEY_STORE)
   const chain = text('ssl.keystore.certificate.chain')
   const key = text('ssl.keystore.key')
@@ -38,7 +38,7 @@ export function tlsIdentityFromSettings(text: SettingLookup, files: StoreFileCon
 }
 
 /** Returns the configured CA certificates as PEM, or undefined if none are set. Throws KeyStoreError. */
-export function caCertificatesFromSettings(text: SettingLookup, files: StoreFileContents): Uint8Array | undefined {
+export function caCertificatesFromSettings(text: SettingLookup, files: KeyStoreFilesByPath): Uint8Array | undefined {
   const path = text(TRUST_STORE)
   const given = text('ssl.truststore.certificates')
   if (given !== '') {

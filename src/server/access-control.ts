@@ -4,9 +4,9 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { parseSuperusers } from '../base/config/superusers.ts'
 import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import { aclOperationName, resourceName } from '../security/acl-binding.ts'
+import { aclOperationName, aclResourceTypeName } from '../security/acl-binding.ts'
 import type { AclIndex } from '../security/acl-index.ts'
-import { actorFields, truncateForAudit } from '../security/audit.ts'
+import { auditActorLogFields, truncateForAudit } from '../security/audit.ts'
 import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { principalText } from '../security/principal.ts'
 import { type AuthorizationDenial, AclAuthorizer } from '../security/acl-authorizer.ts'
@@ -31,12 +31,12 @@ function writeRefusal(log: SeldomLog, { requester, operation, resource, ...asked
   const name = truncateForAudit(asked.name ?? '*')
   const principal = principalText(requester.principal)
   log.write('info', `${operation} ${resource} ${name} ${principal}`, 'authorization denied', {
-    ...actorFields(requester),
+    ...auditActorLogFields(requester),
     action: 'authorize',
     outcome: 'denied',
     principal,
     operation: aclOperationName(operation),
-    resource: resourceName(resource),
+    resource: aclResourceTypeName(resource),
     name,
   })
 }

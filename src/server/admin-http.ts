@@ -5,11 +5,11 @@ import type { NodeQuotas } from '../admin/api/quota-meter.ts'
 import { ChaosReports } from '../admin/chaos-reports.ts'
 import type { LossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
-import { type Accounts, HttpAuthenticator } from '../admin/callers/callers.ts'
+import { type UserAccounts, HttpAuthenticator } from '../admin/callers/callers.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
 import { type HttpApi, httpApi, isRegistryPath, registryPortApi } from '../admin/http-api.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
-import { registryBodies } from '../admin/registry-http.ts'
+import { registryBodyLimits } from '../admin/registry-http.ts'
 import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { parseHostPort } from '../base/hosts.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -95,7 +95,7 @@ export class AdminHttp {
     }
     const tls = certificates.http && { ...certificates.http.tls, onRefused: refusalLog(env) }
     const open = async (at: NetAddress, answer: AnswerHttp, isLarge: LargeBodies['applies']) => {
-      const largeBodies = registryBodies(isLarge)
+      const largeBodies = registryBodyLimits(isLarge)
       const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies })
       const listener = await (options.cluster ? listenWhenResolvable(env, at, listen) : listen())
       certificates.http?.onListening(listener)
@@ -205,7 +205,7 @@ interface State {
   readiness: (when?: ReadinessCriteria) => Readiness
   here?: (() => Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
-  accounts?: Accounts
+  accounts?: UserAccounts
   quotas?: NodeQuotas
   nodes?: () => readonly string[]
 }

@@ -2,7 +2,7 @@
 // goes through `env`.
 
 import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
-import { KNOWN_LEVELS } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
 import { newUuid } from '../controller/controller.ts'
@@ -22,26 +22,26 @@ import { createAuthorizer } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { CleanupStack } from './cleanup-stack.ts'
-import { nodeCertificates } from './encrypted-listeners.ts'
+import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
 import { joinCluster } from './members/join.ts'
 import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/removal-watch.ts'
-import { checkNoMemberDials } from './members/standalone-check.ts'
-import { clusterAdmin } from './open-admin.ts'
+import { checkNoExistingCluster } from './members/standalone-check.ts'
+import { createClusterAdmin } from './open-admin.ts'
 import { openScaling } from './open-scaling.ts'
-import { type LateBoundParts, openMetadata } from './open-metadata.ts'
+import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
 import { SINGLE_NODE_LEADER_MOVES } from '../admin/node-cluster-admin.ts'
-import { groupMetadata } from '../broker/group-metadata.ts'
+import { createGroupMetadataPort } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
-import { declareDiskMetrics, declareProcessMetrics, watchLoop } from '../admin/metrics/process-metrics.ts'
+import { declareDiskMetrics, declareProcessMetrics, monitorEventLoopDelay } from '../admin/metrics/process-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMoves } from '../admin/leader-moves.ts'
 import { openInternalConnector } from './internal-connector.ts'
-import { dropOrphans } from '../controller/orphans.ts'
+import { dropOrphanedReplicas } from '../controller/orphans.ts'
 import { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import { logClusterEvents } from '../admin/watch/cluster-event-logger.ts'
 import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
@@ -50,7 +50,7 @@ import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
 import { dnsWaitingNetwork } from './host-name-wait.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
-import { advertise, type NodeListener, registerNode } from './registration.ts'
+import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -184,20 +184,20 @@ interface StartBasis {
 async function openMember(asked: ChronikOptions, basis: StartBasis, closing: CleanupStack) {
   const { world, dataDir, given } = basis
   const { nodeId, options, file, isJoining } = await resolveNodeIdentity(asked, world, dataDir)
-  const { listeners = DEFAULT_LISTENERS, levels = KNOWN_LEVELS } = options
+  const { listeners = DEFAULT_LISTENERS, levels = SUPPORTED_FEATURE_LEVELS } = options
   const metrics = new Metrics()
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
-  const known: LateBoundParts = { broker: Promise.withResolvers() }
+  const known: LateBoundComponents = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
   declareShardMetrics(metrics, options.shard)
   options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
-  closing.add('loop watch', watchLoop(metrics, env))
+  closing.add('loop watch', monitorEventLoopDelay(metrics, env))
   const rules = () => known.metadata?.image.accessRules
   const authorizer = options.authorizer ?? createAuthorizer(startConfig, env, rules)
   const early = { env, given, metrics, closing }
-  const certificates = await nodeCertificates({ ...early, listeners, http: options })
+  const certificates = await loadNodeCertificates({ ...early, listeners, http: options })
   const http = await AdminHttp.open({ ...options, listeners }, { ...early, authorizer, certificates })
   known.http = http
   closing.add('http', () => http.close())
@@ -217,7 +217,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   checkNodeId(store, nodeId, dataDir)
   const unusedRaft = options.cluster === undefined ? asked.cluster?.raft : undefined
   if (unusedRaft !== undefined && store.get(METADATA_LOG_ID) === undefined) {
-    await checkNoMemberDials(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
+    await checkNoExistingCluster(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
   }
 
   const replication = await openReplication({
@@ -303,7 +303,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   await broker.open()
   known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
-  const bound = advertise(listeners, await broker.bind())
+  const bound = withAdvertisedAddresses(listeners, await broker.bind())
   await registerNode(controller, env, {
     nodeId,
     directoryId: store.directoryId,
@@ -313,12 +313,12 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     unlessRemoved: replication.unlessRemoved,
   })
   await makeFirstUser({ env, controller, closing, listeners: bound }, options.firstUser)
-  dropOrphans({ env, store, host, controller })
+  dropOrphanedReplicas({ env, store, host, controller })
   const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
   broker.serve()
   const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : SINGLE_NODE_LEADER_MOVES
-  const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
+  const admin = createClusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
@@ -353,7 +353,7 @@ function openGroups(
   const groups = new GroupCoordinator({
     env,
     configs: () => controller.brokerConfigs(),
-    metadata: groupMetadata(controller, host),
+    metadata: createGroupMetadataPort(controller, host),
     shareState,
   })
   closing.add('groups', () => groups.close())
@@ -391,7 +391,7 @@ const auditTrail = (
 function watched(
   world: Env,
   { cluster }: ChronikOptions,
-  known: LateBoundParts,
+  known: LateBoundComponents,
 ): { readonly env: Env; readonly events: EventLog } {
   const events = new EventLog(world.clock)
   const env = { ...world, log: events.watch(world.log) }

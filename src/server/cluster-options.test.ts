@@ -4,7 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
 import { resolveNodeIdentity } from './members/node-identity.ts'
-import { type ClusterOptions, clusterProblem, clusterWarnings, type ClusterPeer, peersText } from './cluster-options.ts'
+import {
+  type ClusterOptions,
+  clusterOptionsProblem,
+  clusterWarnings,
+  type ClusterPeer,
+  peersText,
+} from './cluster-options.ts'
 import { checkOptions, OptionsError } from './options.ts'
 
 const here = { host: '127.0.0.1', port: 9192 }
@@ -13,7 +19,7 @@ const three = [peer(1), peer(2), peer(3)]
 const secret = 's'.repeat(16)
 
 const problem = (some: Partial<ClusterOptions>, nodeId = 1) =>
-  clusterProblem(nodeId, { raft: here, peers: three, ...some })
+  clusterOptionsProblem(nodeId, { raft: here, peers: three, ...some })
 
 test('valid peer lists are accepted', () => {
   assert.equal(problem({}), undefined)

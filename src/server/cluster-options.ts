@@ -48,7 +48,7 @@ export const PEERS_MAX = 7
 export const SECRET_LENGTH_MIN = 16
 
 /** Finds this node's entry in `peers`, by id if one is given and otherwise by address. Returns undefined if it is not a founder. */
-export function founderOf(
+export function findOwnFounderEntry(
   nodeId: number | undefined,
   { raft, advertisedRaft, peers = [], join }: Omit<ClusterOptions, 'secret' | 'lostDirectory'>,
 ): ClusterPeer | undefined {
@@ -61,7 +61,7 @@ export function founderOf(
 
 /** The Raft address at which other nodes reach this node. `nodeId` is the id from the options, if any. */
 export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOptions): RaftAddress {
-  const { host, port } = cluster.advertisedRaft ?? founderOf(nodeId, cluster) ?? cluster.raft
+  const { host, port } = cluster.advertisedRaft ?? findOwnFounderEntry(nodeId, cluster) ?? cluster.raft
   return { host, port }
 }
 
@@ -69,7 +69,7 @@ export const foundersOf = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
   peers.map(({ nodeId, host, port }) => ({ nodeId: asNodeId(nodeId), host, port }))
 
 /** Returns what is wrong with the cluster options and how to fix it, or undefined if they are valid. */
-export function clusterProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
+export function clusterOptionsProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   return (
     (cluster.peers && (listProblem(cluster.peers) ?? founderProblem(nodeId, cluster))) ??
     addressProblem(nodeId, cluster) ??
@@ -129,7 +129,7 @@ function addressProblem(nodeId: number | undefined, cluster: ClusterOptions): st
 
 function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   const { join } = cluster
-  if (join === undefined || founderOf(nodeId, cluster) !== undefined) return undefined
+  if (join === undefined || findOwnFounderEntry(nodeId, cluster) !== undefined) return undefined
   const own = raftAddressOf(nodeId, cluster)
   const unusable = join.find(({ host, port }) => isWildcardAddress(host) || port === 0)
   if (unusable !== undefined) {
@@ -141,7 +141,7 @@ function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): strin
 
 function founderProblem(given: number | undefined, cluster: ClusterOptions): string | undefined {
   const { raft, advertisedRaft, peers = [], join } = cluster
-  const own = founderOf(given, cluster)
+  const own = findOwnFounderEntry(given, cluster)
   const nodeId = own?.nodeId ?? given ?? 1
   if (own === undefined) {
     if (join !== undefined) return undefined
@@ -190,7 +190,7 @@ const SECRET_BITS_MIN = 100
  * Returns a warning if the secret could be guessed offline from a recorded handshake. The heuristic flags short, repetitive and
  * word-like secrets, and accepts 128 random bits in hex, in base64 or as a UUID.
  */
-export function secretWeakness(secret: string): string | undefined {
+export function weakSecretWarning(secret: string): string | undefined {
   const unit = /^(.+?)\1+$/s.exec(secret.slice(0, 1000))?.[1] ?? secret
   const isWords = /^(?:[A-Z]?[a-z]{1,20}(?:[ ._-]|(?=[A-Z\d!])|$))+\d{0,4}!?$/.test(unit)
   const bitsPerCharacter = isWords ? 2 : /^[\da-f-]+$/i.test(unit) ? 4 : 6
@@ -223,7 +223,7 @@ export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, is
   return [
     count > 0 && count % 2 === 0 && join === undefined ? even : undefined,
     secret === undefined && isSecured ? unauthenticated : undefined,
-    secret === undefined ? undefined : secretWeakness(secret),
+    secret === undefined ? undefined : weakSecretWarning(secret),
   ].filter((warning) => warning !== undefined)
 }
 

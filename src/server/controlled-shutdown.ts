@@ -7,7 +7,7 @@ import { sleepFor } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
-import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
+import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './held-replicas.ts'
 import {
   clusterShutdownDelayMs,
   shutdownDelayMs,
@@ -15,7 +15,7 @@ import {
   replicaNeedAcrossVoterSets,
   type ShutdownPeers,
 } from './replica-need.ts'
-import { type MachineStop, StopStage } from './shard.ts'
+import { type ShardShutdownCoordinator, ShutdownStage } from './shard.ts'
 
 const CHECK_INTERVAL_MS = 250
 /** The maximum fraction of time spent checking replicas, which lengthens the check interval on nodes with many replicas. */
@@ -28,13 +28,13 @@ const SEEN_MS_MAX = 1_000
 /** How long after a node restarts its peers are assumed to have reconnected, if they are too old to report reachability. */
 const NOTICED_MS = 10_000
 
-export interface ControlledShutdownOptions extends ReplicaHolder {
+export interface ControlledShutdownOptions extends AssignedReplicaSource {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger }
-  readonly node: ReplicaHolder['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
+  readonly node: AssignedReplicaSource['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
   readonly waitMs: number
   readonly closing: CleanupStack
   /** Set if the node is a shard, which stops together with the other shards of its machine. */
-  readonly machine?: MachineStop | undefined
+  readonly machine?: ShardShutdownCoordinator | undefined
 }
 
 /** The result of one check of the cluster. */
@@ -88,16 +88,20 @@ export class ControlledShutdown {
       lookedMs = nowMs
       spareMs = look.goesAfterMs === undefined ? undefined : seenMs
       const isSpare = spareMs !== undefined && spareMs >= (look.goesAfterMs ?? 0)
-      const own: StopStage = !isSpare ? StopStage.NEEDED : handedOver ? StopStage.HANDED_OVER : StopStage.SPARE
-      const stage: StopStage = machine?.agreeOnStage(own) ?? own
-      if (stage === StopStage.HANDED_OVER) return
-      if (stage === StopStage.SPARE && !handedOver) {
+      const own: ShutdownStage = !isSpare
+        ? ShutdownStage.NEEDED
+        : handedOver
+          ? ShutdownStage.HANDED_OVER
+          : ShutdownStage.SPARE
+      const stage: ShutdownStage = machine?.agreeOnStage(own) ?? own
+      if (stage === ShutdownStage.HANDED_OVER) return
+      if (stage === ShutdownStage.SPARE && !handedOver) {
         // The cluster may change during the handover, so check again afterwards.
         await this.#handOver(untilMs)
         handedOver = true
         continue
       }
-      if (stage === StopStage.NEEDED && handedOver) {
+      if (stage === ShutdownStage.NEEDED && handedOver) {
         // The node is needed again, so let it lead again. It may now have the longest log, in which case no other replica can be elected.
         node.cluster.stay()
         handedOver = false
@@ -125,7 +129,7 @@ export class ControlledShutdown {
     if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
     const needs = new Set<ReplicaNeed>()
     const missing = new Missing((peer) => this.#peerProblem(peer))
-    for await (const replica of new Turns(env.timers).each(heldReplicas(this.#options))) {
+    for await (const replica of new Turns(env.timers).each(listAssignedReplicas(this.#options))) {
       needs.add(this.#needOf(replica, others, missing))
     }
     const { staying } = this.#others()
@@ -162,7 +166,7 @@ export class ControlledShutdown {
     return undefined
   }
 
-  #needOf(replica: HeldReplica, nodes: ShutdownPeers, missing: Missing): ReplicaNeed {
+  #needOf(replica: AssignedReplica, nodes: ShutdownPeers, missing: Missing): ReplicaNeed {
     const { id, name, voterSet, replicas, minInSync } = replica
     const { nodeId, node } = this.#options
     const others = replicas.filter((other) => other !== nodeId)

@@ -1,6 +1,6 @@
 // Loads the certificates of the node's TLS ports, and reports their expiry as a metric.
 
-import { listenerConfigText, ownListenerConfigText } from '../base/config/listener-configs.ts'
+import { listenerConfigText, listenerOverrideText } from '../base/config/listener-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { protocolUsesTls } from '../security/security-protocol.ts'
@@ -18,7 +18,7 @@ export interface NodeCertificates {
   readonly http: ListenerCertificates | undefined
 }
 
-export async function nodeCertificates(node: {
+export async function loadNodeCertificates(node: {
   readonly env: CertificatesEnv
   readonly listeners: readonly ListenerOptions[]
   readonly http: Pick<ChronikOptions, 'http' | 'httpEncryption'>
@@ -73,7 +73,7 @@ function read(
   // On a SASL_SSL listener, only the per-listener `ssl.client.auth` applies. The node-wide setting is ignored, as in Kafka.
   const auth =
     securityProtocol === 'SASL_SSL'
-      ? ownListenerConfigText(given, name, 'ssl.client.auth')
+      ? listenerOverrideText(given, name, 'ssl.client.auth')
       : listenerConfigText(given, name, 'ssl.client.auth')
   return readNamed(env, { name, auth: auth ?? '' }, given)
 }

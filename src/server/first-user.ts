@@ -1,13 +1,17 @@
 // Creates the cluster's first user, who can then authenticate and create others. This happens only once per cluster.
 
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { credentialText, hasHadUsers, type UserChange } from '../controller/alter-users.ts'
-import { DONE } from '../controller/commands.ts'
+import { COMMAND_OK } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { type AuditActor, auditChange } from '../security/audit.ts'
-import { credentialOf, saltPasswordForAllMechanisms, SCRAM_MECHANISMS } from '../security/sasl/scram-credential.ts'
+import {
+  deriveScramCredential,
+  saltPasswordForAllMechanisms,
+  SCRAM_MECHANISMS,
+} from '../security/sasl/scram-credential.ts'
 import { protocolUsesSasl } from '../security/security-protocol.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import type { ChronikOptions } from './options.ts'
@@ -55,9 +59,9 @@ export async function makeFirstUser(
     const changes = changesFor(user, env)
     await retryControllerCommand('to create the first user', env, async () => {
       // Check here too, because a 0.2.0 controller checks only that no user exists now, not that none ever did.
-      if (hasHadUsers(controller.image)) return DONE
+      if (hasHadUsers(controller.image)) return COMMAND_OK
       const [result] = await controller.alterUsers(changes, { firstOnly: true })
-      return result ?? DONE
+      return result ?? COMMAND_OK
     })
     // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
     const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(credentialText)
@@ -69,13 +73,13 @@ export async function makeFirstUser(
       list: { name: 'users', items: [user.name] },
     })
   }
-  if (levelOf(controller.image) >= Level.USERS) return make()
+  if (levelOf(controller.image) >= FeatureLevel.USERS) return make()
   env.log.warn('the first user will be created once the feature level of the cluster supports users', {
     level: levelOf(controller.image),
-    needed: Level.USERS,
+    needed: FeatureLevel.USERS,
   })
   const stop = controller.onChange(({ image }) => {
-    if (levelOf(image) < Level.USERS) return
+    if (levelOf(image) < FeatureLevel.USERS) return
     stop()
     make().catch((error: unknown) => env.log.error('the first user could not be created', { error: String(error) }))
   })
@@ -89,6 +93,6 @@ function changesFor(
   return saltPasswordForAllMechanisms(password, (bytes) => random.bytes(bytes)).map((salted) => ({
     user: name,
     mechanism: SCRAM_MECHANISMS[salted.mechanism].number,
-    credential: credentialText(credentialOf(salted.mechanism, salted.saltedPassword, salted)),
+    credential: credentialText(deriveScramCredential(salted.mechanism, salted.saltedPassword, salted)),
   }))
 }

@@ -14,7 +14,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { membershipOf } from '../controller/reassignment/membership.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 
-export interface HeldReplica {
+export interface AssignedReplica {
   readonly id: LogId
   /** `<topic>-<partition>`, for messages. */
   readonly name: string
@@ -25,14 +25,14 @@ export interface HeldReplica {
   readonly minInSync: number
 }
 
-export interface ReplicaHolder {
+export interface AssignedReplicaSource {
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'image' | 'topicConfigs'>
   readonly node: Pick<MultiRaft, 'get' | 'isr'>
 }
 
 /** Lazily yields this node's replicas, the metadata log first. Learner replicas are omitted, because no commit waits for them. */
-export function* heldReplicas({ nodeId, controller, node }: ReplicaHolder): Generator<HeldReplica> {
+export function* listAssignedReplicas({ nodeId, controller, node }: AssignedReplicaSource): Generator<AssignedReplica> {
   const { topics }: MetadataImage = controller.image
   const metadata = node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
   if (metadata.has(nodeId)) {

@@ -9,7 +9,7 @@ import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
-import { type ReplicaHolder, heldReplicas, type HeldReplica } from './held-replicas.ts'
+import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './held-replicas.ts'
 
 /** Slightly longer than the 500 ms interval at which leaders report lagging replicas. */
 const CHECK_INTERVAL_MS = 600
@@ -23,7 +23,7 @@ const CONFIRMING_CHECKS = 4
 /** After this long without a leader, a partition no longer blocks readiness, because it must be waiting for other nodes too. */
 const LEADERLESS_MS_MAX = 30_000
 
-export interface InitialSyncWatchOptions extends ReplicaHolder {
+export interface InitialSyncWatchOptions extends AssignedReplicaSource {
   readonly closing: CleanupStack
   readonly env: { readonly clock: Clock; readonly timers: Timers }
 }
@@ -35,7 +35,7 @@ export class InitialSyncWatch {
   /** When each log was first seen without a leader. */
   readonly #leaderlessSinceMs = new Map<LogId, number>()
   #reached = false
-  #missing: readonly HeldReplica[] = []
+  #missing: readonly AssignedReplica[] = []
   readonly #closing = new AbortController()
 
   private constructor(options: InitialSyncWatchOptions) {
@@ -64,10 +64,10 @@ export class InitialSyncWatch {
   }
 
   async #run(): Promise<void> {
-    for await (const { id } of this.#each(heldReplicas(this.#options))) this.#held.add(id)
+    for await (const { id } of this.#each(listAssignedReplicas(this.#options))) this.#held.add(id)
     const loop = new RetryLoop(this.#options.env, { delay: CHECK_INTERVAL_MS, signal: this.#closing.signal })
     for (let inSync = 0; ;) {
-      this.#missing = await this.#missingAmong(heldReplicas(this.#options))
+      this.#missing = await this.#missingAmong(listAssignedReplicas(this.#options))
       inSync = this.#missing.length === 0 ? inSync + 1 : 0
       if (inSync === CONFIRMING_CHECKS || !(await loop.again())) break
       for (let look = 1; look < CHECKS_PER_ROUND && this.#missing.length > 0; look++) {
@@ -78,8 +78,8 @@ export class InitialSyncWatch {
     this.#reached = !this.#closing.signal.aborted
   }
 
-  async #missingAmong(replicas: Iterable<HeldReplica>): Promise<readonly HeldReplica[]> {
-    const missing: HeldReplica[] = []
+  async #missingAmong(replicas: Iterable<AssignedReplica>): Promise<readonly AssignedReplica[]> {
+    const missing: AssignedReplica[] = []
     for await (const replica of this.#each(replicas)) {
       if (this.#closing.signal.aborted) break
       if (this.#held.has(replica.id) && !this.#isInSync(replica)) missing.push(replica)
@@ -87,11 +87,11 @@ export class InitialSyncWatch {
     return missing
   }
 
-  #each(replicas: Iterable<HeldReplica>): AsyncIterable<HeldReplica> {
+  #each(replicas: Iterable<AssignedReplica>): AsyncIterable<AssignedReplica> {
     return new Turns(this.#options.env.timers).each(replicas)
   }
 
-  #isInSync({ id, replicas }: HeldReplica): boolean {
+  #isInSync({ id, replicas }: AssignedReplica): boolean {
     const { nodeId, node, env } = this.#options
     const inSync = node.isr.surelyInSync(id, replicas)
     if (inSync !== undefined) {

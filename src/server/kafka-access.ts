@@ -1,6 +1,6 @@
 // The admin API's Kafka client, opened on first use.
 
-import type { ApiContext, KafkaAccess } from '../admin/api/context.ts'
+import type { ApiContext, LocalKafkaClient } from '../admin/api/context.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
@@ -26,7 +26,7 @@ export interface KafkaAccessOptions extends NodeClientOptions {
   readonly cleaner?: ApiContext['cleaner']
 }
 
-export class NodeKafkaAccess implements KafkaAccess {
+export class NodeKafkaAccess implements LocalKafkaClient {
   readonly #options: KafkaAccessOptions
   readonly #client: NodeClient
   readonly #scans = new Limiter(SCANS_MAX)

@@ -13,7 +13,7 @@ import type { Principal } from '../security/principal.ts'
 import { PrincipalMapping } from '../security/principal-mapping.ts'
 import {
   caCertificatesFromSettings,
-  type StoreFileContents,
+  type KeyStoreFilesByPath,
   tlsIdentityFromSettings,
   type SettingLookup,
   tlsStorePaths,
@@ -34,11 +34,11 @@ export class ListenerCertificates implements ListenerEncryption {
   readonly #env: CertificatesEnv
   readonly #text: SettingLookup
   readonly #mapping: PrincipalMapping
-  #inUse: StoreFileContents
+  #inUse: KeyStoreFilesByPath
   /** The file contents at the last poll. */
-  #seen: StoreFileContents
+  #seen: KeyStoreFilesByPath
   /** The last file contents that were unusable. */
-  #refused: StoreFileContents | undefined
+  #refused: KeyStoreFilesByPath | undefined
   #expiryMs: number
   #isValidFor: (host: string) => boolean
   readonly #ports: NetListener[] = []
@@ -48,7 +48,7 @@ export class ListenerCertificates implements ListenerEncryption {
   private constructor(
     env: CertificatesEnv,
     listener: string,
-    settings: { readonly text: SettingLookup; readonly files: StoreFileContents; readonly auth: string },
+    settings: { readonly text: SettingLookup; readonly files: KeyStoreFilesByPath; readonly auth: string },
   ) {
     const { text, files, auth } = settings
     this.#env = env
@@ -160,13 +160,13 @@ export function certificatesProblem(error: unknown): string | undefined {
   return isKnown || error instanceof DiskError ? error.message : undefined
 }
 
-async function filesOf(env: CertificatesEnv, text: SettingLookup): Promise<StoreFileContents> {
+async function filesOf(env: CertificatesEnv, text: SettingLookup): Promise<KeyStoreFilesByPath> {
   const files = new Map<string, Uint8Array>()
   for (const path of tlsStorePaths(text)) files.set(path, await readSmallFile(path, env.disk))
   return files
 }
 
-function trustFrom(text: SettingLookup, files: StoreFileContents): TlsTrust {
+function trustFrom(text: SettingLookup, files: KeyStoreFilesByPath): TlsTrust {
   const identity = tlsIdentityFromSettings(text, files)
   if (identity === undefined) {
     throw new KeyStoreError(
@@ -177,7 +177,7 @@ function trustFrom(text: SettingLookup, files: StoreFileContents): TlsTrust {
   return authorities === undefined ? { identity } : { identity, authorities }
 }
 
-function areSame(files: StoreFileContents, others: StoreFileContents | undefined): boolean {
+function areSame(files: KeyStoreFilesByPath, others: KeyStoreFilesByPath | undefined): boolean {
   return [...files].every(([path, bytes]) => {
     const other = others?.get(path)
     return other !== undefined && Buffer.compare(bytes, other) === 0

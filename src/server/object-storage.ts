@@ -3,12 +3,12 @@
 //   open → recordsOf (used to open partitions) → serve (once they are open)
 
 import type { LogId, NodeId } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { Broker } from '../broker/broker.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
-import { MetadataTiers } from '../controller/metadata/metadata-tiers.ts'
+import { MetadataTierRegister } from '../controller/metadata/metadata-tiers.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
@@ -22,11 +22,11 @@ import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import { TierUploader } from '../tiering/copy/copying.ts'
 import { DeletionGuard } from '../tiering/clean/deletion-guard.ts'
 import { BucketFence, type LeaseMetadata } from '../tiering/fence/bucket-fence.ts'
-import { DirectoryMark } from '../tiering/fence/directory-mark.ts'
-import { GuardedStore } from '../tiering/guarded-store.ts'
+import { DirectoryCopyDetector } from '../tiering/fence/directory-mark.ts'
+import { FencedObjectStore } from '../tiering/guarded-store.ts'
 import { tieredPartitionOf } from '../tiering/object-names.ts'
 import { TierAdmin } from '../tiering/tier-admin.ts'
-import { TierLists } from '../tiering/tier-list.ts'
+import { ManifestCache } from '../tiering/tier-list.ts'
 import { leaseRenewalMs, TIER_INTERVALS, type TieringOverrides } from '../tiering/tier-intervals.ts'
 import { TierReadService } from '../tiering/read/tier-reading.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
@@ -46,9 +46,9 @@ const LOG_INTERVAL_MS = 3_600_000
 
 export class ObjectStorage {
   readonly #options: ObjectStorageOptions
-  readonly #tiers: MetadataTiers
+  readonly #tiers: MetadataTierRegister
   readonly #store: ObjectStore
-  readonly #lists: TierLists
+  readonly #lists: ManifestCache
   readonly #fence: BucketFence
   readonly #reading: TierReadService
   /** Undefined until `serve` is called. */
@@ -57,16 +57,16 @@ export class ObjectStorage {
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
     this.#options = options
-    this.#tiers = new MetadataTiers({ controller, env })
+    this.#tiers = new MetadataTierRegister({ controller, env })
     // Prefix all keys with the cluster id, because several clusters may share a bucket.
     const folder = new ObjectFolder(options.store, controller.image.clusterId)
-    this.#lists = new TierLists(folder)
+    this.#lists = new ManifestCache(folder)
     this.#fence = new BucketFence({
       env,
       metrics,
       store: folder,
       metadata: leaseMetadata(controller),
-      mark: new DirectoryMark(env.disk, dataDir),
+      mark: new DirectoryCopyDetector(env.disk, dataDir),
       renewMs: leaseRenewalMs(bounds.pace ?? TIER_INTERVALS),
     })
     closing.add('the bucket lease', () => this.#fence.close())
@@ -76,7 +76,7 @@ export class ObjectStorage {
       metadata: this.#metadata(),
       log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
     })
-    this.#store = new GuardedStore({ store: folder, fence: this.#fence, deletions })
+    this.#store = new FencedObjectStore({ store: folder, fence: this.#fence, deletions })
     this.#reading = new TierReadService({
       env,
       metrics,
@@ -216,7 +216,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
       return controller.image.bucketLease
     },
     get supportsLease() {
-      return levelOf(controller.image) >= Level.BUCKET_LEASE
+      return levelOf(controller.image) >= FeatureLevel.BUCKET_LEASE
     },
     get hasTiers() {
       return controller.image.tiers.size > 0
@@ -230,7 +230,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
 }
 
 /** The partitions for the uploader. Includes topics with tiering turned off, whose remote data is still subject to retention. */
-function* copied(partitions: Broker['partitions'], tiers: MetadataTiers) {
+function* copied(partitions: Broker['partitions'], tiers: MetadataTierRegister) {
   for (const partition of partitions.all()) {
     const { topic, log, isTiered, config } = partition
     if (!isTiered && tiers.stateOf(log.id) === undefined) continue

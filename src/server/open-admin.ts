@@ -10,7 +10,7 @@ import type { Env } from '../env/env.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 
-export function clusterAdmin(parts: {
+export function createClusterAdmin(parts: {
   readonly env: Env
   readonly nodeId: NodeId
   readonly node: MultiRaft

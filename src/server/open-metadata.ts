@@ -1,15 +1,15 @@
 // Opens the metadata log and its controller, and starts the tasks that follow the metadata.
 
-import { lossAdmin } from '../admin/node-loss-admin.ts'
+import { createLossAdmin } from '../admin/node-loss-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
-import { Level, unsupportedLevelProblem, type FeatureLevelRange } from '../base/format-level.ts'
+import { FeatureLevel, unsupportedLevelProblem, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
 import { opaqueBody } from '../peers/rpc-bodies.ts'
 import { VoterChangeDriver } from '../broker/voter-steps.ts'
-import type { ControllerLink } from '../controller/command-forwarder.ts'
+import type { ControllerTransport } from '../controller/command-forwarder.ts'
 import { Controller } from '../controller/controller.ts'
 import { DirectoryLevel } from '../controller/directory-level.ts'
 import { FeatureLevelUpgrader } from '../controller/feature-level-upgrader.ts'
@@ -28,7 +28,7 @@ import { retryControllerCommand } from './registration.ts'
 import { METADATA_LOG_CONFIG, type NodeReplication, majorityWaitReason } from './replication.ts'
 
 /** References that are filled in during startup, for components that are created before their dependencies. */
-export interface LateBoundParts {
+export interface LateBoundComponents {
   metadata?: MetadataView
   http?: AdminHttp
   /** Resolves once the broker's partitions are open. */
@@ -47,7 +47,7 @@ export async function openMetadata(
     readonly closing: CleanupStack
     readonly http: AdminHttp
   },
-  known: LateBoundParts,
+  known: LateBoundComponents,
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
@@ -61,7 +61,7 @@ export async function openMetadata(
     voters,
     ...(formed === undefined ? {} : { clusterId: formed }),
   })
-  const losses = lossAdmin({
+  const losses = createLossAdmin({
     ...parts,
     log: env.log,
     metadata: () => known.metadata,
@@ -123,12 +123,12 @@ const CONTROLLER_CALL_MS_MAX = 15_000
 /** The RPC that forwards a command to the active controller. The controller encodes and validates the bodies itself. */
 export const CONTROLLER_RPC = defineRpc({
   name: 'CONTROLLER',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: opaqueBody,
   response: opaqueBody,
 })
 
-function controllerLink(node: MultiRaft): ControllerLink {
+function controllerLink(node: MultiRaft): ControllerTransport {
   const { calls } = node.cluster
   return {
     isUp: (peer) => node.cluster.isUp(peer),

@@ -27,7 +27,7 @@ export async function openObjectStorage(
   })
   if (store === undefined) return undefined
   const opened = new storage.ObjectStorage({ ...parts, store: new MeteredStore(store, counts, env.clock) })
-  const stop = upkeep.startStoreUpkeep(store, folder, env, () => opened.mayWrite())
+  const stop = upkeep.startObjectStoreMaintenance(store, folder, env, () => opened.mayWrite())
   parts.closing.add('upkeep of the object store', stop)
   return opened
 }

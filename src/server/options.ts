@@ -12,8 +12,8 @@ import type { Authorizer } from '../security/authorizer.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { StoreOptions } from '../storage/options.ts'
 import type { TieringOverrides } from '../tiering/tier-intervals.ts'
-import { type ClusterOptions, clusterProblem } from './cluster-options.ts'
-import { securityProblem } from './security-problems.ts'
+import { type ClusterOptions, clusterOptionsProblem } from './cluster-options.ts'
+import { securityConfigProblem } from './security-problems.ts'
 import type { ShardContext } from './shard.ts'
 
 export interface ListenerOptions {
@@ -121,14 +121,15 @@ export function checkOptions({
   const names = new Set(listeners.map(({ name }) => name))
   if (names.size < listeners.length) throw new OptionsError('listeners: two have the same name')
   const problem =
-    sharedAddress({ listeners, http, cluster }) ?? (cluster === undefined ? undefined : clusterProblem(nodeId, cluster))
+    sharedAddress({ listeners, http, cluster }) ??
+    (cluster === undefined ? undefined : clusterOptionsProblem(nodeId, cluster))
   if (problem !== undefined) throw new OptionsError(problem)
   for (const [name, option] of Object.entries(HELD_BY_OPTIONS)) {
     if (Object.hasOwn(config, name)) throw new OptionsError(`config ${name}: give it as ${option}`)
   }
   const texts = new Map(Object.entries(config))
   const refused =
-    validateBrokerConfigs(texts) ?? securityProblem(listeners, texts) ?? clusterEncryptionProblem(cluster, texts)
+    validateBrokerConfigs(texts) ?? securityConfigProblem(listeners, texts) ?? clusterEncryptionProblem(cluster, texts)
   if (refused !== undefined) throw new OptionsError(refused)
   return texts
 }

@@ -10,7 +10,7 @@ import type { NetAddress } from '../env/network.ts'
 import { sleepFor } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
-import type { UnlessRemoved } from './members/removal-watch.ts'
+import type { AbortOnRemoval } from './members/removal-watch.ts'
 import type { ChronikOptions, ListenerOptions } from './options.ts'
 
 const REGISTER_RETRY_MS = 100
@@ -37,7 +37,10 @@ function httpAddress(
   return hostPort(isWildcardAddress(http.host) ? { host: own ?? http.host, port: http.port } : http)
 }
 
-export function advertise(listeners: readonly ListenerOptions[], bound: readonly BoundListener[]): NodeListener[] {
+export function withAdvertisedAddresses(
+  listeners: readonly ListenerOptions[],
+  bound: readonly BoundListener[],
+): NodeListener[] {
   return bound.map(({ name, address }) => {
     const wanted = listeners.find((listener) => listener.name === name)
     return {
@@ -61,7 +64,7 @@ export async function registerNode(
     readonly listeners: readonly NodeListener[]
     readonly http: NetAddress | undefined
     readonly options: ChronikOptions
-    readonly unlessRemoved: UnlessRemoved
+    readonly unlessRemoved: AbortOnRemoval
   },
 ): Promise<void> {
   const { nodeId, directoryId, http, options, listeners, unlessRemoved } = node

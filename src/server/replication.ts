@@ -24,11 +24,11 @@ import type { PeerAddress } from '../peers/transport/transport.ts'
 import { MemberTable } from '../peers/membership/member-table.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { type ClusterOptions, foundersOf, type RaftAddress, raftAddressOf } from './cluster-options.ts'
-import { Admission } from './members/admission.ts'
-import { ClusterGuard } from './members/cluster-guard.ts'
-import { followMembers } from './members/follow-members.ts'
+import { JoinRequestHandler } from './members/admission.ts'
+import { DuplicateClusterDetector } from './members/cluster-guard.ts'
+import { syncMembersFromMetadata } from './members/follow-members.ts'
 import { NodeRemovedError } from './members/node-identity.ts'
-import { removalWatch, type UnlessRemoved } from './members/removal-watch.ts'
+import { createAbortOnRemoval, type AbortOnRemoval } from './members/removal-watch.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { OptionsError } from './options.ts'
 
@@ -43,7 +43,7 @@ export interface NodeReplication {
   readonly losses?: LossAcceptance
   /** Resolves when the node learns that it was removed from its cluster. */
   readonly removed: Promise<void>
-  readonly unlessRemoved: UnlessRemoved
+  readonly unlessRemoved: AbortOnRemoval
   /** Starts applying membership changes from the metadata, and admitting nodes that want to join. */
   readonly followMetadata: (metadata: MetadataView) => void
 }
@@ -142,8 +142,8 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   const delay = new FoundingDelay(env.clock, founders.length)
   const formation = newFormation(options, { node, membership, founders, stored, delay })
   const seeds = otherSeeds(cluster, self)
-  const guard = new ClusterGuard({ ...options, membership, configured: [...seeds, ...peers] })
-  const admission = new Admission({ membership, store, isUp: (peer) => node.cluster.isUp(peer) })
+  const guard = new DuplicateClusterDetector({ ...options, membership, configured: [...seeds, ...peers] })
+  const admission = new JoinRequestHandler({ membership, store, isUp: (peer) => node.cluster.isUp(peer) })
   const exchange = new MemberListExchange({
     env,
     cluster: node.cluster,
@@ -170,7 +170,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     groupOf: (id) => node.get(id),
     flush: () => store.flush(),
   })
-  const unlessRemoved = removalWatch(membership, () => new NodeRemovedError(nodeId))
+  const unlessRemoved = createAbortOnRemoval(membership, () => new NodeRemovedError(nodeId))
   // Law R6: contact the `--join` addresses before forming a cluster. If all founders have lost their disks, only nodes that joined
   // later know that the cluster exists.
   if (stored === undefined && file === undefined && cluster.join !== undefined) {
@@ -193,7 +193,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
       formation.setFormed({ voters, clusterId: metadata.image.clusterId })
       membership.bind(metadata.image.clusterId)
     }
-    closing.add('members in the metadata', followMembers(metadata, membership, founders))
+    closing.add('members in the metadata', syncMembersFromMetadata(metadata, membership, founders))
     admission.useController(metadata)
     guard.useMetadata(metadata)
   }

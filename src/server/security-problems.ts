@@ -1,7 +1,7 @@
 // Detects security configs that would silently have no effect. They fail startup, because the operator would assume that they are enforced.
 
 import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
-import { parseListenerConfigName, ownListenerConfigText } from '../base/config/listener-configs.ts'
+import { parseListenerConfigName, listenerOverrideText } from '../base/config/listener-configs.ts'
 import { JWKS_ACCESS_CONFIGS } from '../base/config/authentication-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { withoutSecrets } from '../base/redaction.ts'
@@ -26,7 +26,7 @@ const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_C
 export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
 /** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
-export function securityProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
+export function securityConfigProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
   const open = listeners.find(
     ({ name, securityProtocol }) => securityProtocol === undefined && listenerNameImpliesSecurity(name),
   )
@@ -79,7 +79,7 @@ function clientAuthProblem(listeners: readonly Listener[], texts: ConfigTexts): 
   if (texts.get(CLIENT_AUTH)?.trim() !== 'required') return undefined
   if (listeners.some(({ securityProtocol }) => securityProtocol === 'SSL')) return undefined
   const withSasl = listeners.filter(({ securityProtocol }) => securityProtocol === 'SASL_SSL')
-  const undecided = withSasl.find(({ name }) => ownListenerConfigText(texts, name, CLIENT_AUTH) === undefined)
+  const undecided = withSasl.find(({ name }) => listenerOverrideText(texts, name, CLIENT_AUTH) === undefined)
   if (withSasl.length > 0 && undecided === undefined) return undefined
   const remedy =
     undecided === undefined

@@ -2,13 +2,13 @@
 // Calls to this node itself bypass the network.
 
 import type { NodeId } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '../peers/define-rpc.ts'
 import { structBody } from '../peers/rpc-bodies.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
-import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from './ports.ts'
+import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSourceReplica } from './ports.ts'
 
 const CALL_TIMEOUT_MS = 15_000
 const RESUMES_PER_CALL_MAX = 1000
@@ -47,7 +47,7 @@ const leaderCallResponse = structBody('SharePartitionResponse', [
 
 export const SHARE_PARTITION_RPC = defineRpc({
   name: 'SHARE_PARTITION',
-  since: Level.SHARE_GROUPS,
+  since: FeatureLevel.SHARE_GROUPS,
   request: leaderCallRequest,
   response: leaderCallResponse,
 })
@@ -61,7 +61,7 @@ export type ShareLeaderStats = CallResponse['described'][number]
 interface LedSharePartitions {
   /** Returns the share partition if it is in memory. */
   get(id: SharePartitionId): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
-  resumeDeadLetters(id: SharePartitionId, source: ShareSource): void
+  resumeDeadLetters(id: SharePartitionId, source: ShareSourceReplica): void
 }
 
 const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }

@@ -24,18 +24,18 @@ export interface ShareOutcome {
 
 export const SHARE_SUCCESS: ShareOutcome = { errorCode: 0, errorMessage: null }
 
-export interface SourceRead {
+export interface ShareReadResult {
   readonly errorCode: ErrorCode
   /** Offsets between the requested one and the first batch (or `next`, where there is no batch) hold no records. */
   readonly records: StoredBytes | undefined
   /** The aborted transactions that overlap the batches; empty unless the read was `read_committed`. */
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[]
   /** Set instead of `records` if they are in tiered storage. Never rejects. */
-  readonly readRemote?: () => Promise<SourceRead>
+  readonly readRemote?: () => Promise<ShareReadResult>
 }
 
 /** This node's replica of a partition. */
-export interface ShareSource {
+export interface ShareSourceReplica {
   readonly topic: string
   /** Undefined unless this node leads the partition. */
   readonly leaderEpoch: number | undefined
@@ -52,7 +52,7 @@ export interface ShareSource {
   /** A lower bound on the number of markers (plus aborted records under `read_committed`) between `from` and the high watermark. */
   countSkipped(from: number, readCommitted: boolean): Promise<number>
   /** Returns at least one batch if there is any below `endOffset`. */
-  read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead>
+  read(from: number, maxBytes: number, readCommitted: boolean): ShareReadResult | Promise<ShareReadResult>
   /** The offset of the first record at or after the time; -1 if there is none. */
   offsetAt(timestampMs: number): Promise<{ readonly error: ErrorCode; readonly offset: number }>
   /** Resolves with NONE once a majority has confirmed this leadership, so that `endOffset` is not stale (law R9). */
@@ -93,5 +93,5 @@ export interface ShareCluster {
   catchUp(): Promise<boolean>
   leaderOf(partition: ShareTopicPartition): NodeId | undefined
   /** Returns undefined if this node has no open replica of the partition. */
-  source(partition: ShareTopicPartition): ShareSource | undefined
+  source(partition: ShareTopicPartition): ShareSourceReplica | undefined
 }

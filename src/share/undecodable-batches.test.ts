@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { recordsOf } from '../records/read.ts'
-import { foreignBatch } from '../records/testing/boundary-values.ts'
+import { buildUncheckedBatch } from '../records/testing/boundary-values.ts'
 import { buildDeadLetters, type DeadLetterRequest } from './dead-letters/dead-letter-batch.ts'
 import { CachedRead } from './delivery/cached-read.ts'
 import { UNDELIVERED } from './delivery/delivery-ranges.ts'
 
 const RECORDS = [{ timestamp: 1n, key: 7, valueBytes: 1 }]
 const bytes = Buffer.concat([
-  foreignBatch({ baseOffset: 0n, records: RECORDS }),
-  foreignBatch({ baseOffset: 1n, records: RECORDS, recordCount: 2, lastOffsetDelta: 2 }),
-  foreignBatch({ baseOffset: 4n, records: RECORDS }),
+  buildUncheckedBatch({ baseOffset: 0n, records: RECORDS }),
+  buildUncheckedBatch({ baseOffset: 1n, records: RECORDS, recordCount: 2, lastOffsetDelta: 2 }),
+  buildUncheckedBatch({ baseOffset: 4n, records: RECORDS }),
 ])
 const stored = { chunks: [bytes], bytes: bytes.length, next: asOffset(5) }
 

@@ -4,7 +4,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import {
-  ATTRIBUTES_AT,
+  ATTRIBUTES_FIELD_POS,
   attributesAt,
   baseOffsetAt,
   baseSequenceAt,
@@ -19,7 +19,7 @@ import {
   leaderEpochAt,
   MAGIC_V2,
   magicAt,
-  MAX_TIMESTAMP_AT,
+  MAX_TIMESTAMP_FIELD_POS,
   producerEpochAt,
   recordCountAt,
   isControlAt,
@@ -40,14 +40,14 @@ export function* dumpSegment(bytes: Uint8Array): Generator<string> {
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
     const size = batchBytesAt(bytes, at)
     if (magicAt(bytes, at) !== MAGIC_V2 || size < BATCH_HEADER_BYTES || at + size > bytes.length) break
-    const valid = crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + size)) === crcAt(bytes, at)
+    const valid = crc32c(bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + size)) === crcAt(bytes, at)
     yield [
       `position ${at}`,
       `offsets ${baseOffsetAt(bytes, at)}..${lastOffsetAt(bytes, at)}`,
       `epoch ${leaderEpochAt(bytes, at)}`,
       `records ${recordCountAt(bytes, at)}`,
       `bytes ${size}`,
-      `max timestamp ${bigInt64At(bytes, at + MAX_TIMESTAMP_AT)}`,
+      `max timestamp ${bigInt64At(bytes, at + MAX_TIMESTAMP_FIELD_POS)}`,
       `producer ${exactProducerIdAt(bytes, at)}/${producerEpochAt(bytes, at)}`,
       `sequence ${baseSequenceAt(bytes, at)}`,
       `attributes 0x${attributesAt(bytes, at).toString(16)}`,

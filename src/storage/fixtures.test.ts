@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { fillerBatch } from '../records/filler.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
@@ -116,7 +116,7 @@ const installedBatch = (): Uint8Array => testBatch({ baseOffset: 40, epoch: 5, p
 /** Checks the features that later versions added. */
 async function checkAdditions(store: Store, version: number): Promise<void> {
   const log = store.get(asLogId('a'))
-  assert.equal(store.level, version < 3 ? Level.FIRST : Level.SAID)
+  assert.equal(store.level, version < 3 ? FeatureLevel.FIRST : FeatureLevel.SAID)
   assert.equal(Buffer.from(log?.descriptor ?? []).toString(), version < 2 ? '' : 'voters')
   assert.deepEqual(log?.hardState, { term: 4, votedFor: 2, suspect: version >= 2 })
   if (version < 2) return
@@ -170,7 +170,7 @@ if (requested !== undefined) {
     await inTemporary(async (directory) => {
       const live = join(directory, 'live')
       const store = await openStore(nodeEnv(), { ...SIZES, directory: live })
-      await store.raiseLevel(Level.SAID)
+      await store.raiseLevel(FeatureLevel.SAID)
       await write(store)
       // Copy the directory as a kill would leave it: tails in the journal, segments, and only the startup checkpoint.
       cpSync(live, target, { recursive: true, filter: (path) => !path.endsWith('/lock') })

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
-import { MAGIC_AT } from '../records/batch-header.ts'
-import { checkedSummary } from './segments/batch-scan.ts'
+import { MAGIC_FIELD_POS } from '../records/batch-header.ts'
+import { parseStoredBatchHeader } from './segments/batch-scan.ts'
 import { FormatError } from './byte-io.ts'
 import { decodeCheckpoint, encodeCheckpoint } from './journal/checkpoint.ts'
 import { decodeJournalFrameHeader, encodeJournalFrameHeader } from './journal/journal-frame.ts'
@@ -126,8 +126,8 @@ test('a snapshot is accepted only if it is intact', () => {
 test('a batch with the wrong magic byte is rejected, although its CRC does not cover that byte', () => {
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
   const where = { position: 0, end: batch.length, offsetMin: 0 }
-  assert.equal(checkedSummary(batch, 0, where).bytes, batch.length)
-  assert.throws(() => checkedSummary(changed(batch, MAGIC_AT, 1), 0, where), StoreError)
+  assert.equal(parseStoredBatchHeader(batch, 0, where).bytes, batch.length)
+  assert.throws(() => parseStoredBatchHeader(changed(batch, MAGIC_FIELD_POS, 1), 0, where), StoreError)
 })
 
 test('a frame whose LSN is not a safe integer is rejected', () => {

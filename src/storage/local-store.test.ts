@@ -4,15 +4,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeCheckpoint } from './journal/checkpoint.ts'
 import { readWholeFile } from './files.ts'
-import { append, create, DIRECTORY, existingLog, StoreTestMachine } from './testing/world.ts'
+import { appendTestBatch, createTestLog, DIRECTORY, existingLog, StoreTestMachine } from './testing/world.ts'
 
 const IDENTITY = `${DIRECTORY}/chronik.json`
 
 test('a clean stop leaves everything in segments, including the last accepted appends', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
-  for (let i = 0; i < 3; i++) append(log)
+  const log = createTestLog(store)
+  for (let i = 0; i < 3; i++) appendTestBatch(log)
   await world.do(store.close())
   const bytes = await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/checkpoint`))
   const [state, ...others] = decodeCheckpoint(bytes).state.logs.values()
@@ -27,7 +27,7 @@ test('nothing is written once the store has closed, however many logs were being
     const world = new StoreTestMachine(seed)
     const roomy = { journalFirstFileBytes: 1 << 20, dirtyBytesMax: 1 << 20, writebackBytes: 1 }
     const store = await world.open({ ...roomy, journalBytesMax: 1 << 22 })
-    for (let i = 0; i < 800; i++) append(create(store, `log-${i}`))
+    for (let i = 0; i < 800; i++) appendTestBatch(createTestLog(store, `log-${i}`))
     await world.do(store.flush())
     // Two logs are being written back, and the second one's extent record reaches the journal late.
     world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.log')
@@ -53,7 +53,7 @@ test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
   const options = { journalBytesMax: 1 << 20, idleWritebackMs: 1_000_000 }
   const store = await world.open(options)
   const written = new Map<string, Uint8Array>()
-  for (let i = 0; i < 200; i++) written.set(`log-${i}`, append(create(store, `log-${i}`)))
+  for (let i = 0; i < 200; i++) written.set(`log-${i}`, appendTestBatch(createTestLog(store, `log-${i}`)))
   await world.do(store.flush())
   world.host.faults.syncSlowness = 100
   const startedMs = world.simulation.nowMs
@@ -71,7 +71,7 @@ test('a clean stop on a slow disk ends soon, and loses nothing', async () => {
 test('a stop that cannot write its checkpoint ends the process instead of appearing clean', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  append(create(store))
+  appendTestBatch(createTestLog(store))
   await world.do(store.flush())
   world.host.faults.add({ operation: 'sync', path: /checkpoint/, code: 'EIO' })
   assert.equal(await world.settles(store.close()), false)
@@ -83,7 +83,7 @@ test('a failed background checkpoint ends the process', async () => {
   const world = new StoreTestMachine()
   const sizes = { journalFileBytes: 4096, journalFirstFileBytes: 4096, journalBytesMax: 16_384 }
   const store = await world.open(sizes)
-  const log = create(store)
+  const log = createTestLog(store)
   world.host.faults.add({ operation: 'sync', path: /checkpoint/, code: 'EIO' })
   for (let votes = 1; world.host.alive; votes++) {
     assert.ok(votes < 500, 'no checkpoint is written')
@@ -95,7 +95,7 @@ test('a failed background checkpoint ends the process', async () => {
 
 test('a directory that has lost its identity file is rejected every time, and never written to', async () => {
   const world = new StoreTestMachine()
-  append(create(await world.open()))
+  appendTestBatch(createTestLog(await world.open()))
   world.host.kill()
   await world.do(world.disk.unlink(IDENTITY))
   for (let start = 0; start < 3; start++) {
@@ -115,14 +115,14 @@ test('a failed frame write or fsync ends the process, and the frame is never rep
   for (const operation of ['write', 'sync'] as const) {
     const world = new StoreTestMachine()
     const store = await world.open()
-    const log = create(store)
+    const log = createTestLog(store)
     await world.do(store.flush())
     // Wait until the journal has its spare files, so that no other write hits the fault.
     await world.pass(100)
     const told: unknown[] = []
     log.onDurable((durable) => told.push(durable))
     world.host.faults.add({ operation, path: /000001\.journal$/, code: 'EIO' })
-    append(log)
+    appendTestBatch(log)
     assert.equal(await world.settles(store.flush()), false)
     assert.equal(world.host.alive, false)
     assert.match(world.host.fatals.join(), /^the journal could not be written and synced/)

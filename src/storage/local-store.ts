@@ -1,7 +1,7 @@
 // The store: wires together the journal, segments, caches and maintenance, and provides access to the logs.
 
 import { assert } from '../base/assert.ts'
-import { Level } from '../base/format-level.ts'
+import { FeatureLevel } from '../base/format-level.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import { Committer } from './journal/committer.ts'
@@ -13,7 +13,7 @@ import { NO_DESCRIPTOR } from './journal/journal-record.ts'
 import type { JournalSlots } from './journal/journal-slots.ts'
 import { JournalWriter } from './journal/journal-writer.ts'
 import { Log } from './log/log.ts'
-import type { LogOwner } from './log/log-owner.ts'
+import type { LogStoreCallbacks } from './log/log-owner.ts'
 import { LogFiles } from './segments/log-files.ts'
 import { LogReadPath } from './log/log-reads.ts'
 import { LogState } from './journal/log-state.ts'
@@ -45,7 +45,7 @@ import {
 import type { FeatureLevelAge } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { journalMetrics } from './storage-metrics.ts'
-import { markDirectorySuspect, clearSuspectMarker } from './recovery/suspicion.ts'
+import { writeDataLossMarker, clearDataLossMarker } from './recovery/suspicion.ts'
 import { LogTail } from './cache/log-tail.ts'
 import { TailCache } from './cache/tail-cache.ts'
 import { stricterTombstone } from './journal/tombstone.ts'
@@ -87,7 +87,7 @@ export class LocalStore implements Store {
   readonly #rolls: SegmentRollScheduler
   readonly #repairs: SegmentRepairs
   readonly #rewrites: CompactionRewrites
-  readonly #host: LogOwner
+  readonly #host: LogStoreCallbacks
   readonly #logs = new Map<LogId, Log>()
   /** The current replica tombstones, including changes that are not journaled yet and so are missing from `#state`. */
   readonly #tombstones: Map<LogId, StoredHardState>
@@ -176,7 +176,7 @@ export class LocalStore implements Store {
     this.#space.check()
   }
 
-  #newOwner(): LogOwner {
+  #newOwner(): LogStoreCallbacks {
     return {
       wake: (log) => this.#committer.wake(log),
       admit: (bytes, priority, origin) => this.#space.admit(bytes, priority, origin),
@@ -203,7 +203,7 @@ export class LocalStore implements Store {
    */
   async takePlace(presentId: string, known: readonly string[]): Promise<void> {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
-    await markDirectorySuspect(this.#env, this.#directory)
+    await writeDataLossMarker(this.#env, this.#directory)
     await this.replacedDirectories.accept([...known, presentId])
     await this.#changeIdentity(() => this.#writeIdentity({ directoryId: presentId, level: this.#level }))
   }
@@ -233,7 +233,7 @@ export class LocalStore implements Store {
 
   async trust(): Promise<void> {
     await this.flush()
-    await clearSuspectMarker(this.#env, this.#directory)
+    await clearDataLossMarker(this.#env, this.#directory)
     this.#suspect = false
   }
 
@@ -292,7 +292,7 @@ export class LocalStore implements Store {
 
   #checkTombstone(id: LogId, tombstone: StoredHardState | undefined): void {
     assert(
-      tombstone === undefined || this.#level >= Level.MEMBERSHIP,
+      tombstone === undefined || this.#level >= FeatureLevel.MEMBERSHIP,
       () => `a tombstone of ${id} below the feature level`,
     )
   }
@@ -437,7 +437,7 @@ export class LocalStore implements Store {
         logger,
         directory,
         ready: () => this.#segments.ensureDirectory(directory),
-        mayExist: created && this.#level >= Level.TRANSACTIONS,
+        mayExist: created && this.#level >= FeatureLevel.TRANSACTIONS,
       }),
       created,
     })

@@ -9,7 +9,7 @@ import { summarizeBatches } from '../records/batch-header.ts'
 import { STORE_DEFAULTS } from './options.ts'
 import { StoreError, type StoredLog } from './store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
-import { create, position, StoreTestMachine } from './testing/world.ts'
+import { createTestLog, position, StoreTestMachine } from './testing/world.ts'
 
 /** One batch of `count` records at the log's end; returns its bytes. */
 function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 1000): Uint8Array {
@@ -23,7 +23,7 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
 test('flushed appends, small and large, survive a power cut in order', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   const sent: Uint8Array[] = []
   for (const payload of [50, 5000, 60, 70, 9000, 20_000, 10]) sent.push(append(log, payload, 3))
   await world.do(store.flush())
@@ -48,7 +48,7 @@ test('a truncation and the entries after it survive together or not at all', asy
   for (let seed = 0; seed < 40; seed++) {
     const world = new StoreTestMachine(seed)
     const store = await world.open()
-    const log = create(store)
+    const log = createTestLog(store)
     for (let i = 0; i < 6; i++) append(log, i % 2 === 0 ? 40 : 3000)
     await world.do(store.flush())
     const steps = seed
@@ -76,7 +76,7 @@ test('a truncation and the entries after it survive together or not at all', asy
 test('truncated data never reappears and its replacement survives, even in the same file range', async () => {
   const world = new StoreTestMachine(5)
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   const kept = append(log, 4000)
   for (let i = 0; i < 3; i++) append(log, 4000)
   await world.do(store.flush())
@@ -101,7 +101,7 @@ test('truncated data never reappears and its replacement survives, even in the s
 test('epoch starts at the same offset stay distinct through truncation and recovery (law R1)', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   append(log)
   for (const epoch of [2, 3, 5]) log.startEpoch(asLeaderEpoch(epoch))
   log.truncate(position(3, 1))
@@ -118,7 +118,7 @@ test('epoch starts at the same offset stay distinct through truncation and recov
 test('term and vote are durable once reported, also while appends wait', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   append(log, 10_000)
   const vote = { term: 7, votedFor: asNodeId(3), suspect: true }
   log.saveHardState(vote)
@@ -131,7 +131,7 @@ test('term and vote are durable once reported, also while appends wait', async (
 test('the durable position is reported in order, and stays below a truncation until that is durable', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   const seen: string[] = []
   log.onDurable(({ epoch, offset }) => seen.push(`${epoch}:${offset}`))
   for (let i = 0; i < 4; i++) append(log)
@@ -148,12 +148,12 @@ test('the durable position is reported in order, and stays below a truncation un
 test('a dropped log does not reappear, and its id can be reused for an empty log', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   append(log, 5000)
   await world.do(store.flush())
   store.drop(log.id)
   assert.throws(() => append(log), StoreError)
-  const next = create(store)
+  const next = createTestLog(store)
   assert.ok(next.incarnation > log.incarnation)
   const bytes = append(next, 300)
   await world.do(store.flush())
@@ -167,9 +167,9 @@ test('a dropped log does not reappear, and its id can be reused for an empty log
 test('creating an existing log fails with the error code exists', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  create(store)
+  createTestLog(store)
   assert.throws(
-    () => create(store),
+    () => createTestLog(store),
     (error) => error instanceof StoreError && error.code === 'exists',
   )
 })
@@ -177,7 +177,7 @@ test('creating an existing log fails with the error code exists', async () => {
 test('reads below the log start and above the end are out of range', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   for (let i = 0; i < 5; i++) append(log)
   log.advanceLogStart(asOffset(2))
   const read = (from: number) => () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 })
@@ -189,7 +189,7 @@ test('reads below the log start and above the end are out of range', async () =>
 test('a read returns whole batches, at least one, and stops at its limit', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   const sizes = [100, 3000, 100, 100]
   for (const size of sizes) append(log, size, 2)
   const first = await world.do(Promise.resolve(log.read({ from: asOffset(3), below: log.end.offset, maxBytes: 1 })))
@@ -204,7 +204,7 @@ test('a read returns whole batches, at least one, and stops at its limit', async
 test('timestamps are found in memory and in files, also after a restart', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   for (let i = 0; i < 60; i++) append(log, 900, 1, 1000 + i * 10 - (i % 3) * 25)
   const seek = (in_: StoredLog, ms: number): Promise<number | undefined> =>
     world.do(in_.seekTimestamp(ms, in_.end.offset))
@@ -224,7 +224,7 @@ test('timestamps are found in memory and in files, also after a restart', async 
 test('segments roll by size, and are deleted below the log start offset', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 4000 })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 4000 })
   for (let i = 0; i < 20; i++) append(log, 900)
   await world.do(store.close())
   world.host.kill()
@@ -242,7 +242,7 @@ test('segments roll by size, and are deleted below the log start offset', async 
 test('a segment that is shorter than recorded damages its log only, and never shortens it', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  for (const id of ['a', 'b']) append(create(store, id), 9000)
+  for (const id of ['a', 'b']) append(createTestLog(store, id), 9000)
   await world.do(store.close())
   world.host.kill()
   const env = world.host.boot()
@@ -266,7 +266,7 @@ test('a segment that is shorter than recorded damages its log only, and never sh
 test('a batch that fails its check is reported, and the end stays', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 0 })
-  append(create(store), 9000)
+  append(createTestLog(store), 9000)
   await world.do(store.close())
   world.host.kill()
   const env = world.host.boot()
@@ -285,7 +285,7 @@ test('a failed sync of the journal, or of a segment, ends the process', async ()
   for (const path of [/journal$/, /\.log$/]) {
     const world = new StoreTestMachine()
     const store = await world.open()
-    const log = create(store)
+    const log = createTestLog(store)
     await world.do(store.flush())
     world.host.faults.add({ operation: 'sync', path, code: 'EIO' })
     append(log, 10_000)
@@ -298,7 +298,7 @@ test('a failed sync of the journal, or of a segment, ends the process', async ()
 test('a frame whose sync failed is written again by recovery, before anything is built on it', async () => {
   const world = new StoreTestMachine(3)
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   await world.do(store.flush())
   const end = world.host.faults.add({ operation: 'sync', path: /journal$/, code: 'EIO' })
   append(log, 50)
@@ -326,7 +326,7 @@ test('a second process on the directory is rejected with a clear error', async (
 test('a snapshot is returned only while the log contains its position', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   for (let i = 0; i < 4; i++) append(log)
   const body = (text: string): Uint8Array => Buffer.from(text)
   assert.equal(await world.do(log.snapshots.save(position(1, 2), body('two'))), true)
@@ -346,7 +346,7 @@ test('a snapshot is returned only while the log contains its position', async ()
 test('the journal stays within its bound however much goes through it', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const logs = ['a', 'b', 'c', 'd'].map((id) => create(store, id))
+  const logs = ['a', 'b', 'c', 'd'].map((id) => createTestLog(store, id))
   for (let round = 0; round < 150; round++) {
     for (const log of logs) append(log, 400 + ((round * 37) % 900))
     await world.do(store.flush())
@@ -362,7 +362,7 @@ test('a full disk rejects appends, loses nothing that was accepted, and recovers
   const world = new StoreTestMachine()
   const { files } = world.host
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   append(log)
   await world.do(store.flush())
   files.capacityBytes = files.usedBytes + 12_000
@@ -393,7 +393,7 @@ test('a full disk rejects appends, loses nothing that was accepted, and recovers
 
 test('a store opened on a full disk admits bytes once space is free, even without any commit', async () => {
   const world = new StoreTestMachine()
-  create(await world.open())
+  createTestLog(await world.open())
   const { files } = world.host
   files.capacityBytes = files.usedBytes
   world.host.powerCut('lose')

@@ -1,16 +1,16 @@
 // Opens a data directory: takes its lock, reads or creates its identity, runs recovery, and starts the store.
 
 import { isDiskError } from './files.ts'
-import { openDirectory } from './directory/format.ts'
+import { openOrFormatDataDirectory } from './directory/format.ts'
 import { FeatureLevelAge } from './directory/level-age.ts'
 import { STORE_DEFAULTS, type StoreEnv, type StoreOptions } from './options.ts'
-import { recover, type RecoveryResult } from './recovery/recovery.ts'
+import { recoverDataDirectory, type RecoveryResult } from './recovery/recovery.ts'
 import { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { LocalStore } from './local-store.ts'
 import { measureSpace } from './directory/space.ts'
 import { JournalDamage, StoreError, type Store } from './store.ts'
 import { declareStoreMetrics } from './storage-metrics.ts'
-import { resetAsSuspect, isSuspect } from './recovery/suspicion.ts'
+import { resetDamagedDirectory, hasDataLossMarker } from './recovery/suspicion.ts'
 import { DiskError } from '../env/disk.ts'
 
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>
@@ -30,13 +30,13 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
   await env.disk.makeDirectory(directory, { isPrivate: true })
   const lock = await takeLock(env, directory)
   try {
-    const identity = await openDirectory(env, directory, options.levels)
+    const identity = await openOrFormatDataDirectory(env, directory, options.levels)
     const replacedDirectories = await ReplacedDirectories.open(env.disk, directory)
     const beganMs = env.clock.monotonicMs()
     const recovered = await recoverOrReset(env, options, identity.level)
     const recoveryMs = env.clock.monotonicMs() - beganMs
     const space = await measureSpace(env.disk, options)
-    const suspect = await isSuspect(env, directory)
+    const suspect = await hasDataLossMarker(env, directory)
     const levelAge = await FeatureLevelAge.open({
       env,
       directory,
@@ -61,15 +61,15 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
  */
 async function recoverOrReset(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
   const { directory, onJournalDamage } = options
-  await isSuspect(env, directory)
+  await hasDataLossMarker(env, directory)
   try {
-    return await recover(env, options, level)
+    return await recoverDataDirectory(env, options, level)
   } catch (error) {
     if (!(error instanceof JournalDamage) || onJournalDamage === undefined) throw error
     const refusal = onJournalDamage(error)
     if (refusal !== undefined) throw new StoreError('corrupt', `${error.message}: ${refusal}`)
-    await resetAsSuspect(env, directory, error.message)
-    return recover(env, options, level)
+    await resetDamagedDirectory(env, directory, error.message)
+    return recoverDataDirectory(env, options, level)
   }
 }
 

@@ -1,6 +1,6 @@
 // A store's options and their defaults. Sizes are in bytes, and times in milliseconds.
 
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Env } from '../env/env.ts'
 import type { JournalDamage, LogPriority } from './store.ts'
@@ -88,5 +88,5 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   probeMs: 1000,
   idleWritebackMs: 10_000,
   rollDelayMsMin: 1000,
-  levels: KNOWN_LEVELS,
+  levels: SUPPORTED_FEATURE_LEVELS,
 }

@@ -124,7 +124,7 @@ export interface StoredHardState {
 }
 
 /** The state of a log after a snapshot install. The log has leader epochs but no data below `begin`. */
-export interface StoredInstall {
+export interface LogInstallState {
   readonly logStart: Offset
   /** The new local start offset and log end offset. Defaults to `logStart`; a higher value requires `Level.TIERS`. */
   readonly begin?: Offset
@@ -182,7 +182,7 @@ export interface StoredLog {
    * it no longer contains become invalid. The hard state is kept. Until the install is durable, `durable` is below every position;
    * then it is the new end. Appends may follow immediately.
    */
-  install(to: StoredInstall): void
+  install(to: LogInstallState): void
   /** Stops serving offsets below `offset`, which must not exceed `end`. Journaled before any segment is deleted (law R10). */
   advanceLogStart(offset: Offset): void
 

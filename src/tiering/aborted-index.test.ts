@@ -7,8 +7,8 @@ import { asOffset } from '../base/brand.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
 import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
 import { findDamagedObjects } from './damage-check.ts'
-import { decodeExtras, encodeExtras } from './segment-extras.ts'
-import { ReadingWorld } from './testing/reading-world.ts'
+import { decodeSegmentExtras, encodeSegmentExtras } from './segment-extras.ts'
+import { TierReadHarness } from './testing/reading-world.ts'
 
 const aborted = (producerId: number, first: number, last: number): AbortedRange => ({
   producerId,
@@ -36,7 +36,7 @@ const LONG = aborted(2, 15, 35)
 
 /** Three segments of ten offsets; the first has no aborted transaction. */
 function tiered() {
-  const world = new ReadingWorld()
+  const world = new TierReadHarness()
   for (const overlapping of [[], [SHORT, LONG], [LONG]]) {
     world.log.append({ records: 10, valueBytes: 10, timestampMs: 1 })
     world.log.copy(overlapping)
@@ -69,7 +69,7 @@ test('a damaged aborted-transaction index fails reads, and keeps the local segme
   const damages: readonly ((bytes: Uint8Array) => Uint8Array)[] = [
     (bytes) => bytes.map((byte, i) => (i === bytes.length - 20 ? byte ^ 1 : byte)),
     (bytes) => bytes.subarray(0, -34),
-    (bytes) => encodeExtras({ ...decodeExtras(bytes, 'x'), abortedIndex: new Uint8Array(0) }),
+    (bytes) => encodeSegmentExtras({ ...decodeSegmentExtras(bytes, 'x'), abortedIndex: new Uint8Array(0) }),
   ]
   for (const damage of damages) {
     const { world, abortedIn, verifiedUpTo } = tiered()

@@ -13,9 +13,9 @@ const JOBS_MAX = 16
  */
 const CURSOR = /^!([0-9a-f]+):(.*)$/s
 
-export type JobOutcome<Page> = { readonly page: Page } | { readonly cursor: string }
+export type TierCheckJobOutcome<Page> = { readonly page: Page } | { readonly cursor: string }
 
-export class CheckJobs<Page> {
+export class TierCheckJobs<Page> {
   readonly #env: Pick<Env, 'timers' | 'random'>
   /** By cursor, oldest first. */
   readonly #jobs = new Map<string, Promise<{ readonly page: Page }>>()
@@ -32,7 +32,7 @@ export class CheckJobs<Page> {
     cursor: string | undefined,
     withinMs: number,
     step: (after: string | undefined) => Promise<Page>,
-  ): Promise<JobOutcome<Page>> {
+  ): Promise<TierCheckJobOutcome<Page>> {
     const after = CURSOR.exec(cursor ?? '')?.[2] ?? cursor
     const job = this.#jobs.get(cursor ?? '') ?? step(after).then((page) => ({ page }))
     this.#jobs.delete(cursor ?? '')

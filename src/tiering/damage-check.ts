@@ -6,8 +6,8 @@ import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import { objectsOfPartition } from './clean/orphans.ts'
-import { TierLists } from './tier-list.ts'
-import { type ExpectedObject, expectedObjects, objectProblem } from './verify-object.ts'
+import { ManifestCache } from './tier-list.ts'
+import { type ExpectedObject, expectedObjects, findObjectProblem } from './verify-object.ts'
 
 /** The most damaged objects reported for one partition, since confirming each costs a request. */
 const DAMAGED_MAX = 100
@@ -62,7 +62,7 @@ async function damageUnder(store: Store, log: LogId, state: TierState): Promise<
   const listing = new SortedListing(store, log)
   try {
     // Bypass the node's cache, which would hide a missing manifest.
-    const lists = new TierLists(store)
+    const lists = new ManifestCache(store)
     const { manifest } = await lists.open(state.manifest)
     const parts = [...manifest.pages.map((page) => ({ page })), { page: undefined }]
     for (const { page } of parts) {
@@ -90,7 +90,7 @@ async function confirmed(store: Store, suspects: readonly Suspect[]): Promise<Da
   const damaged: DamagedObject[] = []
   for (let at = 0; at < suspects.length && damaged.length < DAMAGED_MAX; at += READS_AT_ONCE) {
     const some = suspects.slice(at, at + READS_AT_ONCE)
-    const problems = await Promise.all(some.map((object) => objectProblem(store, object)))
+    const problems = await Promise.all(some.map((object) => findObjectProblem(store, object)))
     for (const [i, { name, from, to }] of some.entries()) {
       const problem = problems[i]
       if (problem !== undefined) damaged.push({ name, problem, from, to })

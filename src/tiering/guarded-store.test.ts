@@ -7,10 +7,10 @@ import type { TierState } from '../base/tier-state.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { objectBody } from '../objects/object-body.ts'
 import { DeletionGuard } from './clean/deletion-guard.ts'
-import { GuardedStore } from './guarded-store.ts'
+import { FencedObjectStore } from './guarded-store.ts'
 import type { Manifest } from './manifest.ts'
-import { MemoryObjects } from './testing/memory-objects.ts'
-import { TierLists } from './tier-list.ts'
+import { InMemoryObjectStore } from './testing/memory-objects.ts'
+import { ManifestCache } from './tier-list.ts'
 
 const TOPIC = 'A'.repeat(22)
 const named = (what: string, type: string): string => `topics/${TOPIC}/0/${what}-1-${'0'.repeat(16)}.${type}`
@@ -18,11 +18,11 @@ const [LISTED, EXPIRED] = [named('5'.padStart(20, '0'), 'log'), named('0'.repeat
 const MANIFEST = named('manifest', 'json')
 
 function guarded() {
-  const memory = new MemoryObjects()
+  const memory = new InMemoryObjectStore()
   const manifest = { pages: [], setAside: [], segments: [{ from: 5, to: 9, records: LISTED }] }
   const deletions = new DeletionGuard({
     store: memory,
-    lists: { open: () => Promise.resolve(new TierLists(memory).of(manifest as unknown as Manifest)) },
+    lists: { open: () => Promise.resolve(new ManifestCache(memory).of(manifest as unknown as Manifest)) },
     metadata: {
       tiers: new Map([[asLogId(`${TOPIC}-0`), { manifest: MANIFEST } as TierState]]),
       hasTopic: () => true,
@@ -31,7 +31,7 @@ function guarded() {
     log: { warn: () => {} } as unknown as QuietLog,
   })
   const fence = { admit: () => Promise.resolve() }
-  return { memory, store: new GuardedStore({ store: memory, fence, deletions }) }
+  return { memory, store: new FencedObjectStore({ store: memory, fence, deletions }) }
 }
 
 test('an upload fails unless the store returns its last bytes at the right place', async () => {

@@ -12,21 +12,21 @@ import { assert } from '../base/assert.ts'
 import type { DeletionGuard } from './clean/deletion-guard.ts'
 import type { BucketFence } from './fence/bucket-fence.ts'
 import { parseTierObjectName } from './clean/orphan-names.ts'
-import { objectProblem } from './verify-object.ts'
+import { findObjectProblem } from './verify-object.ts'
 
 /** How many bytes at the end of an upload are read back and compared. */
 const TAIL_BYTES = 256
 
-export interface GuardedStoreOptions {
+export interface FencedObjectStoreOptions {
   readonly store: ObjectStore
   readonly fence: Pick<BucketFence, 'admit'>
   readonly deletions: Pick<DeletionGuard, 'approve'>
 }
 
-export class GuardedStore implements ObjectStore {
-  readonly #options: GuardedStoreOptions
+export class FencedObjectStore implements ObjectStore {
+  readonly #options: FencedObjectStoreOptions
 
-  constructor(options: GuardedStoreOptions) {
+  constructor(options: FencedObjectStoreOptions) {
     this.#options = options
   }
 
@@ -44,7 +44,7 @@ export class GuardedStore implements ObjectStore {
       return chunks
     }
     await store.put(name, { bytes, read })
-    const problem = await objectProblem(store, { name, bytes, tail })
+    const problem = await findObjectProblem(store, { name, bytes, tail })
     if (problem === undefined) return
     const text = `the object store acknowledged the upload of ${name}, but the object ${problem}`
     throw new ObjectStoreError('corrupt', text)

@@ -10,7 +10,7 @@ import { isManifest } from './object-names.ts'
 import { parseTierObjectName } from './clean/orphan-names.ts'
 import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
 import { objectsOfSegment } from './tier-drafts.ts'
-import type { TierList } from './tier-list.ts'
+import type { TieredSegmentList } from './tier-list.ts'
 
 /** Returns the newest manifest whose pages and segments all exist. Throws ObjectStoreError. */
 export async function newestCompleteManifest(
@@ -21,7 +21,7 @@ export async function newestCompleteManifest(
   for await (const objects of objectsOfPartition(store, log)) {
     for (const { name } of objects) there.add(name)
   }
-  const found: { readonly epoch: number; readonly list: TierList }[] = []
+  const found: { readonly epoch: number; readonly list: TieredSegmentList }[] = []
   for (const name of there) {
     if (!isManifest(name)) continue
     try {
@@ -42,7 +42,7 @@ export async function newestCompleteManifest(
   return undefined
 }
 
-async function isComplete(list: TierList, there: ReadonlySet<string>): Promise<boolean> {
+async function isComplete(list: TieredSegmentList, there: ReadonlySet<string>): Promise<boolean> {
   if (!list.manifest.pages.every(({ name }) => there.has(name))) return false
   for await (const segment of list.from(asOffset(0))) {
     if (!objectsOfSegment(segment).every((name) => there.has(name))) return false

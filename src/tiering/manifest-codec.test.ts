@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
-import { decodeManifest, decodePage, encodeManifest, encodePage } from './manifest-codec.ts'
+import { decodeManifest, decodeManifestPage, encodeManifest, encodeManifestPage } from './manifest-codec.ts'
 import type { Manifest } from './manifest.ts'
 import { TIERED_FOLDER, tieredManifest, tieredSegment } from './testing/manifests.ts'
 
@@ -52,9 +52,9 @@ test('a manifest round-trips, and the fixture of the first version is readable',
 })
 
 test('a page round-trips', () => {
-  assert.deepEqual(decodePage(encodePage(TIERED_FOLDER, PAGE), NAME), PAGE)
-  const first = fixture('manifest-page-v1.json', () => encodePage(TIERED_FOLDER, PAGE))
-  assert.deepEqual(decodePage(first, NAME), PAGE)
+  assert.deepEqual(decodeManifestPage(encodeManifestPage(TIERED_FOLDER, PAGE), NAME), PAGE)
+  const first = fixture('manifest-page-v1.json', () => encodeManifestPage(TIERED_FOLDER, PAGE))
+  assert.deepEqual(decodeManifestPage(first, NAME), PAGE)
 })
 
 test('a segment with aborted transactions round-trips', () => {
@@ -94,7 +94,7 @@ test('a single changed character is detected', () => {
     )
   }
   assert.throws(() => decodeManifest(bytes.subarray(0, 100), NAME), refusal('corrupt', /not valid JSON/))
-  assert.throws(() => decodePage(bytes, NAME), refusal('corrupt', /not a chronik-manifest-page/))
+  assert.throws(() => decodeManifestPage(bytes, NAME), refusal('corrupt', /not a chronik-manifest-page/))
 })
 
 test("a manifest copied from another partition's folder is rejected", () => {

@@ -62,12 +62,12 @@ export function decodeManifest(bytes: Uint8Array, name: string): Manifest {
 }
 
 /** Encodes a page. The segments must be contiguous. */
-export function encodePage(folder: string, segments: readonly TieredSegment[]): Uint8Array {
+export function encodeManifestPage(folder: string, segments: readonly TieredSegment[]): Uint8Array {
   return encode(PAGE, { segments: segments.map((segment) => shown(folder, segment)) })
 }
 
 /** Decodes a manifest page. Throws the same errors as `decodeManifest`. */
-export function decodePage(bytes: Uint8Array, name: string): readonly TieredSegment[] {
+export function decodeManifestPage(bytes: Uint8Array, name: string): readonly TieredSegment[] {
   const folder = name.slice(0, name.lastIndexOf('/') + 1)
   return decode(bytes, name, PAGE, (fields) => {
     const segments = fields.objects('segments', (segment) => readSegment(folder, segment))

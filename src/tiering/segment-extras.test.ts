@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
-import { decodeExtras, encodeExtras } from './segment-extras.ts'
+import { decodeSegmentExtras, encodeSegmentExtras } from './segment-extras.ts'
 
 const EXTRAS = {
   offsetIndex: Uint8Array.of(0, 0, 0, 7, 0, 1, 0, 0),
@@ -17,7 +17,7 @@ const EXTRAS = {
 }
 const FIXTURE = join(import.meta.dirname, 'fixtures', 'segment-v1.extras')
 
-const plain = ({ offsetIndex, timeIndex, producers, abortedIndex }: ReturnType<typeof decodeExtras>) => ({
+const plain = ({ offsetIndex, timeIndex, producers, abortedIndex }: ReturnType<typeof decodeSegmentExtras>) => ({
   offsetIndex: Uint8Array.from(offsetIndex),
   timeIndex: Uint8Array.from(timeIndex),
   producers: producers && { at: producers.at, bytes: Uint8Array.from(producers.bytes) },
@@ -25,13 +25,13 @@ const plain = ({ offsetIndex, timeIndex, producers, abortedIndex }: ReturnType<t
 })
 
 test("a segment's extras round-trip, and the fixture of the first version is readable", () => {
-  assert.deepEqual(plain(decodeExtras(encodeExtras(EXTRAS), 'x')), EXTRAS)
+  assert.deepEqual(plain(decodeSegmentExtras(encodeSegmentExtras(EXTRAS), 'x')), EXTRAS)
   const without = { ...EXTRAS, producers: undefined }
-  assert.deepEqual(plain(decodeExtras(encodeExtras(without), 'x')), without)
+  assert.deepEqual(plain(decodeSegmentExtras(encodeSegmentExtras(without), 'x')), without)
   if (!existsSync(FIXTURE) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) {
-    writeFileSync(FIXTURE, encodeExtras(EXTRAS))
+    writeFileSync(FIXTURE, encodeSegmentExtras(EXTRAS))
   }
-  assert.deepEqual(plain(decodeExtras(readFileSync(FIXTURE), 'x')), EXTRAS)
+  assert.deepEqual(plain(decodeSegmentExtras(readFileSync(FIXTURE), 'x')), EXTRAS)
 })
 
 test('aborted transactions round-trip in their original encoding', () => {
@@ -39,35 +39,35 @@ test('aborted transactions round-trip in their original encoding', () => {
     { producerId: 2 ** 52 + 5, firstOffset: asOffset(82), lastOffset: asOffset(85) },
     { producerId: 9, firstOffset: asOffset(40), lastOffset: asOffset(120) },
   ]
-  const encoded = encodeExtras({ ...EXTRAS, abortedIndex: encodeAbortedIndex(aborted) })
+  const encoded = encodeSegmentExtras({ ...EXTRAS, abortedIndex: encodeAbortedIndex(aborted) })
   const path = join(import.meta.dirname, 'fixtures', 'segment-v1-aborted.extras')
   if (!existsSync(path) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) {
     writeFileSync(path, encoded)
   }
   for (const bytes of [encoded, readFileSync(path)]) {
-    const { abortedIndex } = decodeExtras(bytes, 'x')
+    const { abortedIndex } = decodeSegmentExtras(bytes, 'x')
     assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(90)), aborted)
     assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(82)), aborted.slice(1))
   }
 })
 
 test('a part that this build does not know is skipped', () => {
-  const [head = '', ...rest] = Buffer.from(encodeExtras(EXTRAS)).toString('latin1').split('\n')
+  const [head = '', ...rest] = Buffer.from(encodeSegmentExtras(EXTRAS)).toString('latin1').split('\n')
   const more = head.replace('"parts":[', '"parts":[{"name":"later","bytes":0,"crc32c":"00000000"},')
   const bytes = Buffer.from([more, ...rest].join('\n'), 'latin1')
-  assert.deepEqual(plain(decodeExtras(bytes, 'x')), EXTRAS)
+  assert.deepEqual(plain(decodeSegmentExtras(bytes, 'x')), EXTRAS)
 })
 
 test("corrupt, truncated and later-version extras are rejected with the object's name", () => {
-  const bytes = encodeExtras(EXTRAS)
+  const bytes = encodeSegmentExtras(EXTRAS)
   const wrong = bytes.slice()
   wrong[wrong.length - 1]! ^= 1
   for (const damaged of [wrong, bytes.subarray(0, -1), bytes.subarray(0, 20), new Uint8Array(0)]) {
     assert.throws(
-      () => decodeExtras(damaged, 'a.extras'),
+      () => decodeSegmentExtras(damaged, 'a.extras'),
       (error) => error instanceof ObjectStoreError && error.message.startsWith('a.extras '),
     )
   }
   const later = new TextEncoder().encode('{"format":"chronik-segment-extras","version":9}\n')
-  assert.throws(() => decodeExtras(later, 'x'), /start the version that wrote it/)
+  assert.throws(() => decodeSegmentExtras(later, 'x'), /start the version that wrote it/)
 })

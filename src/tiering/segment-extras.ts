@@ -32,7 +32,7 @@ export const INDEX_INTERVAL_BYTES = 64 * 1024
  * Encodes a segment's extras. Pads the JSON line with spaces up to a total of `bytesMin`, so that a repaired object has the size that
  * its manifest records.
  */
-export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
+export function encodeSegmentExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
   const { offsetIndex, timeIndex, producers, abortedIndex } = extras
   const parts: { readonly name: string; readonly at?: Position; readonly content: Uint8Array }[] = [
     { name: 'index', content: offsetIndex },
@@ -54,7 +54,7 @@ export function encodeExtras(extras: SegmentExtras, bytesMin = 0): Uint8Array {
 }
 
 /** Decodes a segment's extras, or throws ObjectStoreError like `readJsonObject`. `name` identifies the object in error messages. */
-export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
+export function decodeSegmentExtras(bytes: Uint8Array, name: string): SegmentExtras {
   const headBytes = bytes.indexOf(LINE_END) + 1
   const head = new TextDecoder().decode(bytes.subarray(0, headBytes))
   return readJsonObject(head, name, EXTRAS, (fields) => {
@@ -69,9 +69,9 @@ export function decodeExtras(bytes: Uint8Array, name: string): SegmentExtras {
   })
 }
 
-/** As `decodeExtras`, and fails with `corrupt` unless the object lists as many aborted transactions as the manifest says. */
-export function decodeExtrasOf(segment: TieredSegment, bytes: Uint8Array): SegmentExtras {
-  const extras = decodeExtras(bytes, segment.extras)
+/** As `decodeSegmentExtras`, and fails with `corrupt` unless the object lists as many aborted transactions as the manifest says. */
+export function decodeAndCheckSegmentExtras(segment: TieredSegment, bytes: Uint8Array): SegmentExtras {
+  const extras = decodeSegmentExtras(bytes, segment.extras)
   const listed = extras.abortedIndex.length / TXNINDEX_ENTRY_BYTES
   const expected = segment.aborted?.transactions ?? 0
   if (listed === expected) return extras

@@ -16,7 +16,7 @@ export function outageBackoffMs(
   return backoffMs({ firstMs: PAUSE_MS_MIN, maxMs: outageMs, jitter: wideJitter(random) }, failures)
 }
 
-export class StoreOutage {
+export class StoreOutageBackoff {
   readonly #env: { readonly clock: Clock; readonly random: Random }
   readonly #pace: Pick<TierIntervals, 'outageMs'>
   #failures = 0

@@ -4,7 +4,7 @@ import type { LogId } from '../base/brand.ts'
 import type { Env } from '../env/env.ts'
 import { Deadline, retry } from '../env/retry.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import { CheckJobs } from './check-jobs.ts'
+import { TierCheckJobs } from './check-jobs.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import type { TierCleaner } from './clean/clean.ts'
 import { type DamagedObject, findDamagedObjects } from './damage-check.ts'
@@ -47,11 +47,11 @@ const NOT_YET =
 
 export class TierAdmin {
   readonly #options: TierAdminOptions
-  readonly #jobs: CheckJobs<Findings>
+  readonly #jobs: TierCheckJobs<Findings>
 
   constructor(options: TierAdminOptions) {
     this.#options = options
-    this.#jobs = new CheckJobs(options.env)
+    this.#jobs = new TierCheckJobs(options.env)
   }
 
   /**

@@ -6,7 +6,7 @@ import { type EpochStart, EpochTable, NO_EPOCH } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
-import type { TierList } from './tier-list.ts'
+import type { TieredSegmentList } from './tier-list.ts'
 
 /** A consistent snapshot of a log's offsets and epochs. The live log may change across an await. */
 export interface TieredLogView {
@@ -65,7 +65,11 @@ export function withSegments(
 }
 
 /** Drops up to `max` of the oldest segments below the log start offset. Their objects become garbage. */
-export async function withoutExpiredSegments(list: TierList, log: TieredLogView, max: number): Promise<Manifest> {
+export async function withoutExpiredSegments(
+  list: TieredSegmentList,
+  log: TieredLogView,
+  max: number,
+): Promise<Manifest> {
   const { manifest } = list
   if (log.start <= manifest.start) return manifest
   const gone: TieredSegment[] = []
@@ -100,7 +104,11 @@ export async function withoutExpiredSegments(list: TierList, log: TieredLogView,
  * Truncates a manifest after data loss, to the last segment that the log still contains. Expired segments must already have been
  * dropped. `name` is the old manifest, which is kept in `setAside` so that an operator can recover the lost records.
  */
-export async function withoutLostSegments(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
+export async function withoutLostSegments(
+  list: TieredSegmentList,
+  name: string,
+  log: TieredLogView,
+): Promise<Manifest> {
   const { manifest } = list
   const setAside = [...manifest.setAside, name]
   const known = new EpochTable(manifest.epochs)
@@ -124,7 +132,7 @@ export async function withoutLostSegments(list: TierList, name: string, log: Tie
 }
 
 /** Moves the oldest `count` segments to a new page called `name`. */
-export function withPage(manifest: Manifest, name: string, count: number): Manifest {
+export function withSegmentsMovedToPage(manifest: Manifest, name: string, count: number): Manifest {
   const paged = manifest.segments.slice(0, count)
   const page: ManifestPage = {
     name,

@@ -3,20 +3,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
-import { encodeManifest, encodePage } from './manifest-codec.ts'
+import { encodeManifest, encodeManifestPage } from './manifest-codec.ts'
 import type { ManifestPage, TieredSegment } from './manifest.ts'
 import { TIERED_FOLDER, tieredManifest, tieredSegment } from './testing/manifests.ts'
-import { MemoryObjects } from './testing/memory-objects.ts'
-import { type TierList, TierLists } from './tier-list.ts'
+import { InMemoryObjectStore } from './testing/memory-objects.ts'
+import { type TieredSegmentList, ManifestCache } from './tier-list.ts'
 
 const NAME = `${TIERED_FOLDER}manifest-1-00.json`
 const SEGMENTS = Array.from({ length: 10 }, (_, i) => tieredSegment(i * 10, i * 10 + 10))
 
 /** Two pages of four segments each, of which the first two have expired, followed by two more segments. */
-function stored(): MemoryObjects {
-  const store = new MemoryObjects()
+function stored(): InMemoryObjectStore {
+  const store = new InMemoryObjectStore()
   const page = (name: string, all: readonly TieredSegment[], left = all): ManifestPage => {
-    store.objects.set(`${TIERED_FOLDER}${name}`, encodePage(TIERED_FOLDER, all))
+    store.objects.set(`${TIERED_FOLDER}${name}`, encodeManifestPage(TIERED_FOLDER, all))
     return {
       name: `${TIERED_FOLDER}${name}`,
       from: left[0]!.from,
@@ -35,14 +35,14 @@ function stored(): MemoryObjects {
   return store
 }
 
-async function listed(list: TierList, from: number): Promise<readonly number[]> {
+async function listed(list: TieredSegmentList, from: number): Promise<readonly number[]> {
   const found: number[] = []
   for await (const segment of list.from(asOffset(from))) found.push(segment.from)
   return found
 }
 
 test('a segment is found by any offset that it contains', async () => {
-  const list = await new TierLists(stored()).open(NAME)
+  const list = await new ManifestCache(stored()).open(NAME)
   const holding = async (offset: number) => (await list.holding(asOffset(offset)))?.from
   for (const [offset, from] of [
     [25, 20],
@@ -60,7 +60,7 @@ test('a segment is found by any offset that it contains', async () => {
 })
 
 test('segments are listed in order from an offset on, without the expired ones', async () => {
-  const list = await new TierLists(stored()).open(NAME)
+  const list = await new ManifestCache(stored()).open(NAME)
   assert.deepEqual(await listed(list, 0), [20, 30, 40, 50, 60, 70, 80, 90])
   assert.deepEqual(await listed(list, 45), [40, 50, 60, 70, 80, 90])
   assert.deepEqual(await listed(list, 90), [90])
@@ -68,7 +68,7 @@ test('segments are listed in order from an offset on, without the expired ones',
 })
 
 test('the first segment that reaches a timestamp is found', async () => {
-  const list = await new TierLists(stored()).open(NAME)
+  const list = await new ManifestCache(stored()).open(NAME)
   const reaching = async (timestampMs: number) => (await list.reaching(timestampMs))?.from
   for (const [timestampMs, from] of [
     [-1, 20],
@@ -85,7 +85,7 @@ test('the first segment that reaches a timestamp is found', async () => {
 
 test('manifests and pages are cached, shared between readers, and bounded in size', async () => {
   const store = stored()
-  const lists = new TierLists(store, { itemsMax: 12 })
+  const lists = new ManifestCache(store, { itemsMax: 12 })
   await Promise.all([1, 2, 3].map(async () => listed(await lists.open(NAME), 0)))
   assert.equal(store.calls.length, 3)
   await listed(await lists.open(NAME), 0)
@@ -94,7 +94,7 @@ test('manifests and pages are cached, shared between readers, and bounded in siz
 
 test('a failed read is not cached', async () => {
   const store = stored()
-  const lists = new TierLists(store)
+  const lists = new ManifestCache(store)
   store.plan = () => ({ when: 'before', code: 'unavailable' })
   await assert.rejects(lists.open(NAME), { code: 'unavailable' })
   store.plan = () => undefined

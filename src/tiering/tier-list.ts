@@ -3,10 +3,10 @@
 import { partitionPoint } from '../base/binary-search.ts'
 import type { Offset } from '../base/brand.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { decodeManifest, decodePage } from './manifest-codec.ts'
+import { decodeManifest, decodeManifestPage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
 
-export interface TierList {
+export interface TieredSegmentList {
   readonly manifest: Manifest
   /** Returns the segment that contains the offset, or undefined if it is not tiered. */
   holding(offset: Offset): Promise<TieredSegment | undefined>
@@ -26,7 +26,7 @@ interface Kept<T> {
 }
 
 /** Opens and caches the segment lists of all partitions. Objects are immutable, so entries are evicted only for space. */
-export class TierLists {
+export class ManifestCache {
   readonly #store: Pick<ObjectStore, 'get'>
   readonly #itemsMax: number
   /** By name, least recently used first. */
@@ -42,13 +42,13 @@ export class TierLists {
    * Opens the manifest called `name`. Throws ObjectStoreError, with code `not-found` if it was replaced some time ago. The returned
    * list's methods throw the same way.
    */
-  async open(name: string): Promise<TierList> {
+  async open(name: string): Promise<TieredSegmentList> {
     return this.of(await this.#load(name, decodeManifest, itemsOf))
   }
 
   /** Returns the list for a manifest held in memory. Its pages must be in the bucket. */
-  of(manifest: Manifest): TierList {
-    return new PagedList(manifest, (page) => this.#load(page, decodePage, ({ length }) => length))
+  of(manifest: Manifest): TieredSegmentList {
+    return new PagedList(manifest, (page) => this.#load(page, decodeManifestPage, ({ length }) => length))
   }
 
   /** Caches a manifest that this node has just written, so that it need not be read back. */
@@ -104,7 +104,7 @@ export class TierLists {
 const itemsOf = ({ pages, segments, epochs, garbage }: Manifest): number =>
   1 + pages.length + segments.length + epochs.length + garbage.length
 
-class PagedList implements TierList {
+class PagedList implements TieredSegmentList {
   readonly manifest: Manifest
   readonly #page: (name: string) => Promise<readonly TieredSegment[]>
 

@@ -2,20 +2,20 @@
 // metadata. The objects that a change leaves behind are deleted once nothing can reference them any more.
 
 import { asOffset, type LeaderEpoch, type LogId, type Offset } from '../base/brand.ts'
-import type { TierChange, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
 import type { Env } from '../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { DelayedObjectDeleter } from './clean/delayed-deleter.ts'
 import { newestCompleteManifest } from './lost-manifest.ts'
-import { encodeManifest, encodePage } from './manifest-codec.ts'
+import { encodeManifest, encodeManifestPage } from './manifest-codec.ts'
 import type { Manifest, TieredSegment } from './manifest.ts'
 import { type TierObjectNamer, partitionFolder } from './object-names.ts'
 import { inMemoryBody } from './copy/segment-upload.ts'
-import { objectsOfSegment, tierStateOf, withPage } from './tier-drafts.ts'
+import { objectsOfSegment, tierStateOf, withSegmentsMovedToPage } from './tier-drafts.ts'
 import type { TierLimits } from './tier-limits.ts'
-import type { TierList, TierLists } from './tier-list.ts'
+import type { TieredSegmentList, ManifestCache } from './tier-list.ts'
 import type { TierIntervals } from './tier-intervals.ts'
-import type { TierRegister } from './tier-register.ts'
+import type { TierStateStore } from './tier-register.ts'
 
 /**
  * A missing manifest is replaced only after this many deletion delays, so that pending deletions have finished, even after a store
@@ -35,7 +35,7 @@ export class Overtaken extends Error {
 
 export interface CommittedManifest {
   readonly name: string
-  readonly list: TierList
+  readonly list: TieredSegmentList
   /** True if the manifest is missing from the bucket but all its records have expired. `list` is then an empty replacement. */
   readonly isGone: boolean
 }
@@ -48,14 +48,14 @@ export interface LostRecords {
   readonly to: Offset
 }
 
-export interface TierManifestsOptions {
+export interface ManifestWriterOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   readonly topic: string
   readonly log: { readonly id: LogId }
   readonly epoch: LeaderEpoch
   readonly store: Pick<ObjectStore, 'list' | 'put'>
-  readonly lists: TierLists
-  readonly register: TierRegister
+  readonly lists: ManifestCache
+  readonly register: TierStateStore
   readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
   readonly limits: TierLimits
   readonly times: Pick<TierIntervals, 'deletionMs'>
@@ -66,7 +66,7 @@ export interface TierManifestsOptions {
 
 /** A change whose outcome is not known yet. */
 interface PendingChange {
-  readonly change: TierChange & { readonly to: Omit<TierState, 'epoch'> }
+  readonly change: TierStateUpdate & { readonly to: Omit<TierState, 'epoch'> }
   readonly manifest: Manifest
   readonly copied: readonly TieredSegment[]
   /** The names of the manifest and its new pages. */
@@ -75,8 +75,8 @@ interface PendingChange {
   isDoubtful: boolean
 }
 
-export class TierManifests {
-  readonly #options: TierManifestsOptions
+export class ManifestWriter {
+  readonly #options: ManifestWriterOptions
   #pending: PendingChange | undefined
   #name: string | null | undefined
   #tier: Pick<TierState, 'end' | 'segments'> | undefined
@@ -87,7 +87,7 @@ export class TierManifests {
   /** A manifest that the metadata names but the bucket lacks, and when that was first noticed. */
   #missing: { readonly name: string; readonly sinceMs: number } | undefined
 
-  constructor(options: TierManifestsOptions) {
+  constructor(options: ManifestWriterOptions) {
     this.#options = options
     this.#changedMs = options.env.clock.monotonicMs()
   }
@@ -178,7 +178,7 @@ export class TierManifests {
     return manifest
   }
 
-  async findFirstEnd(list: TierList): Promise<void> {
+  async findFirstEnd(list: TieredSegmentList): Promise<void> {
     if (this.#firstEnd !== undefined) return
     for await (const { to } of list.from(list.manifest.start)) {
       this.#firstEnd = to
@@ -210,8 +210,8 @@ export class TierManifests {
       while (manifest.segments.length > limits.listedSegments) {
         const page = names.page()
         const paged = manifest.segments.slice(0, limits.pageSegments)
-        await put(page, encodePage(partitionFolder(manifest), paged))
-        manifest = withPage(manifest, page, limits.pageSegments)
+        await put(page, encodeManifestPage(partitionFolder(manifest), paged))
+        manifest = withSegmentsMovedToPage(manifest, page, limits.pageSegments)
       }
       await put(name, encodeManifest(manifest))
       check()

@@ -1,7 +1,7 @@
 // The interface through which uploaders read and change the tier states in the cluster metadata.
 
 import type { LogId } from '../base/brand.ts'
-import type { TierChange, TierState } from '../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../base/tier-state.ts'
 
 /**
  * `done`: the change is committed, and `stateOf` reflects it on this node. `refused`: this call changed nothing and never will.
@@ -9,8 +9,8 @@ import type { TierChange, TierState } from '../base/tier-state.ts'
  */
 export type TierChangeOutcome = 'done' | 'refused' | 'unknown'
 
-export interface TierRegister {
+export interface TierStateStore {
   /** Returns the tier state as this node knows it. It may be stale, but never goes backward. */
   stateOf(log: LogId): TierState | undefined
-  change(change: TierChange): Promise<TierChangeOutcome>
+  change(change: TierStateUpdate): Promise<TierChangeOutcome>
 }

@@ -3,7 +3,7 @@
 
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegment } from './manifest.ts'
-import { decodeExtrasOf } from './segment-extras.ts'
+import { decodeAndCheckSegmentExtras } from './segment-extras.ts'
 
 export interface ExpectedObject {
   readonly name: string
@@ -17,7 +17,7 @@ export interface ExpectedObject {
  * Returns what is wrong with the object, such as "is missing", or undefined if it is intact. Throws ObjectStoreError if the store
  * cannot tell.
  */
-export async function objectProblem(
+export async function findObjectProblem(
   store: Pick<ObjectStore, 'get'>,
   { name, bytes, tail }: ExpectedObject,
 ): Promise<string | undefined> {
@@ -46,5 +46,5 @@ export const expectedObjects = (segment: TieredSegment): readonly ExpectedObject
  * segment. Throws ObjectStoreError, with code `corrupt` or `not-found` if the list is damaged.
  */
 export async function verifyAbortedList(store: Pick<ObjectStore, 'get'>, segment: TieredSegment): Promise<void> {
-  if (segment.aborted !== undefined) decodeExtrasOf(segment, await store.get(segment.extras))
+  if (segment.aborted !== undefined) decodeAndCheckSegmentExtras(segment, await store.get(segment.extras))
 }

@@ -5,8 +5,8 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { TierList } from './tier-list.ts'
-import { type ExpectedObject, expectedObjects, objectProblem, verifyAbortedList } from './verify-object.ts'
+import type { TieredSegmentList } from './tier-list.ts'
+import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedList } from './verify-object.ts'
 
 export interface VerifiedRange {
   /** Everything from the start of the range up to this offset is in the store. */
@@ -19,7 +19,7 @@ export interface VerifiedRange {
 
 interface Bucket {
   readonly store: Pick<ObjectStore, 'get'>
-  readonly lists: { open(manifest: string): Promise<TierList> }
+  readonly lists: { open(manifest: string): Promise<TieredSegmentList> }
 }
 
 export async function verifyRange(
@@ -28,7 +28,7 @@ export async function verifyRange(
   { from, to }: { readonly from: Offset; readonly to: Offset },
 ): Promise<VerifiedRange> {
   const verify = async (objects: readonly ExpectedObject[]): Promise<void> => {
-    const problems = await Promise.all(objects.map((object) => objectProblem(store, object)))
+    const problems = await Promise.all(objects.map((object) => findObjectProblem(store, object)))
     const at = problems.findIndex((problem) => problem !== undefined)
     if (at >= 0) throw new ObjectStoreError('corrupt', `${objects[at]!.name} ${problems[at]}`)
   }

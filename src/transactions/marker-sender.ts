@@ -5,7 +5,7 @@ import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import type { TransactionMarker } from '../replicated-log/transaction-ports.ts'
 import { truncateForAudit } from '../security/audit.ts'
-import type { RetryClock } from './retry-clock.ts'
+import type { SharedBackoffTimer } from './retry-clock.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { MARKER_RPC, type MarkerRpcItem } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
@@ -15,7 +15,7 @@ export interface MarkerTarget {
   readonly partition: number
 }
 
-export interface MarkerRound {
+export interface PendingTransactionMarkers {
   readonly transactionalId: string
   readonly marker: Omit<TransactionMarker, 'leaderEpoch'>
   /** The ids of the transaction's topics. See `TransactionMetadata`. */
@@ -32,10 +32,10 @@ export interface MarkerSenderOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   readonly cluster: Pick<TransactionCluster, 'offsetsTopic' | 'hasTopic' | 'locate' | 'caughtUp' | 'participant'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
-  readonly retries: RetryClock
+  readonly retries: SharedBackoffTimer
 }
 
-/** With the delays of `RetryClock`, this attempt comes after about ten seconds. */
+/** With the delays of `SharedBackoffTimer`, this attempt comes after about ten seconds. */
 const WARN_AT_ATTEMPT = 68
 const LOG_INTERVAL_MS = 60_000
 
@@ -51,7 +51,7 @@ export class MarkerSender {
   }
 
   /** Resolves when no partition remains, or the round is no longer current. */
-  async send(round: MarkerRound): Promise<void> {
+  async send(round: PendingTransactionMarkers): Promise<void> {
     const { offsetsTopic } = this.#options.cluster
     const deliver = (targets: readonly MarkerTarget[]) =>
       Promise.all(targets.map((target) => this.#deliver(round, target)))
@@ -68,7 +68,7 @@ export class MarkerSender {
    * Waits until this node's metadata has all of the transaction's topic ids, or has caught up. Partitions are looked up by topic
    * name, so with stale metadata a marker could go to a deleted topic instead of the recreated one.
    */
-  async #awaitTopics(round: MarkerRound): Promise<void> {
+  async #awaitTopics(round: PendingTransactionMarkers): Promise<void> {
     const { cluster, retries } = this.#options
     for (let attempt = 0; round.isCurrent(); attempt++) {
       const topicId = round.topicIds.find((id) => !cluster.hasTopic(id))
@@ -81,7 +81,7 @@ export class MarkerSender {
     }
   }
 
-  async #deliver(round: MarkerRound, target: MarkerTarget): Promise<void> {
+  async #deliver(round: PendingTransactionMarkers, target: MarkerTarget): Promise<void> {
     for (let attempt = 0; round.isCurrent(); attempt++) {
       const errorCode = await this.#attempt(round, target)
       if (errorCode === ErrorCode.NONE) return void round.remaining.delete(target)
@@ -93,7 +93,7 @@ export class MarkerSender {
   }
 
   /** Sends the marker once. Returns NONE if the partition needs no further attempt. */
-  async #attempt(round: MarkerRound, target: MarkerTarget): Promise<number> {
+  async #attempt(round: PendingTransactionMarkers, target: MarkerTarget): Promise<number> {
     const { cluster } = this.#options
     const { topic, partition } = target
     const located = cluster.locate(topic, partition)
@@ -133,7 +133,7 @@ export class MarkerSender {
     return participant.transactions.writeMarker({ ...marker, transactionVersion: version })
   }
 
-  #warn(message: string, round: MarkerRound, target: MarkerTarget, errorCode: number): void {
+  #warn(message: string, round: PendingTransactionMarkers, target: MarkerTarget, errorCode: number): void {
     const { producerId, committed } = round.marker
     const fields = { ...target, producerId, committed, error: errorName(errorCode) }
     this.#quietLog.warn(message, { transactionalId: truncateForAudit(round.transactionalId), ...fields })

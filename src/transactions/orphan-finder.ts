@@ -2,19 +2,19 @@
 // never get a marker, and would block the last stable offset forever. Restores and accepted data losses can leave such transactions
 // behind.
 
-import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
+import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import type { Counter } from '../base/metrics/registry.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { UnendedTransaction } from '../replicated-log/transaction-ports.ts'
-import type { LocalParticipant, TransactionCluster } from './transaction-cluster.ts'
-import { isOrphanVerdict, type TransactionInquiries } from './transaction-inquiries.ts'
+import type { OngoingTransaction } from '../replicated-log/transaction-ports.ts'
+import type { LocalTransactionalPartition, TransactionCluster } from './transaction-cluster.ts'
+import { isOrphanTransactionCode, type TransactionLookupRpc } from './transaction-inquiries.ts'
 
-export interface OrphanFinderOptions {
+export interface OrphanTransactionAborterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly cluster: Pick<TransactionCluster, 'ledParticipants'>
-  readonly inquiries: Pick<TransactionInquiries, 'ask'>
+  readonly inquiries: Pick<TransactionLookupRpc, 'ask'>
   readonly aborts: Counter
   /** How long a transaction must be open before the coordinators are asked about it, and the interval between further inquiries. */
   readonly askAfterMs: number
@@ -22,8 +22,8 @@ export interface OrphanFinderOptions {
 
 interface Suspect {
   readonly key: string
-  readonly participant: LocalParticipant
-  readonly transaction: UnendedTransaction
+  readonly participant: LocalTransactionalPartition
+  readonly transaction: OngoingTransaction
 }
 
 const SCAN_MS_MAX = 10_000
@@ -34,8 +34,8 @@ const SUSPECTS_PER_INQUIRY = 500
 /** The cost of scanning one partition, in `Turns` steps. It is small because most partitions have no open transaction. */
 const STEPS_PER_PARTITION = 0.05
 
-export class OrphanFinder {
-  readonly #options: OrphanFinderOptions
+export class OrphanTransactionAborter {
+  readonly #options: OrphanTransactionAborterOptions
   /** For each open transaction seen by the last scan, when to ask the coordinators about it. */
   #dueMs = new Map<string, number>()
   #hurryUntilMs = -Infinity
@@ -45,7 +45,7 @@ export class OrphanFinder {
   #timer: Timer | undefined
   #closed = false
 
-  constructor(options: OrphanFinderOptions) {
+  constructor(options: OrphanTransactionAborterOptions) {
     this.#options = options
   }
 
@@ -69,7 +69,7 @@ export class OrphanFinder {
    * Writes an abort marker without involving a coordinator. The caller must have confirmed that no coordinator is tracking the
    * transaction.
    */
-  async abort(participant: LocalParticipant, transaction: UnendedTransaction): Promise<ErrorCode> {
+  async abort(participant: LocalTransactionalPartition, transaction: OngoingTransaction): Promise<ErrorCode> {
     const errorCode = await participant.transactions.abortOrphan(transaction)
     if (errorCode !== ErrorCode.NONE) return errorCode
     const { producerId, producerEpoch, firstOffset } = transaction
@@ -146,7 +146,7 @@ export class OrphanFinder {
     const verdicts = open.length === 0 ? [] : await inquiries.ask(open)
     for (const [i, verdict] of verdicts.entries()) {
       const suspect = asked[i]!
-      if (isOrphanVerdict(verdict)) orphans.push(suspect)
+      if (isOrphanTransactionCode(verdict)) orphans.push(suspect)
       if (verdict !== ErrorCode.NONE) continue
       this.#dueMs.set(suspect.key, env.clock.monotonicMs() + this.#options.askAfterMs)
     }
@@ -157,6 +157,6 @@ export class OrphanFinder {
 }
 
 /** Whether the transaction came from a restore, whose producer ids no coordinator ever assigns. */
-function isRestored({ producerId }: UnendedTransaction): boolean {
-  return producerId >= RETIRED_PRODUCER_IDS_FROM
+function isRestored({ producerId }: OngoingTransaction): boolean {
+  return producerId >= RESTORED_PRODUCER_ID_MIN
 }

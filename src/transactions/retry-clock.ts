@@ -2,7 +2,7 @@
 
 import type { Timer, Timers } from '../env/env.ts'
 
-export class RetryClock {
+export class SharedBackoffTimer {
   readonly #timers: Pick<Timers, 'after'>
   readonly #ticks = new Map<number, { readonly timer: Timer; readonly due: Promise<void> }>()
   #closed = false

@@ -5,7 +5,7 @@ import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Leader } from '../replicated-log/replicated-log.ts'
 import type { TransactionParticipant } from '../replicated-log/transaction-ports.ts'
 
-export interface LocalParticipant {
+export interface LocalTransactionalPartition {
   readonly topic: string
   readonly topicId: string
   readonly index: number
@@ -38,9 +38,9 @@ export interface TransactionCluster {
     topic: string,
     partition: number,
   ): { readonly topicId: string; readonly leader: Leader | undefined } | undefined
-  participant(topicId: string, partition: number): LocalParticipant | undefined
+  participant(topicId: string, partition: number): LocalTransactionalPartition | undefined
   /** The partitions that this node leads. */
-  ledParticipants(): Iterable<LocalParticipant>
+  ledParticipants(): Iterable<LocalTransactionalPartition>
   /** Resolves to undefined if the controller is unreachable. */
   nextProducerId(): Promise<number | undefined>
 }

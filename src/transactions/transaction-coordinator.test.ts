@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
+import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isPositionBelow } from '../replicated-log/transaction-ports.ts'
 import { unpackPartitions } from './partition-set.ts'
@@ -255,7 +255,7 @@ test('an orphan is aborted only when every coordinator has confirmed that it doe
 test('an immediate check finds recent orphans, but skips a topic that is being restored', async () => {
   const { a, b, time, coordinator } = await coordinatorRig()
   a.begin({ producerId: 7, producerEpoch: 0 })
-  b.begin({ producerId: RETIRED_PRODUCER_IDS_FROM, producerEpoch: 0 })
+  b.begin({ producerId: RESTORED_PRODUCER_ID_MIN, producerEpoch: 0 })
   b.isReadOnly = true
   coordinator.checkOrphans()
   await time.advance(1)

@@ -8,20 +8,20 @@ import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type CoordinatorLookup, type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
+import { type CoordinatorLookup, type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/partition-router.ts'
 import type {
-  TransactionJoin,
-  TransactionJoinPort,
-  TransactionJoinResult,
+  AddPartitionToTxn,
+  AddPartitionToTxnPort,
+  AddPartitionToTxnResult,
 } from '../replicated-log/transaction-ports.ts'
 import { MarkerSender } from './marker-sender.ts'
-import { OrphanFinder } from './orphan-finder.ts'
-import { RetryClock } from './retry-clock.ts'
+import { OrphanTransactionAborter } from './orphan-finder.ts'
+import { SharedBackoffTimer } from './retry-clock.ts'
 import { BatchedRpcs, type BatchedRpcsOptions, type SendItem } from './rpc/batched-rpc.ts'
 import { ORPHAN_CHECK_RPC } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import { isOrphanVerdict, TransactionInquiries } from './transaction-inquiries.ts'
-import { TransactionJoins } from './transaction-joins.ts'
+import { isOrphanTransactionCode, TransactionLookupRpc } from './transaction-inquiries.ts'
+import { AddPartitionToTxnRpc } from './transaction-joins.ts'
 import type { TransactionMetadata } from './transaction-metadata.ts'
 import { declareTransactionMetrics } from './transaction-metrics.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
@@ -38,22 +38,22 @@ export interface TransactionCoordinatorOptions {
   readonly metrics: Metrics
 }
 
-export class TransactionCoordinator implements TransactionJoinPort {
+export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #options: TransactionCoordinatorOptions
-  readonly #router: PartitionRouter<TransactionPartition>
+  readonly #router: CoordinatorRouter<TransactionPartition>
   readonly #rpcs: BatchedRpcs
-  readonly #retries: RetryClock
+  readonly #retries: SharedBackoffTimer
   readonly #bounds: BoundLog
-  readonly #joins: TransactionJoins
-  readonly #inquiries: TransactionInquiries
-  readonly #orphans: OrphanFinder
+  readonly #joins: AddPartitionToTxnRpc
+  readonly #inquiries: TransactionLookupRpc
+  readonly #orphans: OrphanTransactionAborter
   readonly #sendOrphanCheck: SendItem<number, boolean>
 
   constructor(options: TransactionCoordinatorOptions) {
     const { env, configs, cluster, calls } = options
     this.#options = options
     const rpcs = (this.#rpcs = new BatchedRpcs({ env, nodeId: cluster.nodeId, calls }))
-    const retries = (this.#retries = new RetryClock(env.timers))
+    const retries = (this.#retries = new SharedBackoffTimer(env.timers))
     const bounds = (this.#bounds = new BoundLog(env))
     const metrics = declareTransactionMetrics(options.metrics, () =>
       this.#serving().map((statePartition) => statePartition.counts()),
@@ -69,7 +69,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
       totalWeight: () => [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0),
       nextProducerId: () => cluster.nextProducerId(),
     }
-    this.#router = new PartitionRouter({
+    this.#router = new CoordinatorRouter({
       log: env.log,
       open: (log) => new TransactionPartition({ ...shared, log }),
       topic: {
@@ -79,12 +79,12 @@ export class TransactionCoordinator implements TransactionJoinPort {
         partitionOf: (id, count) => cluster.statePartitionOf(id, count),
       },
     })
-    this.#joins = new TransactionJoins({ cluster, rpcs, route: (id) => this.#route(id) })
+    this.#joins = new AddPartitionToTxnRpc({ cluster, rpcs, route: (id) => this.#route(id) })
     const partitionAt = (partition: number) => this.#router.at(partition)
-    const inquiries = (this.#inquiries = new TransactionInquiries({ cluster, rpcs, partitionAt }))
+    const inquiries = (this.#inquiries = new TransactionLookupRpc({ cluster, rpcs, partitionAt }))
     const aborts = metrics.forcedAborts.orphan
     const askAfterMs = configs()['chronik.transaction.orphan.check.ms']
-    this.#orphans = new OrphanFinder({ env, cluster, inquiries, aborts, askAfterMs })
+    this.#orphans = new OrphanTransactionAborter({ env, cluster, inquiries, aborts, askAfterMs })
     this.#sendOrphanCheck = rpcs.open(ORPHAN_CHECK_RPC, (senders) => {
       this.#orphans.checkNow()
       return senders.map(() => Promise.resolve(true))
@@ -116,7 +116,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     return this.#router.find(transactionalId)
   }
 
-  join(join: TransactionJoin): Promise<TransactionJoinResult> {
+  join(join: AddPartitionToTxn): Promise<AddPartitionToTxnResult> {
     return this.#joins.join(join)
   }
 
@@ -185,7 +185,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
       .find(({ producerId }) => producerId === open.producerId)
     const [verdict] = await this.#inquiries.ask([open], true)
     if (verdict === ErrorCode.NONE || verdict === ErrorCode.INVALID_TXN_STATE) return verdict
-    if (verdict === undefined || !isOrphanVerdict(verdict)) return ErrorCode.REQUEST_TIMED_OUT
+    if (verdict === undefined || !isOrphanTransactionCode(verdict)) return ErrorCode.REQUEST_TIMED_OUT
     if (transaction?.producerEpoch === open.producerEpoch && participant?.isReadOnly === false) {
       return this.#orphans.abort(participant, transaction)
     }
@@ -213,7 +213,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     this.#orphans.checkNow()
   }
 
-  #route(id: string): Route<TransactionPartition> {
+  #route(id: string): CoordinatorRoute<TransactionPartition> {
     if (isValidTransactionalId(id)) return this.#router.route(id)
     return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_REQUEST }
   }

@@ -4,12 +4,12 @@
 import type { NodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
-import { INQUIRY_RPC, type TransactionInquiry, type TransactionInquiryResult } from './rpc/messages.ts'
+import { TRANSACTION_LOOKUP_RPC, type TransactionLookup, type TransactionLookupResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import type { TransactionPartition } from './transaction-partition.ts'
 import type { ProducerInPartition } from './transitions.ts'
 
-export interface TransactionInquiriesOptions {
+export interface TransactionLookupRpcOptions {
   readonly cluster: Pick<TransactionCluster, 'statePartitionCount' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly partitionAt: (partition: number) => TransactionPartition | undefined
@@ -18,17 +18,17 @@ export interface TransactionInquiriesOptions {
 const NOT_FOUND: number = ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
 
 /** Whether a verdict proves that no coordinator will ever end the transaction. */
-export function isOrphanVerdict(verdict: number): boolean {
+export function isOrphanTransactionCode(verdict: number): boolean {
   return verdict === NOT_FOUND || verdict === ErrorCode.INVALID_PRODUCER_EPOCH
 }
 
-export class TransactionInquiries {
-  readonly #options: TransactionInquiriesOptions
-  readonly #send: SendItem<TransactionInquiry, TransactionInquiryResult>
+export class TransactionLookupRpc {
+  readonly #options: TransactionLookupRpcOptions
+  readonly #send: SendItem<TransactionLookup, TransactionLookupResult>
 
-  constructor(options: TransactionInquiriesOptions) {
+  constructor(options: TransactionLookupRpcOptions) {
     this.#options = options
-    this.#send = options.rpcs.open(INQUIRY_RPC, (items) => items.map((item) => this.#handleInquiry(item)))
+    this.#send = options.rpcs.open(TRANSACTION_LOOKUP_RPC, (items) => items.map((item) => this.#handleInquiry(item)))
   }
 
   /**
@@ -47,17 +47,19 @@ export class TransactionInquiries {
     }
     const results = await Promise.all(
       Array.from(partitionsByNode, async ([node, statePartitions]) =>
-        node === undefined ? INQUIRY_RPC.unknown : this.#send(node, { shards: statePartitions, abort, transactions }),
+        node === undefined
+          ? TRANSACTION_LOOKUP_RPC.unknown
+          : this.#send(node, { shards: statePartitions, abort, transactions }),
       ),
     )
     const isComplete = isKnown && results.every(({ errorCode }) => errorCode === ErrorCode.NONE)
     return transactions.map((_, i) => {
       const verdict = combined(results.map(({ verdicts }) => verdicts[i] ?? NOT_FOUND))
-      return isComplete || !isOrphanVerdict(verdict) ? verdict : ErrorCode.COORDINATOR_NOT_AVAILABLE
+      return isComplete || !isOrphanTransactionCode(verdict) ? verdict : ErrorCode.COORDINATOR_NOT_AVAILABLE
     })
   }
 
-  async #handleInquiry(inquiry: TransactionInquiry): Promise<TransactionInquiryResult> {
+  async #handleInquiry(inquiry: TransactionLookup): Promise<TransactionLookupResult> {
     const local = inquiry.shards.flatMap((partition) => this.#options.partitionAt(partition) ?? [])
     const confirmations = await Promise.all(local.map((statePartition) => statePartition.confirm()))
     const statePartitions = local.filter(
@@ -80,7 +82,7 @@ export class TransactionInquiries {
 /** Combines the coordinators' answers about one transaction. The answer of the coordinator that is tracking the transaction wins. */
 function combined(verdicts: readonly number[]): number {
   return (
-    verdicts.find((verdict) => !isOrphanVerdict(verdict)) ??
+    verdicts.find((verdict) => !isOrphanTransactionCode(verdict)) ??
     verdicts.find((verdict) => verdict !== NOT_FOUND) ??
     NOT_FOUND
   )

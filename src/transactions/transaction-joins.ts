@@ -2,24 +2,24 @@
 // transaction, or to verify that it was added (KIP-890).
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
 import type {
-  TransactionJoin,
-  TransactionJoinPort,
-  TransactionJoinResult,
+  AddPartitionToTxn,
+  AddPartitionToTxnPort,
+  AddPartitionToTxnResult,
 } from '../replicated-log/transaction-ports.ts'
 import { packPartitions } from './partition-set.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
-import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
+import { ADD_PARTITION_TO_TXN_RPC, type AddPartitionToTxnRpcResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
 import type { TransactionPartition } from './transaction-partition.ts'
 import type { TransitionResult } from './transition-queue.ts'
 
-export interface TransactionJoinsOptions {
+export interface AddPartitionToTxnRpcOptions {
   readonly cluster: Pick<TransactionCluster, 'statePartitionCount' | 'statePartitionOf' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
-  readonly route: (transactionalId: string) => Route<TransactionPartition>
+  readonly route: (transactionalId: string) => CoordinatorRoute<TransactionPartition>
 }
 
 /** Maps the coordinator's fatal errors to those that the partition returns. All other errors are retriable. */
@@ -30,16 +30,16 @@ const FINAL_ERRORS: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>(
   [ErrorCode.POLICY_VIOLATION, ErrorCode.TRANSACTION_ABORTABLE],
 ])
 
-export class TransactionJoins implements TransactionJoinPort {
-  readonly #options: TransactionJoinsOptions
-  readonly #send: SendItem<TransactionJoin, JoinRpcResult>
+export class AddPartitionToTxnRpc implements AddPartitionToTxnPort {
+  readonly #options: AddPartitionToTxnRpcOptions
+  readonly #send: SendItem<AddPartitionToTxn, AddPartitionToTxnRpcResult>
 
-  constructor(options: TransactionJoinsOptions) {
+  constructor(options: AddPartitionToTxnRpcOptions) {
     this.#options = options
-    this.#send = options.rpcs.open(JOIN_RPC, (joins) => this.#handleJoins(joins))
+    this.#send = options.rpcs.open(ADD_PARTITION_TO_TXN_RPC, (joins) => this.#handleJoins(joins))
   }
 
-  async join(join: TransactionJoin): Promise<TransactionJoinResult> {
+  async join(join: AddPartitionToTxn): Promise<AddPartitionToTxnResult> {
     const { cluster } = this.#options
     const { transactionalId, producerId } = join
     if (!isValidTransactionalId(transactionalId) || !Number.isSafeInteger(producerId)) {
@@ -58,8 +58,8 @@ export class TransactionJoins implements TransactionJoinPort {
   }
 
   /** Handles a batch of requests to add or verify partitions. All partitions that one producer adds share a single state transition. */
-  #handleJoins(joins: readonly TransactionJoin[]): Promise<JoinRpcResult>[] {
-    const added = new Map<TransactionJoin, Promise<JoinRpcResult>>()
+  #handleJoins(joins: readonly AddPartitionToTxn[]): Promise<AddPartitionToTxnRpcResult>[] {
+    const added = new Map<AddPartitionToTxn, Promise<AddPartitionToTxnRpcResult>>()
     const byProducer = Map.groupBy(
       joins.filter(({ verifyOnly }) => !verifyOnly),
       (join) => `${join.producerId} ${join.producerEpoch} ${join.transactionalId}`,
@@ -85,14 +85,14 @@ export class TransactionJoins implements TransactionJoinPort {
   async #onStatePartition(
     transactionalId: string,
     act: (statePartition: TransactionPartition) => Promise<TransitionResult>,
-  ): Promise<JoinRpcResult> {
+  ): Promise<AddPartitionToTxnRpcResult> {
     const { coordinatorPartition: statePartition } = this.#options.route(transactionalId)
-    if (statePartition === undefined) return JOIN_RPC.unknown
+    if (statePartition === undefined) return ADD_PARTITION_TO_TXN_RPC.unknown
     const { errorCode, position } = await act(statePartition)
-    return position === undefined ? JOIN_RPC.unknown : { errorCode, position }
+    return position === undefined ? ADD_PARTITION_TO_TXN_RPC.unknown : { errorCode, position }
   }
 }
 
-function refused(errorCode: ErrorCode): TransactionJoinResult {
+function refused(errorCode: ErrorCode): AddPartitionToTxnResult {
   return { kind: 'refused', errorCode }
 }

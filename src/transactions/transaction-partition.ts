@@ -10,22 +10,22 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { truncateForAudit } from '../security/audit.ts'
-import type { MarkerRound, MarkerSender } from './marker-sender.ts'
+import type { PendingTransactionMarkers, MarkerSender } from './marker-sender.ts'
 import { packPartitions, unpackPartitions } from './partition-set.ts'
-import type { RetryClock } from './retry-clock.ts'
+import type { SharedBackoffTimer } from './retry-clock.ts'
 import { isPrepared, isUnfinished, type TransactionMetadata } from './transaction-metadata.ts'
 import type { TransactionCounts, TransactionMetrics } from './transaction-metrics.ts'
 import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './transaction-records.ts'
-import { type TransactionRow, TransactionTable, weightOfId } from './transaction-table.ts'
+import { type TransactionRow, TransactionTable, transactionalIdWeight } from './transaction-table.ts'
 import { TransitionQueue, type TransitionResult } from './transition-queue.ts'
 import {
   type AddPartitions,
-  decideAdd,
+  decideAddPartitions,
   decideComplete,
-  decideEnd,
+  decideEndTxn,
   decideForcedAbort,
-  decideInit,
-  decideVerify,
+  decideInitProducerId,
+  decideVerifyPartition,
   type EndTransaction,
   holdsTransaction,
   type InitTransactions,
@@ -39,7 +39,7 @@ export interface TransactionPartitionOptions {
   readonly log: ReplicatedLog
   readonly configs: () => BrokerConfigs
   readonly markers: Pick<MarkerSender, 'send'>
-  readonly retries: RetryClock
+  readonly retries: SharedBackoffTimer
   readonly metrics: TransactionMetrics
   readonly bounds: BoundLog
   readonly seldomLog: SeldomLog
@@ -66,7 +66,7 @@ export class TransactionPartition {
   readonly #partition: CoordinatorPartition<TransactionRecord>
   readonly #queue: TransitionQueue
   /** The prepared transactions that this node is completing, by transactional id. */
-  readonly #rounds = new Map<string, MarkerRound>()
+  readonly #rounds = new Map<string, PendingTransactionMarkers>()
   /** For each Ongoing transaction, when the newest connection that added partitions was accepted. Kept only on the leader. */
   readonly #connectedAtMs = new Map<string, number>()
 
@@ -141,11 +141,11 @@ export class TransactionPartition {
     const { configs, totalWeight, bounds, metrics } = this.#options
     return this.#queue.submit(id, (current, context) => {
       const max = configs()['chronik.transactional.ids.max']
-      if (current === undefined && totalWeight() + weightOfId(id) > max) {
+      if (current === undefined && totalWeight() + transactionalIdWeight(id) > max) {
         bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
         return respondWith(ErrorCode.POLICY_VIOLATION)
       }
-      const transition = decideInit(current, request, context)
+      const transition = decideInitProducerId(current, request, context)
       if (transition.kind === 'wait' && transition.next !== undefined) {
         metrics.forcedAborts.fenced.add()
       }
@@ -157,7 +157,7 @@ export class TransactionPartition {
   add(id: string, request: AddPartitions, connectedAtMs?: number): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
     return this.#queue.submit(id, (current, { nowMs }) => {
-      const transition = decideAdd(current, request, { nowMs, partitionsMax })
+      const transition = decideAddPartitions(current, request, { nowMs, partitionsMax })
       if (transition.kind !== 'respond') return transition
       if (transition.errorCode === ErrorCode.POLICY_VIOLATION) {
         const setting = 'chronik.transaction.partitions.max'
@@ -173,13 +173,13 @@ export class TransactionPartition {
 
   verify(id: string, request: VerifyPartition): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
-    return this.#queue.submit(id, (current) => decideVerify(current, request, partitionsMax))
+    return this.#queue.submit(id, (current) => decideVerifyPartition(current, request, partitionsMax))
   }
 
   async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
     let isStale = false
     const result = await this.#queue.submit(id, (current, context) => {
-      const transition = decideEnd(current, request, context)
+      const transition = decideEndTxn(current, request, context)
       // With transaction version 1, the epoch does not change between transactions, so a delayed EndTxn could end the next one
       // (KAFKA-17754). Reject it if its connection is older than the one that added the partitions.
       isStale =
@@ -259,7 +259,7 @@ export class TransactionPartition {
     const targets = unpackPartitions(metadata.partitions).flatMap(([topic, indexes]) =>
       indexes.map((partition) => ({ topic, partition })),
     )
-    const round: MarkerRound = {
+    const round: PendingTransactionMarkers = {
       transactionalId,
       marker: {
         producerId: metadata.producerId,

@@ -16,7 +16,7 @@ export interface TransactionRow {
 const ID_CHARACTERS_PER_UNIT = 256
 
 /** How much an id counts against `chronik.transactional.ids.max`. Long ids count more than once. */
-export const weightOfId = (id: string): number => Math.ceil(id.length / ID_CHARACTERS_PER_UNIT)
+export const transactionalIdWeight = (id: string): number => Math.ceil(id.length / ID_CHARACTERS_PER_UNIT)
 
 export class TransactionTable {
   readonly #clock: Pick<Clock, 'monotonicMs'>
@@ -68,7 +68,7 @@ export class TransactionTable {
     this.#lastOffset = offset
     if (before !== undefined) {
       this.#unfinished.delete(before.metadata.producerId)
-      this.#weight -= weightOfId(transactionalId)
+      this.#weight -= transactionalIdWeight(transactionalId)
     }
     if (metadata === null) {
       this.#rows.delete(transactionalId)
@@ -81,7 +81,7 @@ export class TransactionTable {
     const seenAtMs = continues ? before.seenAtMs : this.#clock.monotonicMs()
     const row = { transactionalId, metadata, offset, seenAtMs }
     this.#rows.set(transactionalId, row)
-    this.#weight += weightOfId(transactionalId)
+    this.#weight += transactionalIdWeight(transactionalId)
     if (isUnfinished(metadata)) this.#unfinished.set(metadata.producerId, row)
     return row
   }

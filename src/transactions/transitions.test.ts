@@ -5,12 +5,12 @@ import { packPartitions } from './partition-set.ts'
 import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
 import { decodeTransactionRecord, encodeTransactionRecord } from './transaction-records.ts'
 import {
-  decideAdd,
+  decideAddPartitions,
   decideComplete,
-  decideEnd,
+  decideEndTxn,
   decideForcedAbort,
-  decideInit,
-  decideVerify,
+  decideInitProducerId,
+  decideVerifyPartition,
   PRODUCER_EPOCH_MAX as MAX,
   type TransactionTransition,
   type TransitionContext,
@@ -24,16 +24,16 @@ class Machine {
   #producerIds = 0
 
   init = (expected?: ProducerIdAndEpoch) =>
-    this.#step((context) => decideInit(this.current, { timeoutMs: 9, expected }, context))
+    this.#step((context) => decideInitProducerId(this.current, { timeoutMs: 9, expected }, context))
   add = (producer: ProducerIdAndEpoch) => {
     const request = { ...producer, partitions: packPartitions([['a', [0]]]), topicIds: [], clientVersion: 0 } as const
-    return this.#step(() => decideAdd(this.current, request, { nowMs: 1, partitionsMax: 9 }))
+    return this.#step(() => decideAddPartitions(this.current, request, { nowMs: 1, partitionsMax: 9 }))
   }
   verify = (producer: ProducerIdAndEpoch, topic = 'a') =>
-    this.#step(() => decideVerify(this.current, { ...producer, topic, partition: 0 }, 9))
+    this.#step(() => decideVerifyPartition(this.current, { ...producer, topic, partition: 0 }, 9))
   end = (producer: ProducerIdAndEpoch, result: 'commit' | 'abort', clientVersion: 0 | 2) =>
     this.#step((context) =>
-      decideEnd(this.current, { ...producer, committed: result === 'commit', clientVersion }, context),
+      decideEndTxn(this.current, { ...producer, committed: result === 'commit', clientVersion }, context),
     )
   timeOut = () => this.#step((context) => decideForcedAbort(this.current!, false, context))
   complete = () => this.#step(() => decideComplete(this.current!, 1))

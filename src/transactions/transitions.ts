@@ -59,7 +59,7 @@ export interface InitTransactions {
   readonly expected: ProducerIdAndEpoch | undefined
 }
 
-export function decideInit(
+export function decideInitProducerId(
   current: Current,
   { timeoutMs, expected }: InitTransactions,
   context: TransitionContext,
@@ -111,7 +111,7 @@ export interface AddPartitions extends ProducerIdAndEpoch {
 }
 
 /** Responds with POLICY_VIOLATION if the transaction would have more than `partitionsMax` partitions. */
-export function decideAdd(
+export function decideAddPartitions(
   current: Current,
   request: AddPartitions,
   { nowMs, partitionsMax }: { readonly nowMs: number; readonly partitionsMax: number },
@@ -153,7 +153,11 @@ export interface VerifyPartition extends ProducerInPartition {
  * Verifies that the partition is in the transaction. Never waits, because a batch that arrives while its transaction ends must not
  * slip into the next one. Writes only if the topic was recreated after the partition was added, to record the new topic id.
  */
-export function decideVerify(current: Current, request: VerifyPartition, partitionsMax: number): TransactionTransition {
+export function decideVerifyPartition(
+  current: Current,
+  request: VerifyPartition,
+  partitionsMax: number,
+): TransactionTransition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isPart = current.state === 'Ongoing' && hasPartition(current.partitions, request.topic, request.partition)
   const topicIds = withTopicIds(current, [request.topicId ?? ZERO_UUID])
@@ -168,7 +172,7 @@ export interface EndTransaction extends ProducerIdAndEpoch {
   readonly clientVersion: 0 | 2
 }
 
-export function decideEnd(
+export function decideEndTxn(
   current: Current,
   request: EndTransaction,
   context: TransitionContext,

@@ -49,7 +49,7 @@ interface Waiting {
   readonly reject: (error: Error) => void
 }
 
-export class HostClient implements Client {
+export class SubprocessClient implements Client {
   readonly name: string
   private readonly program: Program
   private readonly waiting = new Map<number, Waiting>()
@@ -143,7 +143,7 @@ export interface ToolResult {
 }
 
 /** The Java client, which can also run the main class of any of Kafka's tools. */
-export class JavaClient extends HostClient {
+export class JavaClient extends SubprocessClient {
   async tool(main: string, args: readonly string[], input = ''): Promise<ToolResult> {
     return (await this.ask('tool', { main, arguments: args, input }, 60_000)) as ToolResult
   }

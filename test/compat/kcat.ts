@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
 import { Digest, readRecords } from './clients/host.ts'
 import type { Client, MemberStatus, PartitionDigest, ProduceJob } from './client.ts'
-import { runOk, sleep, type FinishedProcess, type CommandOptions } from '../../src/chaos/processes/process.ts'
+import { runOrThrow, sleep, type FinishedProcess, type CommandOptions } from '../../src/chaos/processes/process.ts'
 
 const keyDelimiter = '\x1f'
 const recordDelimiter = '\x1e'
@@ -26,7 +26,7 @@ export class KcatClient implements Client {
   }
 
   kcat(args: readonly string[], options: CommandOptions = {}): Promise<FinishedProcess> {
-    return runOk('kcat', ['-b', this.bootstrap, ...args], { timeoutMs: 60_000, ...options })
+    return runOrThrow('kcat', ['-b', this.bootstrap, ...args], { timeoutMs: 60_000, ...options })
   }
 
   async produce(job: ProduceJob): Promise<number> {

@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { goProgram, javaClasses } from '../../harness/install/compile.ts'
-import { type ToolDependency, provide, whyFailed } from '../../harness/install/provide.ts'
+import { type ToolDependency, tryInstall, rejectionMessage } from '../../harness/install/provide.ts'
 
 export type SuiteDependency = ToolDependency | 'go' | 's3-server'
 
@@ -11,8 +11,8 @@ export const goClients = goProgram('go', path.join(import.meta.dirname, 'clients
 export const s3Server = goProgram('s3-server', path.join(import.meta.dirname, 's3-server'))
 
 /** Installs or builds a dependency. Returns undefined on success, or the reason for the failure. */
-export async function provideForSuite(need: SuiteDependency): Promise<string | undefined> {
-  if (need === 'go') return whyFailed(goClients.build())
-  if (need === 's3-server') return whyFailed(s3Server.build())
-  return (await provide(need)) ?? (need === 'java' ? whyFailed(javaClients.build()) : undefined)
+export async function installSuiteDependency(need: SuiteDependency): Promise<string | undefined> {
+  if (need === 'go') return rejectionMessage(goClients.build())
+  if (need === 's3-server') return rejectionMessage(s3Server.build())
+  return (await tryInstall(need)) ?? (need === 'java' ? rejectionMessage(javaClients.build()) : undefined)
 }

@@ -5,9 +5,9 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Digest } from './clients/host.ts'
 import type { PartitionDigest } from './client.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
-export interface Input {
+export interface PackageIndexInput {
   readonly file: string
   readonly count: number
   readonly bytes: number
@@ -16,8 +16,8 @@ export interface Input {
 }
 
 /** Reads the index and writes the input file; at most `limit` stanzas. */
-export async function packageIndex(directory: string, limit = Infinity): Promise<Input> {
-  const { stdout } = await runOk('apt-cache', ['dumpavail'], { timeoutMs: 60_000 })
+export async function loadPackageIndex(directory: string, limit = Infinity): Promise<PackageIndexInput> {
+  const { stdout } = await runOrThrow('apt-cache', ['dumpavail'], { timeoutMs: 60_000 })
   const keys: Buffer[] = []
   const values: Buffer[] = []
   const parts: Buffer[] = []
@@ -48,7 +48,7 @@ function length(part: Buffer): Buffer {
 }
 
 /** Returns the digests that a consumer must compute if record i went to partition i modulo `partitions`. */
-export function expectedDigests(input: Input, partitions: number): PartitionDigest[] {
+export function expectedDigests(input: PackageIndexInput, partitions: number): PartitionDigest[] {
   const digests = Array.from({ length: partitions }, () => new Digest())
   for (let i = 0; i < input.count; i++) digests[i % partitions]?.add(input.keys[i], input.values[i])
   return digests.map((digest, partition) => digest.result(partition))

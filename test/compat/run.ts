@@ -11,13 +11,13 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { supportedApis, serverOf } from '../../harness/kafka/kafka-server.ts'
+import { supportedApis, createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { clientNames, clientDependencies, SuiteContext, type Suite, type Test } from './suite.ts'
 import { suites } from './suites.ts'
 import { compactionSuite } from './suites/compaction.ts'
 import { groupsSuite } from './suites/groups.ts'
 import { packagesSuite } from './suites/packages.ts'
-import { provideForSuite, type SuiteDependency } from './needs.ts'
+import { installSuiteDependency, type SuiteDependency } from './needs.ts'
 
 const { values: options, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
@@ -70,7 +70,7 @@ async function main(): Promise<number> {
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-compat-'))
   mkdirSync(directory, { recursive: true })
   const port = options.port === undefined ? await freePorts(2) : Number(options.port)
-  const server = serverOf(options.server, { directory: path.join(directory, 'server'), port })
+  const server = createServerOfKind(options.server, { directory: path.join(directory, 'server'), port })
   const available = clientNames.filter((name) => clientDependencies[name].every((need) => !missing.has(need)))
   const context = new SuiteContext(server, directory, available, {
     records: Number(options.records),
@@ -99,7 +99,7 @@ async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<Suit
   if (options.server === 'kafka') wanted.add('java')
   const missing = new Set<SuiteDependency>()
   for (const need of wanted) {
-    const why = await provideForSuite(need)
+    const why = await installSuiteDependency(need)
     if (why === undefined) continue
     missing.add(need)
     tally.skip(`everything that needs ${need}: ${why}`)

@@ -6,7 +6,7 @@ import type { JavaClient } from './client.ts'
 import { check } from './clients/host.ts'
 
 /** Returns the offsets of all records in a directory. Throws if the tool reports a problem with a segment or an index. */
-export async function dumpedOffsets(java: JavaClient, directory: string): Promise<number[]> {
+export async function dumpSegmentOffsets(java: JavaClient, directory: string): Promise<number[]> {
   const names = readdirSync(directory).sort()
   const logs = names.filter((name) => name.endsWith('.log'))
   const indexes = names.filter((name) => name.endsWith('.index') || name.endsWith('.timeindex'))

@@ -5,7 +5,7 @@ import type { ITopicConfig } from 'kafkajs'
 import path from 'node:path'
 import { Program, type ProgramOptions } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
-import { HostClient, JavaClient, type Client } from './client.ts'
+import { SubprocessClient, JavaClient, type Client } from './client.ts'
 import { KcatClient } from './kcat.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import type { Server } from '../../src/chaos/processes/server.ts'
@@ -120,8 +120,8 @@ export class SuiteContext {
     return this.client('java') as JavaClient
   }
 
-  host(name: Exclude<ClientName, 'kcat'>): HostClient {
-    return this.client(name) as HostClient
+  host(name: Exclude<ClientName, 'kcat'>): SubprocessClient {
+    return this.client(name) as SubprocessClient
   }
 
   /** Creates topics as test setup. It uses kafkajs, which needs no installation. */
@@ -183,13 +183,13 @@ export function startClient(name: ClientName, bootstrap: string): Client {
     case 'kcat':
       return new KcatClient(bootstrap)
     case 'confluent':
-      return new HostClient(name, '/usr/bin/python3', [program('confluent.py'), bootstrap])
+      return new SubprocessClient(name, '/usr/bin/python3', [program('confluent.py'), bootstrap])
     case 'kafka-python':
-      return new HostClient(name, '/usr/bin/python3', [program('kafka_python.py'), bootstrap])
+      return new SubprocessClient(name, '/usr/bin/python3', [program('kafka_python.py'), bootstrap])
     case 'kafkajs':
-      return new HostClient(name, process.execPath, [program('kafkajs.ts'), bootstrap])
+      return new SubprocessClient(name, process.execPath, [program('kafkajs.ts'), bootstrap])
     case 'platformatic':
-      return new HostClient(name, process.execPath, [program('platformatic.ts'), bootstrap])
+      return new SubprocessClient(name, process.execPath, [program('platformatic.ts'), bootstrap])
     case 'java': {
       const quiet = ['-Dorg.apache.logging.log4j.level=OFF', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx768m']
       return new JavaClient(name, 'java', [...quiet, '-cp', javaClients.path, 'Host', bootstrap])

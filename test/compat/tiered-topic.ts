@@ -9,7 +9,7 @@ import type { Client, PartitionDigest } from './client.ts'
 import { check } from './clients/host.ts'
 import type { KcatClient } from './kcat.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from './object-server.ts'
-import { expectedDigests, packageIndex } from './packages.ts'
+import { expectedDigests, loadPackageIndex } from './packages.ts'
 import { type ClientName, type SuiteContext, startClient } from './suite.ts'
 
 const PARTITIONS = 2
@@ -74,7 +74,7 @@ export class TieredTopic {
     const size = ['--partitions', String(PARTITIONS), '--replication-factor', '3']
     const configs = TOPIC_CONFIGS.flatMap((config) => ['--config', config])
     await this.tool('TopicCommand', ['--create', '--topic', this.topic, ...size, ...configs])
-    const input = await packageIndex(path.join(this.#context.directory, 'tiered'), RECORDS)
+    const input = await loadPackageIndex(path.join(this.#context.directory, 'tiered'), RECORDS)
     this.expected = expectedDigests(input, PARTITIONS)
     await this.client('java').produce({
       topic: this.topic,

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { type FinishedProcess, run } from '../../src/chaos/processes/process.ts'
 import type { Release } from '../../harness/released/releases.ts'
 import type { KubeTestCluster } from '../kubernetes/plane/plane.ts'
-import { releasedChart } from './released-chart.ts'
+import { extractReleasedChart } from './released-chart.ts'
 import { type KubeObject, RenderedChart } from './rendered.ts'
 import { helm3, crdFiles } from './tools.ts'
 
@@ -13,7 +13,7 @@ export const chart = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
 export const helmVersions = ['Helm 4', 'Helm 3'] as const
 export type HelmVersion = (typeof helmVersions)[number]
 
-export class Charts {
+export class HelmTestHarness {
   readonly #plane: KubeTestCluster
   #files = 0
 
@@ -35,7 +35,7 @@ export class Charts {
   }
 
   released(release: Release): string {
-    return releasedChart(this.#plane.directory, release)
+    return extractReleasedChart(this.#plane.directory, release)
   }
 
   kubectl(args: readonly string[], input?: string): Promise<string> {

@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { run } from '../../src/chaos/processes/process.ts'
-import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
+import { chart, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 
-export function lifecycleTests(charts: Charts): readonly ChartTest[] {
+export function lifecycleTests(charts: HelmTestHarness): readonly ChartTest[] {
   return helmVersions.flatMap((version, index) => {
     const release = new Lifecycle(charts, version, `log${index}`)
     return [
@@ -26,11 +26,11 @@ export function lifecycleTests(charts: Charts): readonly ChartTest[] {
 
 class Lifecycle {
   readonly #release: Release
-  readonly #charts: Charts
+  readonly #charts: HelmTestHarness
   readonly #version: HelmVersion
   readonly #name: string
 
-  constructor(charts: Charts, version: HelmVersion, name: string) {
+  constructor(charts: HelmTestHarness, version: HelmVersion, name: string) {
     this.#charts = charts
     this.#version = version
     this.#name = name

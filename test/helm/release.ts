@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../harness/wait.ts'
-import { chart, type Charts, type HelmVersion } from './charts.ts'
+import { chart, type HelmTestHarness, type HelmVersion } from './charts.ts'
 
 export class Release {
   readonly name: string
-  readonly #charts: Charts
+  readonly #charts: HelmTestHarness
   readonly #version: HelmVersion
 
-  constructor(charts: Charts, version: HelmVersion, name: string) {
+  constructor(charts: HelmTestHarness, version: HelmVersion, name: string) {
     this.#charts = charts
     this.#version = version
     this.name = name

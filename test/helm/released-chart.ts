@@ -6,7 +6,7 @@ import { extractCommit } from '../../harness/released/checkout.ts'
 import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 /** Extracts a release's Helm chart under `directory` and returns its path. For 0.1.0, which had no chart, it extracts the chart of 0.2. */
-export function releasedChart(directory: string, release: Release): string {
+export function extractReleasedChart(directory: string, release: Release): string {
   const { version, commit } = release === FIRST_RELEASE ? RELEASE_0_2 : release
   const chart = path.join(directory, `chart-${version}`)
   mkdirSync(chart, { recursive: true })

@@ -1,13 +1,13 @@
 // Tests how the chart renders values, without installing anything.
 
 import assert from 'node:assert/strict'
-import { runOk } from '../../src/chaos/processes/process.ts'
-import { chart, type Charts, helmVersions } from './charts.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { chart, type HelmTestHarness, helmVersions } from './charts.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
 import { acceptedValueCases, rejectedValueCases } from './values.ts'
 
-export function renderingTests(charts: Charts): readonly ChartTest[] {
+export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
   const render = (values: object) => [
     ...['template', 'log', chart, '-n', 'shop'],
     ...charts.given({ secrets: 'existing', ...values }),
@@ -46,7 +46,7 @@ export function renderingTests(charts: Charts): readonly ChartTest[] {
         const values = { monitoring: { rules: { enabled: true } } }
         const rendered = await charts.understood(await charts.helmOk(render(values)))
         const { spec } = rendered.one('PrometheusRule')
-        const { stdout } = await runOk('promtool', ['check', 'rules', charts.fileOf(spec)])
+        const { stdout } = await runOrThrow('promtool', ['check', 'rules', charts.fileOf(spec)])
         assert.match(stdout.toString(), /SUCCESS: \d\d rules found/)
       },
     },

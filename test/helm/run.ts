@@ -11,13 +11,13 @@ import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { installPrograms } from '../kubernetes/plane/install.ts'
 import {
   sandboxShutdownSignal,
-  interruptedCode,
+  INTERRUPTED_EXIT_CODE,
   runInSandbox,
   sandboxDirectory,
 } from '../kubernetes/plane/namespaces.ts'
 import { startKubeTestCluster } from '../kubernetes/plane/start.ts'
-import { notRunnable } from '../../harness/not-runnable.ts'
-import { Charts } from './charts.ts'
+import { reportNotRunnable } from '../../harness/not-runnable.ts'
+import { HelmTestHarness } from './charts.ts'
 import { lifecycleTests } from './lifecycle.ts'
 import { renderingTests } from './renderings.ts'
 import { scalingTests } from './scaling.ts'
@@ -33,14 +33,14 @@ const { values: options } = commandLine(import.meta.filename, { options: { only:
 
 async function main(): Promise<number> {
   const why = whyReleasesMissing() ?? (await installPrograms()) ?? (await installTools())
-  if (why !== undefined) return notRunnable(why)
+  if (why !== undefined) return reportNotRunnable(why)
   return runInSandbox({ program: [import.meta.filename, '--only', options.only] })
 }
 
 async function inside(): Promise<number> {
-  sandboxShutdownSignal().addEventListener('abort', () => process.exit(interruptedCode))
+  sandboxShutdownSignal().addEventListener('abort', () => process.exit(INTERRUPTED_EXIT_CODE))
   const plane = await startKubeTestCluster({ zones: ['zone-a'] })
-  const charts = new Charts(plane)
+  const charts = new HelmTestHarness(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
   const tests = [...renderingTests(charts), ...lifecycleTests(charts), ...scalingTests(charts), ...upgradeTests(charts)]

@@ -3,12 +3,12 @@
 
 import assert from 'node:assert/strict'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
-import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
+import { chart, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 import { perPodValues } from './scaling-values.ts'
 
-export function scalingTests(charts: Charts): readonly ChartTest[] {
+export function scalingTests(charts: HelmTestHarness): readonly ChartTest[] {
   let count = 0
   const test = (version: HelmVersion, name: string, run: (release: Release) => Promise<void>) => {
     const release = new Release(charts, version, `scale${count++}`)
@@ -55,7 +55,7 @@ async function keepsTemplate(release: Release): Promise<void> {
   assert.equal(await foundersOf(release), '1')
 }
 
-async function reinstalls(charts: Charts, release: Release): Promise<void> {
+async function reinstalls(charts: HelmTestHarness, release: Release): Promise<void> {
   await release.helm('install', { access: 'open', shards: 2 })
   await release.untilPods(3)
   await release.refuses({ shards: 1 }, /can't be lowered/)
@@ -71,7 +71,7 @@ async function reinstalls(charts: Charts, release: Release): Promise<void> {
   assert.equal(await foundersOf(release), '1')
 }
 
-async function withoutLookups(charts: Charts, release: Release): Promise<void> {
+async function withoutLookups(charts: HelmTestHarness, release: Release): Promise<void> {
   const apply = async (values: object): Promise<void> => {
     const given = charts.given({ secrets: 'existing', ...values })
     const manifests = await charts.helmOk(['template', release.name, chart, '-n', 'shop', ...given])

@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../../harness/paths.ts'
-import { provide, installFromConda, whyFailed } from '../../harness/install/provide.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { tryInstall, installFromConda, rejectionMessage } from '../../harness/install/provide.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
 const cache = cachePath('helm')
 const helm3Directory = path.join(cache, 'helm-3.15')
@@ -32,7 +32,7 @@ export const crdFiles: readonly string[] = modules.flatMap(([module, files]) =>
 /** Installs the tools. Returns undefined on success, or the reason for the failure. */
 export async function installTools(): Promise<string | undefined> {
   return (
-    (await provide('prometheus')) ??
+    (await tryInstall('prometheus')) ??
     (await installFromConda(helm3Directory, ['kubernetes-helm=3.15'])) ??
     downloadTypes()
   )
@@ -42,5 +42,5 @@ async function downloadTypes(): Promise<string | undefined> {
   if (crdFiles.every((file) => existsSync(file))) return undefined
   const wanted = modules.map(([module]) => module)
   const env = { GOMODCACHE: moduleCache, GOFLAGS: '-modcacherw' }
-  return whyFailed(runOk('go', ['mod', 'download', ...wanted], { env, cwd: cache, timeoutMs: 300_000 }))
+  return rejectionMessage(runOrThrow('go', ['mod', 'download', ...wanted], { env, cwd: cache, timeoutMs: 300_000 }))
 }

@@ -2,20 +2,20 @@
 
 import assert from 'node:assert/strict'
 import { LATEST_RELEASE } from '../../harness/released/releases.ts'
-import { type Charts, helmVersions } from './charts.ts'
+import { type HelmTestHarness, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 
 const VALUES = { monitoring: { serviceMonitor: { enabled: true } } }
 
-export function upgradeTests(charts: Charts): readonly ChartTest[] {
+export function upgradeTests(charts: HelmTestHarness): readonly ChartTest[] {
   return helmVersions.map((version, index) => ({
     name: `${version}: an upgrade from ${LATEST_RELEASE.version} closes /metrics, and a downgrade restores the pods`,
     run: () => upgradesAndDowngrades(charts, new Release(charts, version, `upgraded${index}`)),
   }))
 }
 
-async function upgradesAndDowngrades(charts: Charts, release: Release): Promise<void> {
+async function upgradesAndDowngrades(charts: HelmTestHarness, release: Release): Promise<void> {
   const { name } = release
   const released = charts.released(LATEST_RELEASE)
   const template = () => release.get(`statefulset/${name}`, '{.spec.template}')

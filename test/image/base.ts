@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { aptInstallIfMissing, runsSuccessfully } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
@@ -20,12 +20,12 @@ const NOTE_PACKAGES =
 const CERTIFICATES = '/etc/ssl/certs/ca-certificates.crt'
 
 /** Installs the image build tools. Returns undefined on success, or the reason for the failure. */
-export async function provideImageTools(): Promise<string | undefined> {
-  return (await provideTool('buildah')) ?? provideTool('mmdebstrap')
+export async function installImageTools(): Promise<string | undefined> {
+  return (await installDebianTool('buildah')) ?? installDebianTool('mmdebstrap')
 }
 
 /** Builds the base image if needed, and returns its name for the build argument BASE. */
-export async function baseImage(): Promise<string> {
+export async function buildBaseImage(): Promise<string> {
   // The tag is a hash of this file and the Node version, so a change to either rebuilds the image.
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
   const tag = hash.update(process.version).digest('hex').slice(0, 12)
@@ -33,11 +33,11 @@ export async function baseImage(): Promise<string> {
   const images = await buildah('images', '--format', '{{.Name}}:{{.Tag}}')
   if (images.split('\n').includes(name)) return name
   const directory = path.join(cacheDirectory, 'base')
-  await unpackSystem(directory)
+  await unpackDebianRoot(directory)
   const local = path.join(directory, 'usr', 'local')
   mkdirSync(path.join(local, 'bin'), { recursive: true })
   copyFileSync(process.execPath, path.join(local, 'bin', 'node'))
-  await runOk('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 120_000 })
+  await runOrThrow('npm', ['install', '--global', '--prefix', local, NPM], { timeoutMs: 120_000 })
   const settings = ['--env', 'PATH=/usr/local/bin:/usr/bin']
   if (existsSync(CERTIFICATES)) {
     mkdirSync(path.join(directory, path.dirname(CERTIFICATES)), { recursive: true })
@@ -54,15 +54,15 @@ export async function baseImage(): Promise<string> {
 }
 
 /** Unpacks a minimal Debian for this or another CPU architecture, without running any of its programs. */
-export async function unpackSystem(directory: string, architecture?: string): Promise<void> {
+export async function unpackDebianRoot(directory: string, architecture?: string): Promise<void> {
   rmSync(directory, { recursive: true, force: true })
   mkdirSync(path.dirname(directory), { recursive: true })
   const options = [`--include=${PACKAGES}`, `--extract-hook=${NOTE_PACKAGES}`]
   if (architecture !== undefined) options.push(`--architectures=${architecture}`)
-  await runOk('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 240_000 })
+  await runOrThrow('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 240_000 })
 }
 
 /** Installs a tool from Debian if it is missing. Returns undefined on success, or the reason for the failure. */
-export function provideTool(name: string, debianPackage = name): Promise<string | undefined> {
+export function installDebianTool(name: string, debianPackage = name): Promise<string | undefined> {
   return aptInstallIfMissing(() => runsSuccessfully(name, ['--version']), [debianPackage])
 }

@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { cachePath } from '../../harness/paths.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
 export const cacheDirectory = cachePath('image')
 
@@ -12,7 +12,7 @@ const BUILD_MS_MAX = 600_000
 export async function buildah(...args: readonly string[]): Promise<string> {
   const places = ['--root', path.join(cacheDirectory, 'storage'), '--runroot', path.join(cacheDirectory, 'run')]
   const all = [...places, '--storage-driver', 'vfs', ...args]
-  return (await runOk('buildah', all, { timeoutMs: BUILD_MS_MAX })).stdout.toString().trim()
+  return (await runOrThrow('buildah', all, { timeoutMs: BUILD_MS_MAX })).stdout.toString().trim()
 }
 
 /** Calls `use` with a temporary container of this image. */

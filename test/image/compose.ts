@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { installFromConda } from '../../harness/install/provide.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { cacheDirectory } from './buildah.ts'
 
 const directory = path.join(cacheDirectory, 'docker-compose')
@@ -17,14 +17,14 @@ export interface Service {
 }
 
 /** Installs Docker Compose. Returns undefined on success, or the reason for the failure. */
-export function provideCompose(): Promise<string | undefined> {
+export function installDockerCompose(): Promise<string | undefined> {
   return installFromConda(directory, ['docker-compose'])
 }
 
 /** Returns the services by name. Throws if the file is invalid. */
 export async function composeServices(): Promise<Readonly<Record<string, Service>>> {
   const args = ['--file', file, 'config', '--format', 'json']
-  const { stdout } = await runOk(path.join(directory, 'bin', 'docker-compose'), args)
+  const { stdout } = await runOrThrow(path.join(directory, 'bin', 'docker-compose'), args)
   const project = JSON.parse(stdout.toString()) as { readonly services: Readonly<Record<string, Service>> }
   return project.services
 }

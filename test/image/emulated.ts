@@ -2,8 +2,8 @@
 
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../src/chaos/processes/process.ts'
-import { provideTool, unpackSystem } from './base.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { installDebianTool, unpackDebianRoot } from './base.ts'
 import { cacheDirectory } from './buildah.ts'
 import { checkout, buildInputHash } from './source.ts'
 
@@ -17,21 +17,21 @@ export interface EmulatedRoot {
 }
 
 /** Installs QEMU. Returns undefined on success, or the reason for the failure. */
-export function provideEmulator(): Promise<string | undefined> {
-  return provideTool(emulator, 'qemu-user-static')
+export function installQemu(): Promise<string | undefined> {
+  return installDebianTool(emulator, 'qemu-user-static')
 }
 
 /** Builds the equivalent of the Dockerfile's root file system, unless it is cached. */
-export async function emulatedRoot(): Promise<EmulatedRoot> {
+export async function buildEmulatedRoot(): Promise<EmulatedRoot> {
   const directory = path.join(cacheDirectory, `root-${buildInputHash()}-${architecture}`)
   if (!existsSync(directory)) {
     const system = path.join(cacheDirectory, `system-${architecture}`)
-    await unpackSystem(system, architecture)
+    await unpackDebianRoot(system, architecture)
     const staging = `${directory}.${process.pid}`
     const image = path.join(checkout, 'tools', 'image.mjs')
     const options = { cwd: checkout, timeoutMs: 240_000 }
-    await runOk(process.execPath, [image, architecture, system, staging], options)
-    await runOk('cp', ['-a', `${staging}/program/.`, `${staging}/runtime`])
+    await runOrThrow(process.execPath, [image, architecture, system, staging], options)
+    await runOrThrow('cp', ['-a', `${staging}/program/.`, `${staging}/runtime`])
     renameSync(`${staging}/runtime`, directory)
     for (const left of [staging, system]) rmSync(left, { recursive: true })
   }

@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createOnce } from '../../harness/install/cache.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
-import { baseImage } from './base.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { buildBaseImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 import { checkout, dockerfile, buildInputHash, pruneCachedRoots } from './source.ts'
 
@@ -26,7 +26,7 @@ export interface ImageRoot {
 }
 
 /** Builds the image of this checkout, unless it was built from exactly these files. */
-export async function imageRoot(): Promise<ImageRoot> {
+export async function buildImageRoot(): Promise<ImageRoot> {
   const name = `root-${buildInputHash()}`
   const directory = path.join(cacheDirectory, name)
   const description = `${directory}.json`
@@ -36,7 +36,7 @@ export async function imageRoot(): Promise<ImageRoot> {
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
       rmSync(directory, { recursive: true, force: true })
-      await createOnce(directory, (staging) => runOk('cp', ['-a', from, staging]))
+      await createOnce(directory, (staging) => runOrThrow('cp', ['-a', from, staging]))
     })
     await buildah('rmi', image)
     writeFileSync(description, JSON.stringify(config))
@@ -46,7 +46,7 @@ export async function imageRoot(): Promise<ImageRoot> {
 }
 
 async function buildImage(): Promise<string> {
-  const base = await baseImage()
+  const base = await buildBaseImage()
   const image = 'localhost/chronik'
   await buildah(
     'build',

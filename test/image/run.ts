@@ -3,12 +3,12 @@
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
-import { provide } from '../../harness/install/provide.ts'
-import { notRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
-import { provideImageTools } from './base.ts'
-import { provideCompose } from './compose.ts'
-import { emulatedRoot, provideEmulator } from './emulated.ts'
-import { imageRoot } from './root.ts'
+import { tryInstall } from '../../harness/install/provide.ts'
+import { reportNotRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
+import { installImageTools } from './base.ts'
+import { installDockerCompose } from './compose.ts'
+import { buildEmulatedRoot, installQemu } from './emulated.ts'
+import { buildImageRoot } from './root.ts'
 
 // The tests run in their own network, mount and PID namespaces, so they can't reach the outside and the kernel cleans up when PID 1
 // exits. PID 1 is a shell, because it must reap orphaned processes.
@@ -23,13 +23,13 @@ exit $?`
 
 const why =
   whyNoNamespaces() ??
-  (await provide('networks')) ??
-  (await provideImageTools()) ??
-  (await provideEmulator()) ??
-  (await provideCompose())
-if (why !== undefined) process.exit(notRunnable(why))
-await imageRoot()
-await emulatedRoot()
+  (await tryInstall('networks')) ??
+  (await installImageTools()) ??
+  (await installQemu()) ??
+  (await installDockerCompose())
+if (why !== undefined) process.exit(reportNotRunnable(why))
+await buildImageRoot()
+await buildEmulatedRoot()
 const tests = [process.execPath, path.join(import.meta.dirname, 'tests.ts')]
 const world = spawn('unshare', [...WORLD, '/bin/sh', '-c', FIRST, 'world', ...tests], { stdio: 'inherit' })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => world.kill('SIGKILL'))

@@ -12,8 +12,8 @@ import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { type Container, ContainerEngine } from './container.ts'
 import { composeServices, type Service } from './compose.ts'
-import { emulatedRoot } from './emulated.ts'
-import { imageRoot } from './root.ts'
+import { buildEmulatedRoot } from './emulated.ts'
+import { buildImageRoot } from './root.ts'
 
 // kafkajs occasionally sets a negative timeout, which makes Node warn.
 process.removeAllListeners('warning')
@@ -22,7 +22,7 @@ const MB = 1_000_000
 const NOBODY = 65_534
 const ADDRESS = { CHRONIK_ADVERTISED_KAFKA: 'localhost:9092' }
 
-const image = await imageRoot()
+const image = await buildImageRoot()
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-image-'))
 const engine = new ContainerEngine(image, directory)
 after(() => {
@@ -220,7 +220,7 @@ test('the services of compose.yaml form a cluster that is reachable from the hos
 })
 
 test('the image for the other CPU architecture serves clients too', async () => {
-  const { directory: root, emulator } = await emulatedRoot()
+  const { directory: root, emulator } = await buildEmulatedRoot()
   const [command, ...args] = emulator
   args.push(path.join(root, 'usr/bin/node'), path.join(root, 'opt/chronik/dist/cli/main.js'))
   args.push('start', '--kafka', '127.0.0.1:9092', '--data-dir', path.join(directory, 'emulated'))

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { sandboxShutdownSignal, interruptedCode } from './plane/namespaces.ts'
+import { sandboxShutdownSignal, INTERRUPTED_EXIT_CODE } from './plane/namespaces.ts'
 import type { KubeTestCluster } from './plane/plane.ts'
 import { startKubeTestCluster } from './plane/start.ts'
 import type { Scenario } from './scenario.ts'
@@ -10,7 +10,7 @@ import type { Scenario } from './scenario.ts'
 /** Runs the scenario and returns the exit code. */
 export async function runScenarioInSandbox(scenario: Scenario, repeat: number): Promise<number> {
   const end = sandboxShutdownSignal()
-  end.addEventListener('abort', () => process.exit(interruptedCode)) // the kernel then kills all other processes
+  end.addEventListener('abort', () => process.exit(INTERRUPTED_EXIT_CODE)) // the kernel then kills all other processes
   const startedMs = Date.now()
   const say = (line: string): void =>
     console.log(`${((Date.now() - startedMs) / 1000).toFixed(1).padStart(7)} s  ${line}`)

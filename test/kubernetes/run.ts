@@ -11,9 +11,9 @@
 
 import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
-import { notRunnable } from '../../harness/not-runnable.ts'
+import { reportNotRunnable } from '../../harness/not-runnable.ts'
 import { installPrograms } from './plane/install.ts'
-import { interruptedCode, runInSandbox, sandboxDirectory } from './plane/namespaces.ts'
+import { INTERRUPTED_EXIT_CODE, runInSandbox, sandboxDirectory } from './plane/namespaces.ts'
 import { runScenarioInSandbox } from './inside.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
@@ -42,7 +42,7 @@ async function main(): Promise<number> {
     return 2
   }
   const why = await installPrograms()
-  if (why !== undefined) return notRunnable(why)
+  if (why !== undefined) return reportNotRunnable(why)
   const counts = { passed: 0, failed: 0 }
   const skipped: string[] = []
   for (const scenario of chosen.filter((one) => one !== undefined)) {
@@ -53,13 +53,13 @@ async function main(): Promise<number> {
       continue
     }
     const outcome = await play(scenario)
-    if (outcome === 'interrupted') return interruptedCode
+    if (outcome === 'interrupted') return INTERRUPTED_EXIT_CODE
     counts[outcome]++
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
   if (counts.failed > 0) return 1
   if (skipped.length === 0) return 0
-  return notRunnable(`${skipped.length} of ${chosen.length} scenarios can't run, such as ${skipped[0]}`)
+  return reportNotRunnable(`${skipped.length} of ${chosen.length} scenarios can't run, such as ${skipped[0]}`)
 }
 
 async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrupted'> {
@@ -71,7 +71,7 @@ async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrup
     directory: directory === undefined ? undefined : path.resolve(directory, scenario.name),
     interruptsGoInside: scenario === shell,
   })
-  if (code === interruptedCode) return 'interrupted'
+  if (code === INTERRUPTED_EXIT_CODE) return 'interrupted'
   const seconds = Math.round((Date.now() - startedMs) / 1000)
   console.log(`=== ${scenario.name}: ${code === 0 ? 'ok' : 'FAILED'}, ${seconds} s`)
   return code === 0 ? 'passed' : 'failed'

@@ -3,11 +3,11 @@
 import { spawn } from 'node:child_process'
 import path from 'node:path'
 import { waitForProcessExit } from '../../src/chaos/processes/process.ts'
-import { imageStore } from './kubelet/image-store.ts'
+import { buildImageStore } from './kubelet/image-store.ts'
 import { Kubelet } from './kubelet/kubelet.ts'
 import type { Scenario } from './scenario.ts'
 import { repository, currentImage } from './scenarios/images.ts'
-import { provideMachines } from './scenarios/needs.ts'
+import { installPodDependencies } from './scenarios/needs.ts'
 
 const chart = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
 
@@ -15,10 +15,10 @@ export const shell: Scenario = {
   name: 'shell',
   about: 'a cluster to try things in',
   plane: { kubelets: true },
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run({ plane, say }) {
     const { tag, archive } = await currentImage()
-    const store = await imageStore([archive])
+    const store = await buildImageStore([archive])
     await Promise.all(plane.machines.map((machine) => Kubelet.start(plane, machine, store)))
     const values = `--set access=open,image.repository=${repository},image.tag=${tag}`
     say(`${plane.machines.length} machines take pods. It all ends with this shell. For a cluster:`)

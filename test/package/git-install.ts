@@ -10,9 +10,9 @@ import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { userEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
-import { notRunnable } from '../../harness/not-runnable.ts'
+import { reportNotRunnable } from '../../harness/not-runnable.ts'
 
-if (!existsSync(join(ROOT, '.git'))) process.exit(notRunnable('it needs a git clone'))
+if (!existsSync(join(ROOT, '.git'))) process.exit(reportNotRunnable('it needs a git clone'))
 
 test('npm installs the latest commit from git', { timeout: 600_000 }, (context) => {
   const app = mkdtempSync(join(tmpdir(), 'chronik-git-'))

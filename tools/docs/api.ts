@@ -1,7 +1,7 @@
 // Generates docs/reference/api.md from the HTTP API's table of operations.
 
 import { API_PATH } from '../../src/admin/api-path.ts'
-import { type OperationTable, schemaOf } from '../../src/admin/api/openapi.ts'
+import { type OperationTable, toOpenApiSchema } from '../../src/admin/api/openapi.ts'
 import type { Operation, ReferenceSection } from '../../src/admin/api/operation.ts'
 import { operations } from '../../src/admin/api/operations.ts'
 import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/accepted-values.ts'
@@ -75,10 +75,10 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   const { method, path, summary, details, query, body, answer, text, status } = operation
   const parts = [`### ${summary}`, `\`${method} ${API_PATH}${path}\``]
   if (details !== undefined) parts.push(details)
-  if (query !== undefined) parts.push(fields('parameter', schemaOf(query, 'input', components)))
-  if (body !== undefined) parts.push(fields('field', schemaOf(body, 'input', components)))
+  if (query !== undefined) parts.push(fields('parameter', toOpenApiSchema(query, 'input', components)))
+  if (body !== undefined) parts.push(fields('field', toOpenApiSchema(body, 'input', components)))
   if (answer !== undefined) {
-    const schema = schemaOf(answer, 'output', components)
+    const schema = toOpenApiSchema(answer, 'output', components)
     const type = describeAcceptedValues(schema)
     const named =
       schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${type}](#${type.toLowerCase()}).`

@@ -9,7 +9,7 @@ import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const MIB = 1024 * 1024
 
-export function boundsTable(): string {
+export function fixedLimitsTable(): string {
   return markdownTable(
     ['what', 'at most', 'beyond the limit'],
     [

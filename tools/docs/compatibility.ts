@@ -4,7 +4,7 @@ import { servedApis } from '../../src/broker/api-table.ts'
 import type { ServedApi } from '../../src/broker/dispatcher.ts'
 import { API_KEYS } from '../../src/protocol/api-keys.ts'
 import { clients } from './clients.ts'
-import { type ClientLogins, clientLogins, CLIENT_AUTH_METHODS } from '../../harness/docs/client-logins.ts'
+import { type ClientAuthSupport, clientAuthSupport, CLIENT_AUTH_METHODS } from '../../harness/docs/client-logins.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export function compatibilityPage(): string {
@@ -81,7 +81,7 @@ const loginsIntro = [
 ].join('\n')
 
 function loginsTable(): string {
-  const rows: readonly ClientLogins[] = Object.values(clientLogins)
+  const rows: readonly ClientAuthSupport[] = Object.values(clientAuthSupport)
   const yesOrNo = (isSo: boolean): string => (isSo ? 'yes' : 'no')
   return markdownTable(
     ['client', ...CLIENT_AUTH_METHODS.map((way) => (way === 'certificate' ? 'mTLS' : way)), 're-authenticates'],

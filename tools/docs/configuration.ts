@@ -7,7 +7,7 @@ import { GROUP_CONFIG_BOUNDS } from '../../src/base/config/group-default-configs
 import { kafkaOnlyConfigs } from '../../src/base/config/kafka-configs.ts'
 import { topicConfigs } from '../../src/base/config/topic-configs.ts'
 import { processSettings, type Setting, settings } from '../../src/cli/options/options.ts'
-import { boundsTable } from './bounds.ts'
+import { fixedLimitsTable } from './bounds.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export function configurationPage(): string {
@@ -24,7 +24,7 @@ export function configurationPage(): string {
     "Configs that exist in Kafka have Kafka's names and, unless noted, Kafka's defaults. Chronik-specific configs begin with `chronik.`.",
     settingsTable(broker),
     '## Fixed limits',
-    boundsTable(),
+    fixedLimitsTable(),
     '## Topics',
     topicsIntro,
     topicsTable(),

@@ -8,7 +8,7 @@ import { type Command, CommanderError } from 'commander'
 import { Failure } from '../../src/base/failure.ts'
 import { commands } from '../../src/cli/commands.ts'
 import { programFor } from '../../src/cli/program.ts'
-import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from '../../harness/docs/manual-commands.ts'
+import { chronikCalls, commandLines, quotedCommands, matchesDocumentedOutput, transcript } from '../../harness/docs/manual-commands.ts'
 
 const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
@@ -79,13 +79,13 @@ test('a transcript pairs each command with its output, which must match in full'
     ['one', 'two'],
   )
   const [silent = '', shown = ''] = steps.map(({ output }) => output)
-  assert.ok(showsOutput(silent, '\n') && !showsOutput(silent, 'a warning\n'))
-  assert.ok(showsOutput(shown, 'node  2 is up (1.5 s)\n\nmore\nlines\nend\n'))
+  assert.ok(matchesDocumentedOutput(silent, '\n') && !matchesDocumentedOutput(silent, 'a warning\n'))
+  assert.ok(matchesDocumentedOutput(shown, 'node  2 is up (1.5 s)\n\nmore\nlines\nend\n'))
   for (const printed of [
     'node 2 is down (1.5 s)\nend',
     'node 2 is up (125 s)\nend',
     'node 2 is up (1.5 s)\nend\nmore',
     '',
   ])
-    assert.ok(!showsOutput(shown, printed), printed)
+    assert.ok(!matchesDocumentedOutput(shown, printed), printed)
 })

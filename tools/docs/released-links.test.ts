@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { mentionsIn, whyBroken } from '../tidy-docs.ts'
+import { findDocReferences, whyBroken } from '../tidy-docs.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 
@@ -18,7 +18,7 @@ for (const { version, commit } of RELEASES) {
     const args = ['grep', '-hI', 'docs/', commit, '--', 'src', 'console', 'ops', ':!*.test.*']
     const lines = execFileSync('git', args, { cwd, encoding: 'utf8' })
     // Strip source comments first, because only links that are printed to users matter.
-    const printed = mentionsIn(lines.replaceAll(/^\s*(\/\/|\/?\*).*/gm, ''))
+    const printed = findDocReferences(lines.replaceAll(/^\s*(\/\/|\/?\*).*/gm, ''))
     const pages = globSync('docs/**/*.md', { cwd }).map((path) => ({
       path,
       text: readFileSync(join(cwd, path), 'utf8'),

@@ -3,7 +3,7 @@
 
 import { tlsConfigs } from '../../src/base/config/tls-configs.ts'
 import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
-import { environmentName, settings } from '../../src/cli/options/options.ts'
+import { envVarNameOfSetting, settings } from '../../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'
 
 /** Node settings that the chart manages, each with a note on the chart value to use instead. */
@@ -161,7 +161,7 @@ function configSchema(): Schema {
     return [key, from === undefined ? valueSchema(definition) : { const: from }] as const
   })
   const ofListeners = Object.entries(tlsConfigs).map(([name, definition]) => {
-    const from = fromSecret(definition, environmentName(`listener.name.outside.${name}`))
+    const from = fromSecret(definition, envVarNameOfSetting(`listener.name.outside.${name}`))
     return [
       `^listener\\.name\\.(inside|outside|http)\\.${name.replaceAll('.', '\\.')}$`,
       from === undefined ? valueSchema(definition) : { const: from },

@@ -8,24 +8,24 @@ import { waitFor } from '../../harness/wait.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { Failure } from '../../src/base/failure.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
-import { runOk, sleep } from '../../src/chaos/processes/process.ts'
-import { Recorder } from '../../src/chaos/history/recorder.ts'
+import { runOrThrow, sleep } from '../../src/chaos/processes/process.ts'
+import { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
 import { mountSmallDisks, type SmallDisk } from '../../src/chaos/small-disk.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { clients, type ClientName } from '../../harness/load/clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
-import { LoadDriver, type Delivery } from '../../src/chaos/clients/driver.ts'
+import { LoadDriver, type ProduceAttempt } from '../../src/chaos/clients/driver.ts'
 import { TimingSamples } from '../../harness/load/figures.ts'
 import { Group } from '../../harness/load/group.ts'
 import { MetadataMonitor } from '../../src/chaos/clients/monitor.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
-import { probe } from '../../harness/load/probe.ts'
-import { ProduceWatch } from './produce-watch.ts'
-import { Taps } from './taps.ts'
-import { keepEvidence } from '../../src/chaos/evidence.ts'
+import { measureRecoveryTime } from '../../harness/load/probe.ts'
+import { ProduceTrafficMonitor } from './produce-watch.ts'
+import { TcpProxies } from './taps.ts'
+import { writeDebugArtifacts } from '../../src/chaos/evidence.ts'
 import { checkRun, describeDelivery } from '../../harness/load/judged.ts'
 
-export interface BenchOptions {
+export interface FailureTestBenchOptions {
   readonly directory: string
   readonly portBase: number
   readonly nodes: number
@@ -55,15 +55,15 @@ const RECORDS_BYTES_MAX = 256e6
 const WHOLE_MS_MAX = 30_000
 const PROBLEMS_SHOWN = 12
 
-export class Bench {
-  readonly options: BenchOptions
+export class FailureTestBench {
+  readonly options: FailureTestBenchOptions
   readonly env = nodeEnv()
   readonly cluster: ClusterProcesses
-  readonly recorder: Recorder
+  readonly recorder: HistoryRecorder
   readonly figures = new TimingSamples()
   readonly problems: string[] = []
   /** Observes produce requests and responses, if the scenario routes clients through proxies (`tapped`). */
-  readonly watch: ProduceWatch
+  readonly watch: ProduceTrafficMonitor
   /** By node id. Empty if the scenario needs no small disks, or if they can't be mounted. */
   readonly disks = new Map<number, SmallDisk>()
   readonly #drivers: LoadDriver[] = []
@@ -72,19 +72,19 @@ export class Bench {
   #topic: TopicOptions | undefined
   #names = 0
 
-  constructor(options: BenchOptions) {
+  constructor(options: FailureTestBenchOptions) {
     this.options = options
     const startedMs = nowMs()
-    this.recorder = new Recorder(() => nowMs() - startedMs)
+    this.recorder = new HistoryRecorder(() => nowMs() - startedMs)
     const produceLog = path.join(options.directory, 'produce.log')
-    this.watch = new ProduceWatch((lines) => appendFileSync(produceLog, lines))
+    this.watch = new ProduceTrafficMonitor((lines) => appendFileSync(produceLog, lines))
     this.cluster = new ClusterProcesses({
       directory: options.directory,
       nodes: options.nodes,
       portBase: options.portBase,
       proxied: options.proxied,
       ...(options.tapped
-        ? { taps: (cluster) => new Taps(cluster.ids, cluster, (node) => this.watch.watch(node)) }
+        ? { taps: (cluster) => new TcpProxies(cluster.ids, cluster, (node) => this.watch.watch(node)) }
         : {}),
     })
   }
@@ -145,7 +145,7 @@ export class Bench {
       const tool = ['-cp', kafkaClassPath, 'org.apache.kafka.tools.TopicCommand']
       const what = ['--create', '--topic', TOPIC, '--partitions', String(partitions)]
       const how = ['--replication-factor', String(replicationFactor)]
-      await runOk('java', [...tool, '--bootstrap-server', bootstrap, ...what, ...how])
+      await runOrThrow('java', [...tool, '--bootstrap-server', bootstrap, ...what, ...how])
       return
     }
     await withClusterAt(this.env, bootstrap, (cluster) =>
@@ -210,7 +210,7 @@ export class Bench {
   probe(partition: number, ids: readonly number[], timeoutMs = 30_000): Promise<number> {
     const bootstrap = this.cluster.bootstrap(ids)
     const where = { bootstrap, topic: TOPIC, partition, name: this.name('probe'), timeoutMs }
-    return probe(this.env, this.recorder, where)
+    return measureRecoveryTime(this.env, this.recorder, where)
   }
 
   /**
@@ -228,7 +228,7 @@ export class Bench {
   }
 
   /** Reports a problem if any of these records was not acknowledged, unless its client gives up by design. */
-  requireAcknowledged(what: string, deliveries: readonly Delivery[]): void {
+  requireAcknowledged(what: string, deliveries: readonly ProduceAttempt[]): void {
     const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
     const first = failed[0]
     if (first === undefined) return
@@ -258,7 +258,7 @@ export class Bench {
   }
 
   #keepHistory(): void {
-    keepEvidence(this.options.directory, {
+    writeDebugArtifacts(this.options.directory, {
       'history.jsonl': this.recorder.history(),
       'metadata.jsonl': this.#monitor?.log ?? [],
       'problems.jsonl': this.problems,

@@ -13,7 +13,7 @@ import {
   producerIdAt,
 } from '../../src/records/batch-header.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
-import type { Watcher } from './taps.ts'
+import type { TrafficObserver } from './taps.ts'
 
 const LINES_AT_ONCE = 500
 
@@ -29,7 +29,7 @@ interface SentRequest {
   readonly batches: readonly SentBatch[]
 }
 
-export class ProduceWatch {
+export class ProduceTrafficMonitor {
   /** The batches that were rejected as out of order, oldest first. */
   readonly outOfOrder: string[] = []
   /** The producer identities (`ID/EPOCH`) that each client has used. */
@@ -47,7 +47,7 @@ export class ProduceWatch {
     this.#write = write
   }
 
-  watch(node: number): Watcher {
+  watch(node: number): TrafficObserver {
     const open = new Map<number, SentRequest>()
     return {
       onRequest: (frame) => {

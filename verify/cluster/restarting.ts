@@ -1,7 +1,7 @@
 // Restarts a node with the commands of docs/operations/production.md ("Rolling restart"), optionally switching it to another build.
 
 import { CHRONIK } from '../../harness/paths.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import type { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 
 /** The path of this checkout's `chronik` executable. */
@@ -48,7 +48,7 @@ export async function clusterCommand(
   const others = [...cluster.ids.filter((other) => other > id), ...cluster.ids]
   const scheme = access === undefined ? '' : 'https://'
   const http = [...new Set(others)].map((other) => `${scheme}127.0.0.1:${cluster.httpPort(other)}`)
-  await runOk(program, ['cluster', ...args], {
+  await runOrThrow(program, ['cluster', ...args], {
     env: {
       CHRONIK_CLUSTER_HTTP: http.join(','),
       ...(access === undefined ? {} : { CHRONIK_COMMAND_CONFIG: access.commandConfig }),

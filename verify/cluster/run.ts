@@ -14,13 +14,13 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
-import { provide, type ToolDependency } from '../../harness/install/provide.ts'
+import { tryInstall, type ToolDependency } from '../../harness/install/provide.ts'
 import { commandLine } from '../../harness/command-line.ts'
-import { Bench } from './bench.ts'
+import { FailureTestBench } from './bench.ts'
 import { clientNames, clients, type ClientName } from '../../harness/load/clients.ts'
 import type { TimingSamples } from '../../harness/load/figures.ts'
 import type { Scenario } from './scenario.ts'
-import { scenarios, shortSelection } from './scenarios.ts'
+import { scenarios, ciScenarioSelection } from './scenarios.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
   options: {
@@ -54,7 +54,7 @@ interface Result {
 
 function jobs(): Job[] {
   const repeat = Number(options.repeat)
-  if (options.short) return [...shortSelection]
+  if (options.short) return [...ciScenarioSelection]
   const wanted = options.scenario ?? scenarios.map(({ name }) => name)
   return wanted.flatMap((name) => {
     const scenario = scenarios.find((known) => known.name === name)
@@ -92,7 +92,7 @@ async function missingNeeds(all: readonly Job[]): Promise<Map<string, string>> {
     ...(options['no-java'] ? [] : ['java' as const]),
   ])
   for (const need of needs) {
-    const why = await provide(need)
+    const why = await tryInstall(need)
     if (why !== undefined) missing.set(need, why)
   }
   return missing
@@ -102,7 +102,7 @@ async function runJob(job: Job, directory: string, missing: ReadonlyMap<string, 
   const { scenario, nodes, repeat } = job
   console.log(`=== ${title(job)}`)
   const startedMs = performance.now()
-  const bench = new Bench({
+  const bench = new FailureTestBench({
     directory,
     portBase: Number(options['port-base']),
     nodes,

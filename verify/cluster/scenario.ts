@@ -1,6 +1,6 @@
 // The interface of a failure scenario.
 
-import type { Bench } from './bench.ts'
+import type { FailureTestBench } from './bench.ts'
 import type { ClientName } from '../../harness/load/clients.ts'
 
 export interface Scenario {
@@ -22,5 +22,5 @@ export interface Scenario {
   /** Returns why the scenario can't run on this machine, or undefined if it can. */
   missing?(): string | undefined
   /** Injects faults and reports through the bench, which checks the history afterwards. Throws if it can't continue. */
-  run(bench: Bench): Promise<void>
+  run(bench: FailureTestBench): Promise<void>
 }

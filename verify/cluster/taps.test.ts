@@ -9,8 +9,8 @@ import { ErrorCode } from '../../src/protocol/error-codes.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { encodeRequest, encodeResponse } from '../../src/protocol/requests.ts'
 import { buildBatch } from '../../src/records/build.ts'
-import { ProduceWatch } from './produce-watch.ts'
-import { Taps } from './taps.ts'
+import { ProduceTrafficMonitor } from './produce-watch.ts'
+import { TcpProxies } from './taps.ts'
 
 const VERSION = 9
 const record = { key: null, value: null, timestampMs: 0 }
@@ -33,9 +33,9 @@ function answered(correlationId: number, errorCode: ErrorCode): Buffer {
 test('a tap counts the batches that producers send and the responses that they get', async (t) => {
   const [kafkaPort, tapPort] = [await freePorts(1), await freePorts(1)]
   let lines = ''
-  const watch = new ProduceWatch((more) => (lines += more))
+  const watch = new ProduceTrafficMonitor((more) => (lines += more))
   const ports = { kafkaPort: () => kafkaPort, tapPort: () => tapPort }
-  const taps = new Taps([1], ports, (node) => watch.watch(node))
+  const taps = new TcpProxies([1], ports, (node) => watch.watch(node))
   await taps.open()
   const server = createServer().listen(kafkaPort, '127.0.0.1')
   await once(server, 'listening')

@@ -1,5 +1,5 @@
 // TCP proxies ("taps") between clients and nodes. Each node advertises its tap, which forwards every byte after a delay and shows
-// complete requests and responses to a watcher. If `TapLines` are given, the bytes pass through a slow network.
+// complete requests and responses to a watcher. If `TcpProxyLinks` are given, the bytes pass through a slow network.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
@@ -10,36 +10,36 @@ const DELAY_MS = 40
 const FRAME_BYTES_MAX = 256 * 1024 * 1024
 
 /** Sees the traffic of one connection, in order. */
-export interface Watcher {
+export interface TrafficObserver {
   onRequest(frame: Uint8Array): void
   onAnswer(frame: Uint8Array): void
   onEnd(): void
 }
 
-export interface TapPorts {
+export interface TcpProxyPorts {
   kafkaPort(id: number): number
   tapPort(id: number): number
 }
 
-export interface TapLines {
+export interface TcpProxyLinks {
   readonly toNodes: SlowNetworkLink
   readonly toClients: SlowNetworkLink
 }
 
-export class Taps {
+export class TcpProxies {
   readonly #ids: readonly number[]
-  readonly #ports: TapPorts
-  readonly #watch: ((node: number) => Watcher) | undefined
-  readonly #lines: TapLines | undefined
+  readonly #ports: TcpProxyPorts
+  readonly #watch: ((node: number) => TrafficObserver) | undefined
+  readonly #lines: TcpProxyLinks | undefined
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
 
   /** Without `watch`, the taps do not parse the traffic, so any protocol may pass. */
   constructor(
     ids: readonly number[],
-    ports: TapPorts,
-    watch: ((node: number) => Watcher) | undefined,
-    lines?: TapLines,
+    ports: TcpProxyPorts,
+    watch: ((node: number) => TrafficObserver) | undefined,
+    lines?: TcpProxyLinks,
   ) {
     this.#ids = ids
     this.#ports = ports

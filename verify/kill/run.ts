@@ -10,7 +10,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { serverOf } from '../../harness/kafka/kafka-server.ts'
+import { createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { install } from '../../harness/install/provide.ts'
 import { commandLine } from '../../harness/command-line.ts'
@@ -19,9 +19,9 @@ import { type Server } from '../../src/chaos/processes/server.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { LoadDriver } from '../../src/chaos/clients/driver.ts'
-import { idempotentClient, systemPython, type ClientKind } from '../../src/chaos/clients/load-clients.ts'
-import { keepEvidence } from '../../src/chaos/evidence.ts'
-import { Recorder } from '../../src/chaos/history/recorder.ts'
+import { idempotentClientTraits, systemPython, type LoadClientTraits } from '../../src/chaos/clients/load-clients.ts'
+import { writeDebugArtifacts } from '../../src/chaos/evidence.ts'
+import { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
 import { waitUntilSettled } from '../../src/chaos/processes/settled.ts'
 import { TailingConsumer } from '../../src/chaos/tail.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
@@ -49,8 +49,8 @@ const loads = [
   { name: 'single', recordBytes: 300, rate: 300, lingerMs: 0 },
 ] as const
 /** A librdkafka producer that retries forever. */
-const client: ClientKind = {
-  ...idempotentClient,
+const client: LoadClientTraits = {
+  ...idempotentClientTraits,
   command: () => [systemPython, path.join(import.meta.dirname, 'writer.py')],
 }
 const ACKNOWLEDGED_MS_MAX = 60_000
@@ -62,7 +62,7 @@ async function main(): Promise<boolean> {
   mkdirSync(directory, { recursive: true })
   const port = Number(options.port)
   const home = { directory, port }
-  const server = serverOf(options.server, home)
+  const server = createServerOfKind(options.server, home)
   try {
     await server.start()
     const logBytes = options['log-bytes']
@@ -92,7 +92,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
   const { bootstrap } = server
   const where = { bootstrap, topic, partitions }
   await withClusterAt(env, bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions }))
-  const recorder = new Recorder(() => performance.now())
+  const recorder = new HistoryRecorder(() => performance.now())
   const drivers = loads.map(
     (load) => new LoadDriver({ client, ...where, ...load, timeoutMs: ACKNOWLEDGED_MS_MAX }, recorder),
   )
@@ -131,7 +131,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
     `restart to first answer: ${spread(answersMs)}; to new acknowledgements for every producer: ${spread(acksMs)}`,
   )
   console.log(`${cycles} kills, ${line} (seed ${options.seed})`)
-  if (wrong.length > 0) keepEvidence(directory, { 'history.jsonl': recorder.history() })
+  if (wrong.length > 0) writeDebugArtifacts(directory, { 'history.jsonl': recorder.history() })
   return wrong.length === 0
 }
 

@@ -4,15 +4,15 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test, type TestContext } from 'node:test'
-import { machines } from '../../harness/machines.ts'
+import { createTestMachines } from '../../harness/machines.ts'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
-import { releasedBuild, whyReleasesMissing } from '../../harness/released/checkout.ts'
+import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const options = { skip: whyReleasesMissing(), timeout: 300_000 }
 
 async function memberMachines(t: TestContext) {
-  const all = await machines(t, '--set offsets.topic.num.partitions=3')
+  const all = await createTestMachines(t, '--set offsets.topic.num.partitions=3')
   const secret = path.join(all.root, 'secret')
   writeFileSync(secret, 'n4bQgYhMfWWaL+qgxVrQFQ', { mode: 0o600 })
   const raft = (machine: number) => all.at('raft', machine)
@@ -28,7 +28,7 @@ async function memberMachines(t: TestContext) {
 
 test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others', options, async (t) => {
   const { at, raft, start, listening, runOn, join, refusedJoin } = await memberMachines(t)
-  const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()
+  const old = await start(1, '', `${buildRelease(RELEASE_0_2)}/bin/chronik`).ready()
   await runOn(1, 'topic create t --partitions 1')
   await runOn(1, 'produce t', 'a\n')
   await old.stop()
@@ -60,7 +60,7 @@ test('a cluster that version 0.2.0 formed refuses joins until its upgrade', opti
   const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
   const founder = (id: number, program?: string) =>
     start(id, `--node-id ${id} --peers ${peers} ${listening(id)}`, program).ready()
-  const program = `${releasedBuild(RELEASE_0_2)}/bin/chronik`
+  const program = `${buildRelease(RELEASE_0_2)}/bin/chronik`
   const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
   await refusedJoin(4, raft(1), /runs a version of Chronik that nodes cannot join/)
   for (const [i, node] of old.entries()) {

@@ -7,8 +7,8 @@ import { CHRONIK } from '../../harness/paths.ts'
 import { parseChaosOptions } from '../../src/chaos/parse-options.ts'
 import { runChaosCommand } from '../../src/chaos/run-command.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
-import { grow } from '../../src/chaos/scenarios/grow.ts'
-import { shrink } from '../../src/chaos/scenarios/shrink.ts'
+import { growScenario } from '../../src/chaos/scenarios/grow.ts'
+import { shrinkScenario } from '../../src/chaos/scenarios/shrink.ts'
 import { commandLine } from '../../harness/command-line.ts'
 
 const { values } = commandLine(import.meta.filename, {
@@ -16,7 +16,7 @@ const { values } = commandLine(import.meta.filename, {
 })
 
 const inSequence = (parts: readonly Scenario[]): Scenario => ({
-  ...grow,
+  ...growScenario,
   name: parts.map(({ name }) => name).join('-'),
   what: 'Grows a single node to five nodes, and shrinks the cluster to three others.',
   roundMs: parts.reduce((sum, { roundMs }) => sum + roundMs, 0),
@@ -29,8 +29,10 @@ const program = [CHRONIK] as const
 const first = Number(values.seed)
 for (let seed = first; seed < first + Number(values.runs); seed++) {
   const given = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1', seed: String(seed) }
-  const scenario = inSequence(seed === 1 ? [grow, shrink, shrink] : [grow, shrink])
+  const scenario = inSequence(
+    seed === 1 ? [growScenario, shrinkScenario, shrinkScenario] : [growScenario, shrinkScenario],
+  )
   const command = `node verify/members/under-load.ts --runs 1 --seed ${seed}`
   console.log(command)
-  await runChaosCommand({ ...(await parseChaosOptions(grow.name, given)), scenario, command, program }, given)
+  await runChaosCommand({ ...(await parseChaosOptions(growScenario.name, given)), scenario, command, program }, given)
 }

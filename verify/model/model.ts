@@ -1,7 +1,7 @@
 // The interface between the runner and a TLA+ specification.
 
 /** One run of TLC. */
-export interface Check {
+export interface TlcCheck {
   /** A readable description of the bounds. */
   readonly within: string
   /** The directory of the specification. */
@@ -15,7 +15,7 @@ export interface Check {
 }
 
 /** The specification with one rule broken. TLC must find a violation. */
-export interface BrokenCheck extends Check {
+export interface BrokenRuleCheck extends TlcCheck {
   readonly name: string
   /** Describes the faulty behaviour that replaces the rule. */
   readonly breaks: string
@@ -25,8 +25,8 @@ export interface BrokenCheck extends Check {
 
 export interface Model {
   readonly name: string
-  sound(large: boolean): readonly Check[]
-  readonly variants: readonly BrokenCheck[]
+  sound(large: boolean): readonly TlcCheck[]
+  readonly variants: readonly BrokenRuleCheck[]
   /** Turns the states of a counterexample, as TLC prints them, into readable lines. */
   describeTrace(states: readonly string[]): string[]
 }

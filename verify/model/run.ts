@@ -8,9 +8,9 @@
 
 import { commandLine } from '../../harness/command-line.ts'
 import { membershipModel } from './membership/model.ts'
-import type { BrokenCheck, Check, Model } from './model.ts'
+import type { BrokenRuleCheck, TlcCheck, Model } from './model.ts'
 import { replicationModel } from './replication/model.ts'
-import { type Outcome, provideTlc, runTlc } from './tlc.ts'
+import { type Outcome, installTlc, runTlc } from './tlc.ts'
 import { transactionsModel } from './transactions/model.ts'
 
 const MODELS = [replicationModel, membershipModel, transactionsModel]
@@ -35,7 +35,7 @@ async function main(): Promise<boolean> {
     console.log(`model: no model "${options.model}"; there are: ${names}`)
     return false
   }
-  const why = await provideTlc()
+  const why = await installTlc()
   if (why !== undefined) {
     console.log(`model: not checked: ${why}`)
     return process.env['CI'] === undefined
@@ -69,7 +69,7 @@ async function checkSound(model: Model): Promise<boolean> {
   return good
 }
 
-function counted({ states }: Outcome, { random }: Check): string {
+function counted({ states }: Outcome, { random }: TlcCheck): string {
   const number = (n: number) => n.toLocaleString('en-US')
   return random === undefined
     ? `${number(states)} distinct states`
@@ -91,7 +91,7 @@ async function findVariants(model: Model): Promise<boolean> {
   return good
 }
 
-function runVariant(variant: BrokenCheck): Promise<Outcome> {
+function runVariant(variant: BrokenRuleCheck): Promise<Outcome> {
   return runTlc({ ...variant, workers: 1, timeoutMs: variantTimeoutMs })
 }
 
@@ -112,7 +112,7 @@ async function showVariant(models: readonly Model[], name: string): Promise<bool
   return outcome.violation !== undefined
 }
 
-function describeVariant(variant: BrokenCheck, { violation, states, ms }: Outcome): string {
+function describeVariant(variant: BrokenRuleCheck, { violation, states, ms }: Outcome): string {
   const name = variant.name.padEnd(28)
   const searched = `${states.toLocaleString('en-US')} states, ${seconds(ms)}`
   if (violation === undefined) return `NOT FOUND ${name} ${searched}`

@@ -4,9 +4,9 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../../harness/paths.ts'
-import { mavenJars, provideJava, whyFailed } from '../../harness/install/provide.ts'
+import { mavenJars, tryInstallJava, rejectionMessage } from '../../harness/install/provide.ts'
 import { run } from '../../src/chaos/processes/process.ts'
-import type { Check } from './model.ts'
+import type { TlcCheck } from './model.ts'
 
 const here = import.meta.dirname
 const cache = cachePath('model')
@@ -15,7 +15,7 @@ const jar = path.join(libraries, 'tlatools-1.1.0.jar')
 const jarSha256 = 'fc0a7b69b35076b4aeef54228a62fce9ca035f81a19619f5ed3f023f78c803b3'
 const javaVersionMin = 17
 
-export interface Task extends Check {
+export interface TlcTask extends TlcCheck {
   readonly name: string
   readonly workers: 1 | 2
   readonly timeoutMs: number
@@ -30,17 +30,17 @@ export interface Outcome {
 }
 
 /** Installs Java and the TLC jar if needed. Returns undefined on success, or else the reason for the failure. */
-export async function provideTlc(): Promise<string | undefined> {
+export async function installTlc(): Promise<string | undefined> {
   const version = await javaVersion()
   if (version === undefined) {
-    const why = await provideJava()
+    const why = await tryInstallJava()
     if (why !== undefined) return `Java ${javaVersionMin} or later is needed: ${why}`
   } else if (version < javaVersionMin) {
     return `Java ${javaVersionMin} or later is needed: this is ${version}`
   }
   if (!existsSync(jar)) {
     rmSync(libraries, { recursive: true, force: true })
-    const why = (await provideJava()) ?? (await whyFailed(mavenJars(path.join(here, 'pom.xml'), libraries)))
+    const why = (await tryInstallJava()) ?? (await rejectionMessage(mavenJars(path.join(here, 'pom.xml'), libraries)))
     if (why !== undefined) return why
   }
   const found = createHash('sha256').update(readFileSync(jar)).digest('hex')
@@ -59,7 +59,7 @@ async function javaVersion(): Promise<number | undefined> {
 }
 
 /** Runs one task to completion. Rejects if TLC times out, or fails for any reason other than a violation. */
-export async function runTlc(task: Task): Promise<Outcome> {
+export async function runTlc(task: TlcTask): Promise<Outcome> {
   const directory = path.join(cache, 'runs', `${task.name}.${process.pid}`)
   mkdirSync(path.join(directory, 'tmp'), { recursive: true })
   writeFileSync(path.join(directory, 'MC.tla'), task.module)
@@ -89,7 +89,7 @@ export async function runTlc(task: Task): Promise<Outcome> {
   }
 }
 
-function read(task: Task, output: string, ms: number): Outcome {
+function read(task: TlcTask, output: string, ms: number): Outcome {
   const pattern = task.random === undefined ? /([\d,]+) distinct states found/g : /([\d,]+) states checked/g
   const counts = [...output.matchAll(pattern)].at(-1)?.[1] ?? '0'
   const states = Number(counts.replaceAll(',', ''))

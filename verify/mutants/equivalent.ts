@@ -1,7 +1,7 @@
 // Equivalent mutants, which no test can distinguish from the original, with the reasons. A test checks that each still exists. When
 // the code changes, its mutant gets a new key (`npm run mutants -- --list`), and the reason must be reviewed.
 
-export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
+export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
   'committer.ts /Committer/takeTruncate always: offset < state.fileEnd':
     'where the cut is at or above the end of the files, the loop finds no segment and nothing is cleaned up; ' +
     'tails wait one frame longer for their writeback, that is all',
@@ -16,7 +16,7 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
   "journal-record.ts /typeOf always: record.type === 'epoch-start'": 'no other record has a `voters` field',
 }
 
-export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
+export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'elections.ts /Elections/hasPendingVote always: this.#replica.hardState.votedFor === this.#grant.to':
     'only a clearance replaces a vote within its term, and it needs entries to be durable that were accepted after the vote: ' +
     'that was durable before them, and said',

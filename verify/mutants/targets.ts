@@ -1,7 +1,7 @@
 // The targets of mutation testing: the source files, the mutations applied to them, and the tests that must kill the mutants.
 
 import type { Selection } from './select-files.ts'
-import { EQUIVALENT_RAFT, EQUIVALENT_STORAGE } from './equivalent.ts'
+import { EQUIVALENT_RAFT_MUTANTS, EQUIVALENT_STORAGE_MUTANTS } from './equivalent.ts'
 
 /** Selects the mutations that are applied to a source file. */
 export interface MutationRules {
@@ -88,7 +88,7 @@ const STORAGE: MutationTarget = {
     { kind: 'unit', tests: [{ folder: 'src/storage', only: /^/ }], timeoutMs: 90_000 },
     { kind: 'fuzz', timeoutMs: 300_000 },
   ],
-  equivalent: EQUIVALENT_STORAGE,
+  equivalent: EQUIVALENT_STORAGE_MUTANTS,
 }
 
 /** Matches the files of src/peers to mutate, which excludes the RPC and frame plumbing. */
@@ -220,7 +220,7 @@ const RAFT: MutationTarget = {
       timeoutMs: 120_000,
     },
   ],
-  equivalent: EQUIVALENT_RAFT,
+  equivalent: EQUIVALENT_RAFT_MUTANTS,
 }
 
 export const TARGETS: Readonly<Record<string, MutationTarget>> = { storage: STORAGE, raft: RAFT }

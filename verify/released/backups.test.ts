@@ -7,8 +7,14 @@ import { pathToFileURL } from 'node:url'
 import { encodeOffsets } from '../../src/backup/cluster-state.ts'
 import type { OpenBackup } from '../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
-import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk } from '../../src/backup/testing/written-backup.ts'
-import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
+import {
+  collectAsync,
+  openWriter,
+  testRecordRange,
+  TOPIC_ID,
+  writeChunk,
+} from '../../src/backup/testing/written-backup.ts'
+import { ATTRIBUTES_FIELD_POS, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
 import { releasedSources, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
@@ -25,17 +31,17 @@ test(
     const open = async () => (await released.OpenBackup.open(store, { backup: 'test' }))!
     const writer = await openWriter(store, { pageChunks: 2 })
     const { bytes } = encodeOffsets([{ ...GROUP, isShareGroup: false }], new Map([['t', TOPIC_ID]]))
-    await writeChunk(writer, [pieceOf(0, 1)], { parts: { offsets: bytes } })
-    assert.deepEqual(await collected((await open()).committedOffsets()), [GROUP])
+    await writeChunk(writer, [testRecordRange(0, 1)], { parts: { offsets: bytes } })
+    assert.deepEqual(await collectAsync((await open()).committedOffsets()), [GROUP])
 
-    const transactional = pieceOf(1, 2)
-    putInt16(transactional.batches, ATTRIBUTES_AT, TRANSACTIONAL_BIT)
+    const transactional = testRecordRange(1, 2)
+    putInt16(transactional.batches, ATTRIBUTES_FIELD_POS, TRANSACTIONAL_BIT)
     await writeChunk(writer, [transactional])
     // Append more plain records. The backup must still be refused when the transactional batch is no longer among the newest ones.
     for (let offset = 2; offset < 6; offset++) {
       const planned = open().then((backup) => backup.pieces(new Set([TOPIC_ID])))
       await assert.rejects(planned, /written by a later version of Chronik/)
-      await writeChunk(writer, [pieceOf(offset, offset + 1)])
+      await writeChunk(writer, [testRecordRange(offset, offset + 1)])
     }
   },
 )

@@ -9,7 +9,7 @@ import type { Release } from '../../harness/released/releases.ts'
 
 export type FormatTables = typeof today
 
-export interface BothBuilds {
+export interface FormatTablePair {
   readonly today: FormatTables
   readonly released: FormatTables
 }
@@ -29,18 +29,32 @@ const FORMER_NAMES: Readonly<Record<string, string>> = {
   decodeSlotHeader: 'decodeSlotHead',
   encodeJournalFrameHeader: 'encodeFrameHead',
   decodeJournalFrameHeader: 'decodeFrameHead',
-  resetAsSuspect: 'beginAnew',
-  markDirectorySuspect: 'beginAsSuspect',
   StoreTestMachine: 'World',
   NodeMonitoring: 'Watching',
   encodeCommandResponse: 'encodeAnswer',
   decodeCommandResponse: 'decodeAnswer',
+  encodeFormationStatus: 'encodeStatus',
+  decodeFormationStatus: 'decodeStatus',
+  FORMATION_STATUS_VERSION: 'STATUS_VERSION',
+  encodeHandshakeMessage: 'encodeMessage',
+  decodeHandshakeMessage: 'decodeMessage',
+  QuorumDescriber: 'QuorumDescriptions',
+  TailAppend: 'Piece',
+  createEmptyDataLayout: 'formatEmpty',
+  REPLACED_DIRECTORIES_FILE: 'REPLACED_FILE',
+  DATA_LOSS_MARKER_FILE: 'SUSPECT_FILE',
+  hasDataLossMarker: 'isSuspect',
+  resetDamagedDirectory: 'beginAnew',
+  writeDataLossMarker: 'beginAsSuspect',
+  appendTestBatch: 'append',
+  commandError: 'failed',
+  COMMAND_OK: 'DONE',
 }
 
 const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '((?:\.\.\/)+src\/)([^']+)'$/gm
 
 /** Loads the format tables for both builds. For the released build, it copies the tables and rewrites their imports. */
-export async function bothBuilds(release: Release): Promise<BothBuilds> {
+export async function loadFormatTablePair(release: Release): Promise<FormatTablePair> {
   const beside = path.dirname(releasedSources(release))
   const copy = mkdtempSync(path.join(beside, 'formats-'))
   try {

@@ -1,23 +1,23 @@
 // Compares the records that a fixture lists as produced with the records that are read back.
 
 import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
-import { type Fixture, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'
+import { type Fixture, toFixtureHeaders, type FixtureRecord, fixtureTextOf } from './fixture.ts'
 
 export interface Differences {
   /** Acknowledged records that are missing or changed. */
-  readonly missing: readonly NotedRecord[]
+  readonly missing: readonly FixtureRecord[]
   /** Records that were read but never produced in this form. */
-  readonly strange: readonly NotedRecord[]
+  readonly strange: readonly FixtureRecord[]
 }
 
-export function differences(
+export function diffFixtureRecords(
   { state, records }: Pick<Fixture, 'records'> & { readonly state: Pick<Fixture['state'], 'topics'> },
   read: readonly ConsumedRecord[],
 ): Differences {
   const found = new Map(read.map((record) => [lineOf(notedOf(record)), notedOf(record)]))
   const lastOf = new Map(read.map((record) => [keyOf(notedOf(record)), record.offset as number]))
   const topics = new Map(state.topics.map((topic) => [topic.name, topic]))
-  const mayBeGone = (record: NotedRecord & { readonly offset: number }): boolean => {
+  const mayBeGone = (record: FixtureRecord & { readonly offset: number }): boolean => {
     const topic = topics.get(record.topic)
     if (record.offset < (topic?.logStarts[record.partition] ?? 0)) return true
     const isCompacted = topic?.configs['cleanup.policy'] === 'compact'
@@ -32,11 +32,11 @@ export function differences(
   return { missing, strange }
 }
 
-function isAnswered(record: NotedRecord): record is NotedRecord & { readonly offset: number } {
+function isAnswered(record: FixtureRecord): record is FixtureRecord & { readonly offset: number } {
   return record.offset !== null
 }
 
-function notedOf({ key, value, headers, ...place }: ConsumedRecord): NotedRecord {
+function notedOf({ key, value, headers, ...place }: ConsumedRecord): FixtureRecord {
   const { topic, partition, offset, timestampMs } = place
   return {
     topic,
@@ -45,13 +45,13 @@ function notedOf({ key, value, headers, ...place }: ConsumedRecord): NotedRecord
     timestampMs,
     key: fixtureTextOf(key),
     value: fixtureTextOf(value),
-    headers: notedHeaders(headers),
+    headers: toFixtureHeaders(headers),
   }
 }
 
-const keyOf = ({ topic, partition, key }: NotedRecord): string => JSON.stringify([topic, partition, key])
+const keyOf = ({ topic, partition, key }: FixtureRecord): string => JSON.stringify([topic, partition, key])
 
-const lineOf = (noted: NotedRecord): string => {
+const lineOf = (noted: FixtureRecord): string => {
   const { topic, partition, offset, timestampMs, key, value, headers } = noted
   return JSON.stringify([topic, partition, offset, timestampMs, key, value, headers])
 }

@@ -4,15 +4,15 @@ import { describeConfig } from '../../src/client/admin/configs.ts'
 import { listTopics } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
-import type { NotedState, NotedTopic } from './fixture.ts'
+import type { FixtureState, FixtureTopic } from './fixture.ts'
 
 type Configs = Readonly<Record<string, string>>
 
 export async function describeCluster(
   cluster: Cluster,
-): Promise<Pick<NotedState, 'clusterId' | 'topics' | 'brokerConfigs'>> {
+): Promise<Pick<FixtureState, 'clusterId' | 'topics' | 'brokerConfigs'>> {
   const { clusterId, nodes } = await cluster.refresh([])
-  const topics: NotedTopic[] = []
+  const topics: FixtureTopic[] = []
   for (const { name, topicId, partitions } of await listTopics(cluster)) {
     const starts = await findOffsets(
       cluster,

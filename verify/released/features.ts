@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../harness/wait.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
 import { listAllGroups } from '../../src/client/admin/groups.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
@@ -18,27 +18,27 @@ import { describeLinks } from '../../src/link/link-state.ts'
 import { avroRecord } from '../../src/server/testing/registry-client.ts'
 import {
   initTransactionalProducer,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
   consumeFromShareGroup,
 } from '../../src/server/testing/transaction-script.ts'
-import { FEATURE_PREFIX, HTTP_TOKEN, type NotedFeatures } from './fixture.ts'
+import { FEATURE_PREFIX, HTTP_TOKEN, type FixtureFeatureState } from './fixture.ts'
 
-export interface FeatureNodes {
+export interface FixtureEndpoints {
   readonly cluster: Cluster
   readonly bootstrap: string
   /** One node's HTTP port, as host:port. */
   readonly http: string
 }
 
-export const TRANSACTIONAL = `${FEATURE_PREFIX}transactional`
-export const LINKED = `${FEATURE_PREFIX}linked`
+export const TRANSACTIONAL_TOPIC = `${FEATURE_PREFIX}transactional`
+export const LINKED_TOPIC = `${FEATURE_PREFIX}linked`
 export const LINKED_VALUES = ['copied 1', 'copied 2']
 const READERS = `${FEATURE_PREFIX}readers`
 const PIPELINE = `${FEATURE_PREFIX}pipeline`
-const WORKERS = { groupId: `${FEATURE_PREFIX}workers`, topics: [TRANSACTIONAL] }
+const WORKERS = { groupId: `${FEATURE_PREFIX}workers`, topics: [TRANSACTIONAL_TOPIC] }
 const OPEN_ID = 'open'
-const PLACE = { topic: TRANSACTIONAL, partition: 0 }
+const PLACE = { topic: TRANSACTIONAL_TOPIC, partition: 0 }
 const TIMEOUT_MS = 60_000
 
 const [ORDER_1, ORDER_2] = [avroRecord('Order', 'x'), avroRecord('Order', 'x', 'y')]
@@ -52,7 +52,7 @@ const REFERRING = {
 const SCHEMAS = { orders: ORDER_2, protobuf: PROTOBUF, json: JSON_SCHEMA, invoices: REFERRING }
 
 /** Sends a request to the schema registry. `line` is an HTTP method and a path, separated by a space. */
-async function registry({ http }: FeatureNodes, line: string, body?: object): Promise<unknown> {
+async function registry({ http }: FixtureEndpoints, line: string, body?: object): Promise<unknown> {
   const [method = '', path = ''] = line.split(' ')
   const response = await fetch(`http://${http}/schema-registry${path}`, {
     method,
@@ -74,7 +74,7 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
 /** Polls for the expected values, because a commit is acknowledged before its markers are written. */
 export async function waitForValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
   const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
-    const read = await valuesOf(cluster, topic)
+    const read = await consumeAllValues(cluster, topic)
     return read.length < expected.length ? undefined : read
   })
   assert.deepEqual(values, expected)
@@ -86,16 +86,16 @@ async function offsetsOf(cluster: Cluster, groupId: string): Promise<number[]> {
 }
 
 /** Writes the fixture's transactions and other level 14 state. It runs before the nodes restart and the backup is taken. */
-export async function fillFeatures(nodes: FeatureNodes, replicationFactor: number): Promise<void> {
+export async function writeFeatureFixtureData(nodes: FixtureEndpoints, replicationFactor: number): Promise<void> {
   const { cluster } = nodes
-  await createTopic(cluster, { name: TRANSACTIONAL, partitions: 1, replicationFactor })
+  await createTopic(cluster, { name: TRANSACTIONAL_TOPIC, partitions: 1, replicationFactor })
   for (const [protocol, values] of [
     [1, ['a', 'b']],
     [2, ['c']],
   ] as const) {
     const producer = await initTransactionalProducer(cluster, `version-${protocol}`, { protocol })
-    await transact(producer, { topic: TRANSACTIONAL, values, end: 'commit' })
-    await transact(producer, { topic: TRANSACTIONAL, values: ['aborted'], end: 'abort' })
+    await runScriptedTransaction(producer, { topic: TRANSACTIONAL_TOPIC, values, end: 'commit' })
+    await runScriptedTransaction(producer, { topic: TRANSACTIONAL_TOPIC, values: ['aborted'], end: 'abort' })
     producer.close()
   }
   await alterConfig(
@@ -113,15 +113,15 @@ export async function fillFeatures(nodes: FeatureNodes, replicationFactor: numbe
 }
 
 /** Leaves a transaction open and a member in its group. The caller calls `abort` after the nodes have stopped. */
-export async function beginFeatures(
+export async function openTransactionAndGroup(
   cluster: Cluster,
-): Promise<{ readonly noted: NotedFeatures; readonly abort: () => void }> {
+): Promise<{ readonly noted: FixtureFeatureState; readonly abort: () => void }> {
   const open = await initTransactionalProducer(cluster, OPEN_ID)
-  await transact(open, { topic: TRANSACTIONAL, values: ['open'], end: 'open' })
+  await runScriptedTransaction(open, { topic: TRANSACTIONAL_TOPIC, values: ['open'], end: 'open' })
   await open.sendOffsets(PIPELINE, [{ ...PLACE, offset: 2 }])
   const reader = new GroupConsumer(cluster, {
     groupId: READERS,
-    topics: [TRANSACTIONAL],
+    topics: [TRANSACTIONAL_TOPIC],
     protocol: 'consumer',
     startAt: 'beginning',
     autoCommitMs: undefined,
@@ -143,7 +143,7 @@ export async function beginFeatures(
   return { noted, abort }
 }
 
-async function checkSchemas(nodes: FeatureNodes): Promise<void> {
+async function checkSchemas(nodes: FixtureEndpoints): Promise<void> {
   assert.deepEqual(await registry(nodes, 'GET /subjects/orders/versions'), [2])
   assert.partialDeepStrictEqual(await registry(nodes, 'GET /schemas/ids/1'), ORDER_1)
   assert.partialDeepStrictEqual(await registry(nodes, 'GET /config/orders'), { compatibilityLevel: 'FULL' })
@@ -154,12 +154,16 @@ async function checkSchemas(nodes: FeatureNodes): Promise<void> {
 }
 
 /** On the first start from a fixture, checks that all state is intact and finishes the work that was in progress. */
-export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures, program: string): Promise<void> {
+export async function resumeTransactionAndGroups(
+  nodes: FixtureEndpoints,
+  noted: FixtureFeatureState,
+  program: string,
+): Promise<void> {
   const { cluster } = nodes
   assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[1], []])
   const further = [{ ...PLACE, offset: 2 }]
   await commitOffsets(new Coordinator(cluster, READERS), READERS, further, noted.member, TIMEOUT_MS)
-  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  await waitForValues(cluster, TRANSACTIONAL_TOPIC, ['a', 'b', 'c'])
   const options = { transactionalId: OPEN_ID, timeoutMs: TIMEOUT_MS }
   const requests = new TransactionRequests(cluster, options)
   await requests.end(2, noted.openTransaction, true, () => assert.fail('an unknown outcome'))
@@ -172,30 +176,30 @@ export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures
   const added = await registry(nodes, 'POST /subjects/added/versions', avroRecord('Added', 'x'))
   assert.partialDeepStrictEqual(added, { id: Object.keys(SCHEMAS).length + 2 })
 
-  assert.partialDeepStrictEqual(await describeLinks(cluster), [{ name: LINKED, ...noted.link }])
-  await assert.rejects(produceValue(cluster, LINKED, 'too early'), /link/i)
-  await runOk(program, ['link', 'failover', '--yes', '--bootstrap', nodes.bootstrap, '--http', nodes.http])
-  await produceValue(cluster, LINKED, 'own')
+  assert.partialDeepStrictEqual(await describeLinks(cluster), [{ name: LINKED_TOPIC, ...noted.link }])
+  await assert.rejects(produceValue(cluster, LINKED_TOPIC, 'too early'), /link/i)
+  await runOrThrow(program, ['link', 'failover', '--yes', '--bootstrap', nodes.bootstrap, '--http', nodes.http])
+  await produceValue(cluster, LINKED_TOPIC, 'own')
 }
 
-/** On the second start, checks that the changes of `continueFeatures` have persisted too. */
-export async function checkContinued(nodes: FeatureNodes): Promise<void> {
+/** On the second start, checks that the changes of `resumeTransactionAndGroups` have persisted too. */
+export async function checkStateAfterSecondStart(nodes: FixtureEndpoints): Promise<void> {
   const { cluster } = nodes
-  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
+  await waitForValues(cluster, TRANSACTIONAL_TOPIC, ['a', 'b', 'c', 'open'])
   assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[2], [2]])
-  await produceValue(cluster, TRANSACTIONAL, 'last')
+  await produceValue(cluster, TRANSACTIONAL_TOPIC, 'last')
   assert.deepEqual(await consumeFromShareGroup(cluster, WORKERS, 1), ['last'])
   await checkSchemas(nodes)
   assert.deepEqual(await registry(nodes, 'GET /subjects/added/versions'), [1])
-  await waitForValues(cluster, LINKED, [...LINKED_VALUES, 'own'])
+  await waitForValues(cluster, LINKED_TOPIC, [...LINKED_VALUES, 'own'])
 }
 
 /** Checks the transactions, groups and other level 14 state after the fixture's backup has been restored. */
-export async function checkRestored(nodes: FeatureNodes): Promise<void> {
+export async function checkRestored(nodes: FixtureEndpoints): Promise<void> {
   const { cluster } = nodes
-  await waitForValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
+  await waitForValues(cluster, TRANSACTIONAL_TOPIC, ['a', 'b', 'c'])
   const [progress] = await findShareOffsets(cluster, WORKERS.groupId)
   assert.equal(progress?.startOffset, 1, 'the share group resumes at the record that it released')
   await checkSchemas(nodes)
-  await waitForValues(cluster, LINKED, LINKED_VALUES)
+  await waitForValues(cluster, LINKED_TOPIC, LINKED_VALUES)
 }

@@ -23,7 +23,7 @@ export const FEATURE_PREFIX = 'feature.'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
 /** One line of records.jsonl. Bytes are encoded by `fixtureTextOf`. */
-export interface NotedRecord {
+export interface FixtureRecord {
   readonly topic: string
   readonly partition: number
   /** Null if the produce got no response, so the record may or may not be in the log. */
@@ -35,7 +35,7 @@ export interface NotedRecord {
   readonly headers: readonly (readonly [key: string | null, value: string | null])[]
 }
 
-export interface NotedTopic {
+export interface FixtureTopic {
   readonly name: string
   readonly topicId: string
   readonly replicas: readonly (readonly number[])[]
@@ -44,7 +44,7 @@ export interface NotedTopic {
   readonly configs: Readonly<Record<string, string>>
 }
 
-export interface NotedGroup {
+export interface FixtureGroup {
   readonly groupId: string
   readonly offsets: readonly CommittedOffset[]
   /** Set if the group had a member when the nodes stopped. */
@@ -52,35 +52,35 @@ export interface NotedGroup {
 }
 
 /** An acknowledged batch of an idempotent producer. Resending it must return the same offset. */
-export interface NotedBatch {
+export interface FixtureBatch {
   readonly topic: string
   readonly partition: number
   readonly baseOffset: number
   readonly base64: string
 }
 
-export interface NotedSecurity {
+export interface FixtureSecurityState {
   readonly users: readonly ListedUser[]
   readonly acls: readonly AclBinding[]
   readonly quotas: readonly ListedQuotas[]
 }
 
 /** The additional state of a fixture that has a bucket and a backup (`stores.ts`). */
-export interface NotedStores {
-  readonly security: NotedSecurity
+export interface FixtureObjectStoreState {
+  readonly security: FixtureSecurityState
   /** The log end offsets at the time of the backup. */
   readonly backedUp: readonly CommittedOffset[]
 }
 
 /** The additional state of a fixture of feature level 14 or later (`features.ts`). */
-export interface NotedFeatures {
+export interface FixtureFeatureState {
   readonly openTransaction: ProducerIdentity
   /** The member of the group that uses the consumer protocol. */
   readonly member: OffsetCommitter
   readonly link: { readonly sourceClusterId: string; readonly sourceTopicId: string; readonly generation: number }
 }
 
-export interface NotedState {
+export interface FixtureState {
   /** The wall clock time when the nodes stopped. Reopened nodes resume from this time, so that nothing in the fixture expires. */
   readonly endedMs: number
   readonly clusterId: string
@@ -88,18 +88,18 @@ export interface NotedState {
   /** The nodes in `nodes` that joined after the cluster was formed. */
   readonly joined?: readonly number[]
   readonly draining: readonly number[]
-  readonly topics: readonly NotedTopic[]
+  readonly topics: readonly FixtureTopic[]
   /** By node id. The key '' holds the cluster-wide defaults. */
   readonly brokerConfigs: Readonly<Record<string, Readonly<Record<string, string>>>>
-  readonly groups: readonly NotedGroup[]
-  readonly batches: readonly NotedBatch[]
-  readonly stores?: NotedStores
-  readonly features?: NotedFeatures
+  readonly groups: readonly FixtureGroup[]
+  readonly batches: readonly FixtureBatch[]
+  readonly stores?: FixtureObjectStoreState
+  readonly features?: FixtureFeatureState
 }
 
 export interface Fixture {
-  readonly state: NotedState
-  readonly records: readonly NotedRecord[]
+  readonly state: FixtureState
+  readonly records: readonly FixtureRecord[]
 }
 
 const TEXT_BYTES_MAX = 48
@@ -113,7 +113,7 @@ export function fixtureTextOf(bytes: Uint8Array | null): string | null {
   return `${bytes.length} bytes, SHA-256 ${createHash('sha256').update(bytes).digest('base64url')}`
 }
 
-export function notedHeaders(headers: LogRecord['headers']): NotedRecord['headers'] {
+export function toFixtureHeaders(headers: LogRecord['headers']): FixtureRecord['headers'] {
   return headers.map(({ key, value }) => [fixtureTextOf(key), fixtureTextOf(value)] as const)
 }
 
@@ -132,8 +132,8 @@ export function readFixture(directory: string): Fixture {
   const text = (name: string): string => readFileSync(path.join(directory, name), 'utf8')
   const lines = text('records.jsonl').trimEnd().split('\n')
   return {
-    state: JSON.parse(text('state.json')) as NotedState,
-    records: lines.map((line) => JSON.parse(line) as NotedRecord),
+    state: JSON.parse(text('state.json')) as FixtureState,
+    records: lines.map((line) => JSON.parse(line) as FixtureRecord),
   }
 }
 
@@ -143,7 +143,7 @@ export function unpackData(directory: string, root: string): void {
 }
 
 /** Returns the partitions with plain records, which excludes internal topics and the topics of `features.ts`. */
-export function partitionsOf(state: Pick<NotedState, 'topics'>): { topic: string; partition: number }[] {
+export function partitionsOf(state: Pick<FixtureState, 'topics'>): { topic: string; partition: number }[] {
   return state.topics
     .filter(({ name }) => !name.startsWith('_') && !name.startsWith(FEATURE_PREFIX))
     .flatMap(({ name, replicas }) => replicas.map((_, partition) => ({ topic: name, partition })))

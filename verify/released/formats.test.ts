@@ -16,9 +16,9 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import type { MetadataRecord } from '../../src/controller/metadata/metadata-records.ts'
-import { forOlderBuilds } from '../../src/controller/metadata/older-configs.ts'
+import { downgradeConfigRecord } from '../../src/controller/metadata/older-configs.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { type BothBuilds, bothBuilds, type FormatTables } from './both-builds.ts'
+import { type FormatTablePair, loadFormatTablePair, type FormatTables } from './both-builds.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { plain } from './formats/format.ts'
 import { FIRST_RELEASE, type Release, RELEASES } from '../../harness/released/releases.ts'
@@ -26,7 +26,7 @@ import { runConversation } from './talk.ts'
 
 const missing = whyReleasesMissing()
 if (missing === undefined) {
-  for (const release of RELEASES) compare(release, await bothBuilds(release))
+  for (const release of RELEASES) compare(release, await loadFormatTablePair(release))
 } else {
   test('formats of a released build', (context) => {
     assert.notEqual(process.env['CI'], 'true', missing)
@@ -34,7 +34,7 @@ if (missing === undefined) {
   })
 }
 
-function compare(release: Release, builds: BothBuilds): void {
+function compare(release: Release, builds: FormatTablePair): void {
   describe(`as ${release.version} writes and reads it`, () => {
     compareFormats(builds)
     compareCalls(release, builds)
@@ -44,7 +44,7 @@ function compare(release: Release, builds: BothBuilds): void {
   })
 }
 
-function compareFormats({ today, released }: BothBuilds): void {
+function compareFormats({ today, released }: FormatTablePair): void {
   for (const [i, { name, values, write, read, means }] of today.formats.entries()) {
     const before = released.formats[i]!
     test(name, async () => {
@@ -59,7 +59,7 @@ function compareFormats({ today, released }: BothBuilds): void {
   }
 }
 
-function compareCalls(release: Release, { today, released }: BothBuilds): void {
+function compareCalls(release: Release, { today, released }: FormatTablePair): void {
   for (const [i, { name, heard, learned }] of today.conversations.entries()) {
     test(`RPC: ${name}`, async () => {
       const expected = await runConversation(released, released, i)
@@ -77,7 +77,7 @@ function compareCalls(release: Release, { today, released }: BothBuilds): void {
   })
 }
 
-function compareDirectories({ today, released }: BothBuilds): void {
+function compareDirectories({ today, released }: FormatTablePair): void {
   test('an entire data directory', async () => {
     const left = (writer: FormatTables, reader: FormatTables): Promise<unknown> => {
       const simulation = new Simulation(1)
@@ -96,7 +96,7 @@ function compareDirectories({ today, released }: BothBuilds): void {
 }
 
 /** A frame or RPC number that a released build knows must never change its meaning. */
-function compareNumbers({ today, released }: BothBuilds): void {
+function compareNumbers({ today, released }: FormatTablePair): void {
   test('frame and RPC numbers', () => {
     assert.deepEqual({ ...today.FrameKind, ...released.FrameKind }, today.FrameKind)
     assert.deepEqual({ ...today.CallMethod, ...released.CallMethod }, today.CallMethod)
@@ -104,7 +104,7 @@ function compareNumbers({ today, released }: BothBuilds): void {
 }
 
 /** Checks that each build can parse every config value that the other build may write to the metadata. */
-function compareConfigs(release: Release, { today, released }: BothBuilds): void {
+function compareConfigs(release: Release, { today, released }: FormatTablePair): void {
   const numbers = [-(2 ** 40), -2, -1, 0, 1, 2, 100, 2 ** 20, 2 ** 31 - 1, 2 ** 40].map(String)
   const words = ['', 'true', 'false', 'delete', 'compact', 'delete,compact', 'CreateTime']
   const codecs = ['LogAppendTime', 'producer', 'uncompressed', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -114,7 +114,7 @@ function compareConfigs(release: Release, { today, released }: BothBuilds): void
       const fields = { name, value }
       const record: MetadataRecord =
         kind === 'topicConfig' ? { type: kind, topicId: '', ...fields } : { type: kind, broker: '', ...fields }
-      return (forOlderBuilds(record, release.level) as typeof fields).value
+      return (downgradeConfigRecord(record, release.level) as typeof fields).value
     }
     for (const [setting, finding] of [
       [today, released],
@@ -133,7 +133,7 @@ function compareConfigs(release: Release, { today, released }: BothBuilds): void
   }
 }
 
-function pairs({ today, released }: BothBuilds): readonly (readonly [FormatTables, FormatTables])[] {
+function pairs({ today, released }: FormatTablePair): readonly (readonly [FormatTables, FormatTables])[] {
   return [
     [today, today],
     [today, released],

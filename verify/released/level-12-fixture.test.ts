@@ -8,14 +8,14 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
 import { asNodeId } from '../../src/base/brand.ts'
-import { Level } from '../../src/base/format-level.ts'
+import { FeatureLevel } from '../../src/base/format-level.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { levelOf } from '../../src/controller/metadata/metadata-image.ts'
 import { SimReassignments } from '../../src/server/testing/moves.ts'
 import { avroRecord, RegistryClient } from '../../src/server/testing/registry-client.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
-import { valuesOf } from '../../src/server/testing/transaction-script.ts'
+import { consumeAllValues } from '../../src/server/testing/transaction-script.ts'
 import { packHost, unpackOnHost } from './host-files.ts'
 
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-12')
@@ -57,7 +57,7 @@ async function write(): Promise<void> {
   await moves.begin('joint', [2])
   const { raft } = moves.replica(1, moves.logId('joint'))!
   await sim.until('a committed joint epoch', () => raft.voters.isJoint && raft.established)
-  assert.equal(levelOf(moves.metadata.image), Level.MEMBERSHIP)
+  assert.equal(levelOf(moves.metadata.image), FeatureLevel.MEMBERSHIP)
   assert.ok(sim.simulation.nowMs < REOPENED_MS)
   mkdirSync(FIXTURE, { recursive: true })
   for (const node of [1, 2]) {
@@ -83,7 +83,7 @@ test('members, moves and schemas continue from directories of level 12', async (
     await moves.onlyOn(topic, [2])
     await sim.settle(send(client, topic, 'new'))
     await moves.move(topic, [1])
-    assert.deepEqual(await sim.settle(valuesOf(client, topic)), ['old', 'new'])
+    assert.deepEqual(await sim.settle(consumeAllValues(client, topic)), ['old', 'new'])
   }
   assert.deepEqual(await registry.ok('GET /subjects/a/versions'), [2])
   assert.equal((await registry.ok('GET /schemas/ids/1'))['schema'], V1.schema)

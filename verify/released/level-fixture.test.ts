@@ -20,8 +20,8 @@ import {
   initTransactionalProducer,
   type ScriptedTransaction,
   SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
   consumeFromShareGroup,
 } from '../../src/server/testing/transaction-script.ts'
 import { packHost, unpackOnHost } from './host-files.ts'
@@ -52,7 +52,7 @@ async function write(): Promise<void> {
   const second = await cluster.settle(initTransactionalProducer(client, 'second'))
   const open = await cluster.settle(initTransactionalProducer(client, 'open'))
   const add = async (producer: typeof open, values: string[], end: ScriptedTransaction['end']) => {
-    await cluster.settle(transact(producer, { topic: 't', values, end, bytes: 100_000 }), 30_000)
+    await cluster.settle(runScriptedTransaction(producer, { topic: 't', values, end, bytes: 100_000 }), 30_000)
     await cluster.pass(100)
   }
   await add(first, ['trimmed'], 'commit')
@@ -113,7 +113,7 @@ test('transactions, a consumer group and a share group continue from a directory
     const fetched = fetchCommitted(new Coordinator(client, group), group, null, 5000)
     return (await cluster.settle(fetched)).map(({ offset }) => offset)
   }
-  assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c'])
+  assert.deepEqual(await cluster.settle(consumeAllValues(client, 't')), ['a', 'b', 'c'])
   assert.deepEqual([await offsetsOf('readers'), await offsetsOf('pipeline')], [[1], []])
   const types = new Map((await cluster.settle(listAllGroups(client))).map((one) => [one.groupId, one.type]))
   assert.deepEqual([types.get('readers'), types.get('workers')], ['consumer', 'share'])
@@ -127,7 +127,7 @@ test('transactions, a consumer group and a share group continue from a directory
   await cluster.settle(requests.end(2, state.open, true, () => assert.fail('an unknown outcome')))
   await cluster.pass(100)
   const later = ['open 1', 'd', 'open 2']
-  assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c', ...later])
+  assert.deepEqual(await cluster.settle(consumeAllValues(client, 't')), ['a', 'b', 'c', ...later])
   assert.deepEqual(await offsetsOf('pipeline'), [2])
   const delivered = await cluster.settle(consumeFromShareGroup(client, WORKERS, 4), 30_000)
   assert.deepEqual(delivered.toSorted(), ['b', ...later].toSorted())

@@ -8,9 +8,9 @@ import { createTopic } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
-import { type FeatureNodes, LINKED, LINKED_VALUES, produceValue, waitForValues } from './features.ts'
+import { type FixtureEndpoints, LINKED_TOPIC, LINKED_VALUES, produceValue, waitForValues } from './features.ts'
 
-export async function linkTopic(program: string, root: string, to: FeatureNodes): Promise<void> {
+export async function linkTopic(program: string, root: string, to: FixtureEndpoints): Promise<void> {
   const port = await freePorts(2)
   const server = new ChronikServer({ directory: path.join(root, 'source'), program: [program], port })
   await server.start()
@@ -18,13 +18,13 @@ export async function linkTopic(program: string, root: string, to: FeatureNodes)
   const args = ['--from', server.bootstrap, '--bootstrap', to.bootstrap, '--skip', 'acls,quotas']
   const link = new Program(program, ['link', 'start', ...args], { echo: true })
   try {
-    await createTopic(source, { name: LINKED, partitions: 1, replicationFactor: 1 })
-    for (const value of LINKED_VALUES) await produceValue(source, LINKED, value)
+    await createTopic(source, { name: LINKED_TOPIC, partitions: 1, replicationFactor: 1 })
+    for (const value of LINKED_VALUES) await produceValue(source, LINKED_TOPIC, value)
     await waitFor('the link to report', 120_000, async () => {
       const [topic] = await describeLinks(to.cluster)
       return (topic?.caughtUpAtMs ?? -1) > 0
     })
-    await waitForValues(to.cluster, LINKED, LINKED_VALUES)
+    await waitForValues(to.cluster, LINKED_TOPIC, LINKED_VALUES)
   } finally {
     await link.kill()
     source.close()

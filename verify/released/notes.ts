@@ -7,13 +7,13 @@ import { ProduceError } from '../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import type { ProducerOptions } from '../../src/client/producer/producer-options.ts'
 import type { ProducerRecord } from '../../src/client/producer/producer-placement.ts'
-import { retrying } from '../../src/client/retrying.ts'
+import { retryKafkaRequest } from '../../src/client/retrying.ts'
 import { initProducerId } from '../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { dataRecordsIn } from '../../src/records/read.ts'
-import { fromLeader } from '../../src/chaos/clients/reading.ts'
-import { type NotedBatch, notedHeaders, type NotedRecord, fixtureTextOf } from './fixture.ts'
+import { withLeaderConnection } from '../../src/chaos/clients/reading.ts'
+import { type FixtureBatch, toFixtureHeaders, type FixtureRecord, fixtureTextOf } from './fixture.ts'
 
 /** The last Produce version that identifies topics by name. */
 const PRODUCE_VERSION_MAX = 12
@@ -24,21 +24,21 @@ type PlacedRecord = ProducerRecord & { readonly partition: number }
 export class ProduceRecorder {
   readonly #cluster: Cluster
   readonly #producers: Producer[] = []
-  #records: NotedRecord[] = []
-  #batches: NotedBatch[] = []
+  #records: FixtureRecord[] = []
+  #batches: FixtureBatch[] = []
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 
   /** Sorted by topic, partition and offset. Unacknowledged records come last in their partition. */
-  get records(): NotedRecord[] {
-    const place = ({ topic, partition, offset }: NotedRecord): string =>
+  get records(): FixtureRecord[] {
+    const place = ({ topic, partition, offset }: FixtureRecord): string =>
       `${topic} ${partition} ${String(offset ?? Infinity).padStart(10, '0')}`
     return this.#records.toSorted((a, b) => (place(a) < place(b) ? -1 : 1))
   }
 
-  get batches(): readonly NotedBatch[] {
+  get batches(): readonly FixtureBatch[] {
     return this.#batches
   }
 
@@ -58,7 +58,7 @@ export class ProduceRecorder {
       timestampMs: null,
       key: fixtureTextOf(record.key),
       value: fixtureTextOf(record.value),
-      headers: notedHeaders(headers),
+      headers: toFixtureHeaders(headers),
     }
     try {
       const { offset, timestampMs } = await producer.send(record)
@@ -91,7 +91,7 @@ export class ProduceRecorder {
         timestampMs,
         key: fixtureTextOf(key),
         value: fixtureTextOf(value),
-        headers: notedHeaders(headers),
+        headers: toFixtureHeaders(headers),
       })
     }
   }
@@ -132,7 +132,7 @@ export function sendRawBatch(
     throwIfError(found.errorCode, `produce to ${topic}-${partition}`, found.errorMessage)
     return found.baseOffset
   }
-  return retrying(cluster, { timeoutMs: ANSWER_MS_MAX }, () =>
-    fromLeader(cluster, { topic, partition, offset: 0 }, send),
+  return retryKafkaRequest(cluster, { timeoutMs: ANSWER_MS_MAX }, () =>
+    withLeaderConnection(cluster, { topic, partition, offset: 0 }, send),
   )
 }

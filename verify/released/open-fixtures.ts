@@ -15,17 +15,17 @@ import { Coordinator } from '../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../src/client/consumer/group-consumer.ts'
 import { commitOffsets, fetchCommitted } from '../../src/client/consumer/group-offsets.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
-import { differences } from './compare.ts'
+import { diffFixtureRecords } from './compare.ts'
 import { describeCluster } from './describe.ts'
-import { checkContinued, checkRestored, continueFeatures } from './features.ts'
+import { checkStateAfterSecondStart, checkRestored, resumeTransactionAndGroups } from './features.ts'
 import {
   FEATURE_PREFIX,
   type Fixture,
   fixturesDirectory,
-  type NotedGroup,
-  type NotedStores,
+  type FixtureGroup,
+  type FixtureObjectStoreState,
   partitionsOf,
   readFixture,
   unpackData,
@@ -34,7 +34,7 @@ import { ProduceRecorder, sendRawBatch } from './notes.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 import { type FixtureLocation, FixtureCluster } from './reopened.ts'
-import { backupArguments, bucketIn, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
+import { backupArguments, bucketPath, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
@@ -67,12 +67,12 @@ async function open(directory: string, raftPort: number): Promise<void> {
     const place = { root, raftPort }
     const { stores, features } = fixture.state
     const added = await started(place, fixture, async (nodes) => {
-      if (features !== undefined) await continueFeatures(nodes, features, CURRENT_EXECUTABLE)
+      if (features !== undefined) await resumeTransactionAndGroups(nodes, features, CURRENT_EXECUTABLE)
       return writeOn(nodes.cluster, fixture)
     })
     const records = [...fixture.records, ...added]
     await started(place, { ...fixture, records }, async (nodes) => {
-      if (features !== undefined) await checkContinued(nodes)
+      if (features !== undefined) await checkStateAfterSecondStart(nodes)
     })
     if (stores !== undefined) await checkBackup(place, fixture, stores)
   } finally {
@@ -120,20 +120,24 @@ async function check(nodes: FixtureCluster, fixture: Fixture): Promise<void> {
     assert.equal(again, baseOffset, `a retry to ${place.topic} was not recognised`)
   }
   const read = await readAll(cluster, partitionsOf(fixture.state))
-  assert.deepEqual(differences(fixture, read), { missing: [], strange: [] })
+  assert.deepEqual(diffFixtureRecords(fixture, read), { missing: [], strange: [] })
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
-async function checkBackup(place: FixtureLocation, { state, records }: Fixture, stores: NotedStores): Promise<void> {
+async function checkBackup(
+  place: FixtureLocation,
+  { state, records }: Fixture,
+  stores: FixtureObjectStoreState,
+): Promise<void> {
   const root = path.join(place.root, 'restored')
-  mkdirSync(bucketIn(root), { recursive: true })
+  mkdirSync(bucketPath(root), { recursive: true })
   const node = await FixtureCluster.start(
     { ...place, root },
     { endedMs: state.endedMs, nodes: [1] },
     storeConfigs(root),
   )
   try {
-    await runOk(CURRENT_EXECUTABLE, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
+    await runOrThrow(CURRENT_EXECUTABLE, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
     const backedUp = records.filter(({ topic, partition, offset }) =>
       stores.backedUp.some(
@@ -142,7 +146,7 @@ async function checkBackup(place: FixtureLocation, { state, records }: Fixture, 
     )
     assert.ok(backedUp.some(({ topic }) => topic === TIERED_TOPIC))
     const read = await readAll(node.cluster, partitionsOf(state))
-    assert.deepEqual(differences({ state, records: backedUp }, read), { missing: [], strange: [] })
+    assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
     if (state.features !== undefined) await checkRestored(node)
   } finally {
     await node.stop()
@@ -150,7 +154,7 @@ async function checkBackup(place: FixtureLocation, { state, records }: Fixture, 
 }
 
 /** Checks the group's committed offsets, and that its existing member, or a new one, resumes from them. */
-async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedGroup): Promise<void> {
+async function checkGroup(cluster: Cluster, { groupId, offsets, member }: FixtureGroup): Promise<void> {
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, ANSWER_MS_MAX)
   const found = committed.map(({ topic, partition, offset }) => ({ topic, partition, offset }))

@@ -5,7 +5,7 @@ import { Cluster } from '../../src/client/cluster.ts'
 import type { Env } from '../../src/env/env.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Chronik } from '../../src/server/chronik.ts'
-import type { NotedState } from './fixture.ts'
+import type { FixtureState } from './fixture.ts'
 
 export interface FixtureLocation {
   /** The directory that holds each node's data directory, named after its id. */
@@ -30,7 +30,7 @@ export class FixtureCluster {
   /** Starts the nodes, on different addresses than they had when the fixture was written. */
   static async start(
     { root, raftPort }: FixtureLocation,
-    { nodes, joined = [], endedMs }: Pick<NotedState, 'nodes' | 'joined' | 'endedMs'>,
+    { nodes, joined = [], endedMs }: Pick<FixtureState, 'nodes' | 'joined' | 'endedMs'>,
     config: Readonly<Record<string, string>>,
   ): Promise<FixtureCluster> {
     const complaints: string[] = []

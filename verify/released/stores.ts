@@ -9,9 +9,9 @@ import { createTopic } from '../../src/client/admin/topics.ts'
 import { listUsers, setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
-import { ANY_ACL } from '../../src/security/acl-index.ts'
+import { MATCH_ALL_ACL_FILTER } from '../../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../../src/security/acl-operations.ts'
-import type { NotedSecurity } from './fixture.ts'
+import type { FixtureSecurityState } from './fixture.ts'
 import type { ProduceRecorder } from './notes.ts'
 
 export const TIERED_TOPIC = 'tiered'
@@ -30,21 +30,25 @@ const ACL: AclBinding = {
 export const storeConfigs = (root: string): Readonly<Record<string, string>> => ({
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
-  'chronik.object.store': `file://${bucketIn(root)}`,
+  'chronik.object.store': `file://${bucketPath(root)}`,
 })
 
-export const bucketIn = (root: string): string => path.join(root, 'bucket')
-export const backupIn = (root: string): string => path.join(root, 'backup')
+export const bucketPath = (root: string): string => path.join(root, 'bucket')
+export const backupPath = (root: string): string => path.join(root, 'backup')
 
 /** The arguments that name a fixture's backup and its key for `chronik backup` and `chronik restore`. The key never changes. */
 export function backupArguments(root: string): string[] {
   const keyFile = path.join(root, 'backup.key')
   writeFileSync(keyFile, 'the key of the backups in the fixtures of released builds\n', { mode: 0o600 })
-  return ['--store', backupIn(root), '--key-file', keyFile]
+  return ['--store', backupPath(root), '--key-file', keyFile]
 }
 
 /** Creates a tiered topic with several closed segments, a user, an ACL and a quota. */
-export async function fillStores(cluster: Cluster, notes: ProduceRecorder, replicas: number): Promise<void> {
+export async function writeTieredAndSecurityData(
+  cluster: Cluster,
+  notes: ProduceRecorder,
+  replicas: number,
+): Promise<void> {
   const configs = {
     'remote.storage.enable': 'true',
     'retention.ms': '-1',
@@ -63,6 +67,10 @@ export async function fillStores(cluster: Cluster, notes: ProduceRecorder, repli
   await alterQuotas(cluster, { user: 'billing' }, { producer_byte_rate: 1_000_000 })
 }
 
-export async function describeSecurity(cluster: Cluster): Promise<NotedSecurity> {
-  return { users: await listUsers(cluster), acls: await findAcls(cluster, ANY_ACL), quotas: await listQuotas(cluster) }
+export async function describeSecurity(cluster: Cluster): Promise<FixtureSecurityState> {
+  return {
+    users: await listUsers(cluster),
+    acls: await findAcls(cluster, MATCH_ALL_ACL_FILTER),
+    quotas: await listQuotas(cluster),
+  }
 }

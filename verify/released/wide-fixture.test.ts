@@ -6,11 +6,11 @@ import assert from 'node:assert/strict'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
-import { Level } from '../../src/base/format-level.ts'
+import { FeatureLevel } from '../../src/base/format-level.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { MAX_TIMESTAMP } from '../../src/partition/list-offsets.ts'
 import { crcAt, TIMESTAMP_TYPE_BIT } from '../../src/records/batch-header.ts'
-import { foreignBatch, NANOSECOND_TIMESTAMP } from '../../src/records/testing/boundary-values.ts'
+import { buildUncheckedBatch, NANOSECOND_TIMESTAMP } from '../../src/records/testing/boundary-values.ts'
 import { ManualLink } from '../../src/server/testing/manual-link.ts'
 import { dumpLog } from '../../src/server/testing/linked.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
@@ -24,7 +24,7 @@ const WRITING_MS = 60_000
 
 const TIMESTAMPS = [-(2n ** 63n), -5n, NANOSECOND_TIMESTAMP, 2n ** 63n - 1n]
 const BATCHES = [...TIMESTAMPS, ...TIMESTAMPS].map((timestamp, offset) =>
-  foreignBatch({
+  buildUncheckedBatch({
     baseOffset: BigInt(offset),
     records: [{ timestamp, key: offset, valueBytes: 10 }],
     attributes: offset % 2 === 0 ? 0 : TIMESTAMP_TYPE_BIT,
@@ -36,7 +36,7 @@ const BATCHES = [...TIMESTAMPS, ...TIMESTAMPS].map((timestamp, offset) =>
 
 async function write(): Promise<void> {
   const cluster = SimCluster.off(NODE)
-  cluster.levels.set(1, { min: Level.FIRST, max: Level.WIDE_BATCH_HEADERS })
+  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.WIDE_BATCH_HEADERS })
   await cluster.boot(1)
   const configs = { 'retention.ms': '-1' }
   const link = await cluster.settle(ManualLink.create(cluster.client(), PLACE.topic, 1, configs))

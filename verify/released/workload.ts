@@ -3,7 +3,7 @@
 import { waitFor } from '../../harness/wait.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
 import { compareTopicPartitions, deleteGroup, describeGroup, listAllGroups } from '../../src/client/admin/groups.ts'
-import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../src/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../src/client/consumer/group-consumer.ts'
@@ -11,7 +11,7 @@ import { fetchCommitted } from '../../src/client/consumer/group-offsets.ts'
 import type { Producer } from '../../src/client/producer/producer.ts'
 import { CODECS } from '../../src/records/codecs.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { FEATURE_PREFIX, type NotedGroup } from './fixture.ts'
+import { FEATURE_PREFIX, type FixtureGroup } from './fixture.ts'
 import type { ProduceRecorder } from './notes.ts'
 import { readAll } from './read-all.ts'
 
@@ -34,7 +34,7 @@ const bytes = (text: string): Uint8Array => Buffer.from(text)
 export async function fillTopics(cluster: Cluster, notes: ProduceRecorder, nodes: readonly number[]): Promise<void> {
   const everywhere = { partitions: 1, replicationFactor: nodes.length }
   await createTopic(cluster, { ...everywhere, name: MULTI_PARTITION_TOPIC, partitions: 2 })
-  await growTopic(cluster, MULTI_PARTITION_TOPIC, 3)
+  await increasePartitionCount(cluster, MULTI_PARTITION_TOPIC, 3)
   const stamped = { 'message.timestamp.type': 'LogAppendTime' }
   await createTopic(cluster, { name: LONE, partitions: 3, replicationFactor: 1, configs: stamped })
   await createTopic(cluster, { ...everywhere, name: LARGE })
@@ -138,7 +138,7 @@ export async function produceUntilAborted(notes: ProduceRecorder, signal: AbortS
 /** Creates an empty group, a deleted group, and a group with a live member, which the caller must close. */
 export async function formGroups(
   cluster: Cluster,
-): Promise<{ readonly groups: readonly NotedGroup[]; readonly member: GroupConsumer }> {
+): Promise<{ readonly groups: readonly FixtureGroup[]; readonly member: GroupConsumer }> {
   const open = async (groupId: string, sessionTimeoutMs: number): Promise<GroupConsumer> => {
     const consumer = new GroupConsumer(cluster, {
       groupId,
@@ -164,7 +164,7 @@ export async function formGroups(
   }
   await deleteGroup(cluster, 'deleted')
   const member = await open('living', SESSION_MS_MAX)
-  const groups: NotedGroup[] = []
+  const groups: FixtureGroup[] = []
   for (const { groupId } of await listAllGroups(cluster)) {
     if (groupId.startsWith(FEATURE_PREFIX)) continue
     const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, 10_000)

@@ -5,27 +5,27 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { waitFor } from '../../harness/wait.ts'
-import { Level } from '../../src/base/format-level.ts'
+import { FeatureLevel } from '../../src/base/format-level.ts'
 import { listReassignments, reassignPartitions } from '../../src/client/admin/reassignments.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { runOk, sleep } from '../../src/chaos/processes/process.ts'
+import { runOrThrow, sleep } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
-import { releasedBuild } from '../../harness/released/checkout.ts'
+import { buildRelease } from '../../harness/released/checkout.ts'
 import { describeCluster } from './describe.ts'
-import { beginFeatures, fillFeatures, TRANSACTIONAL } from './features.ts'
-import { fixturesDirectory, HTTP_TOKEN, type NotedStores, partitionsOf, writeFixture } from './fixture.ts'
+import { openTransactionAndGroup, writeFeatureFixtureData, TRANSACTIONAL_TOPIC } from './features.ts'
+import { fixturesDirectory, HTTP_TOKEN, type FixtureObjectStoreState, partitionsOf, writeFixture } from './fixture.ts'
 import { linkTopic } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
 import { findRelease, type Release } from '../../harness/released/releases.ts'
 import {
   backupArguments,
-  backupIn,
-  bucketIn,
+  backupPath,
+  bucketPath,
   describeSecurity,
-  fillStores,
+  writeTieredAndSecurityData,
   storeConfigs,
   TIERED_TOPIC,
 } from './stores.ts'
@@ -164,7 +164,7 @@ class Nodes {
   }
 
   async drain(nodeId: number): Promise<void> {
-    await runOk(this.#program, ['cluster', 'drain', String(nodeId), ...this.#http])
+    await runOrThrow(this.#program, ['cluster', 'drain', String(nodeId), ...this.#http])
   }
 
   /** Resolves when no node has the first segment of the tiered topic on its disk. */
@@ -178,8 +178,8 @@ class Nodes {
 
   async backUp(root: string): Promise<void> {
     const addresses = ['--bootstrap', this.bootstrap, ...this.#http]
-    mkdirSync(backupIn(root))
-    await runOk(this.#program, ['backup', '--once', ...addresses, ...backupArguments(root)])
+    mkdirSync(backupPath(root))
+    await runOrThrow(this.#program, ['backup', '--once', ...addresses, ...backupArguments(root)])
   }
 
   get #http(): readonly string[] {
@@ -188,7 +188,7 @@ class Nodes {
 }
 
 /** Backs up the cluster and notes its end offsets. No client may write meanwhile. */
-async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise<NotedStores> {
+async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise<FixtureObjectStoreState> {
   await nodes.untilTiered()
   await nodes.backUp(root)
   const places = partitionsOf(await describeCluster(cluster))
@@ -204,10 +204,10 @@ async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise
 
 async function make(release: Release, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-released-'))
-  const program = path.join(releasedBuild(release), 'bin', 'chronik')
-  const hasStores = release.level >= Level.TIERS && ids.length > 1
-  if (hasStores) mkdirSync(bucketIn(root))
-  const hasFeatures = release.level >= Level.LINK
+  const program = path.join(buildRelease(release), 'bin', 'chronik')
+  const hasStores = release.level >= FeatureLevel.TIERS && ids.length > 1
+  if (hasStores) mkdirSync(bucketPath(root))
+  const hasFeatures = release.level >= FeatureLevel.LINK
   const joined = hasFeatures && ids.length > 1 ? [JOINED] : []
   const nodes = await Nodes.start(program, root, ids, {
     ...(hasStores ? storeConfigs(root) : {}),
@@ -217,9 +217,9 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
   const notes = new ProduceRecorder(cluster)
   try {
     await fillTopics(cluster, notes, ids)
-    if (hasStores) await fillStores(cluster, notes, ids.length)
+    if (hasStores) await writeTieredAndSecurityData(cluster, notes, ids.length)
     if (hasFeatures) {
-      await fillFeatures(nodes, ids.length)
+      await writeFeatureFixtureData(nodes, ids.length)
       await linkTopic(program, root, nodes)
     }
     if (joined.length > 0) {
@@ -232,14 +232,14 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     await untilCompacted(cluster)
     const stores = hasStores ? { stores: await noteStores(nodes, cluster, root) } : {}
     // Reassign a partition after the restart, so that the fixture has one move that is only in the journals.
-    if (joined.length > 0) await nodes.move(TRANSACTIONAL)
+    if (joined.length > 0) await nodes.move(TRANSACTIONAL_TOPIC)
     const draining = ids.slice(1).slice(-1)
     for (const node of draining) await nodes.drain(node)
     const done = new AbortController()
     const loading = produceUntilAborted(notes, done.signal)
     await nodes.killFirst()
     const { groups, member } = await formGroups(cluster)
-    const features = hasFeatures ? await beginFeatures(cluster) : undefined
+    const features = hasFeatures ? await openTransactionAndGroup(cluster) : undefined
     const state = await describeCluster(cluster)
     await sleep(LOAD_MS)
     if (end === 'stopped') {
@@ -274,8 +274,8 @@ function gathered(root: string, ids: readonly number[]): string {
   const all = path.join(root, 'all')
   mkdirSync(all)
   for (const id of ids.map(String)) renameSync(path.join(root, id, 'data'), path.join(all, id))
-  if (existsSync(bucketIn(root))) {
-    for (const storeIn of [bucketIn, backupIn]) renameSync(storeIn(root), storeIn(all))
+  if (existsSync(bucketPath(root))) {
+    for (const storeIn of [bucketPath, backupPath]) renameSync(storeIn(root), storeIn(all))
   }
   return all
 }

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { formatReport, parseReport, type Row, rowOf, type Step, withRow } from './report.ts'
+import { formatReport, parseReport, type Row, rowOf, type Step, mergeReportRow } from './report.ts'
 
 export interface ReportFileOptions {
   /** The root of the git checkout. */
@@ -41,7 +41,7 @@ export class ReportFile {
     const isCurrent = (commit: string): boolean => current.has(commit)
     const { file, steps } = this.#options
     const staging = `${file}.${process.pid}`
-    writeFileSync(staging, formatReport(steps, withRow(rows, row, isCurrent), isCurrent))
+    writeFileSync(staging, formatReport(steps, mergeReportRow(rows, row, isCurrent), isCurrent))
     renameSync(staging, file)
     return true
   }

@@ -6,9 +6,9 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { test, type TestContext } from 'node:test'
 import { waitFor } from '../../harness/wait.ts'
-import { machines, shardPids } from '../../harness/machines.ts'
+import { createTestMachines, shardPids } from '../../harness/machines.ts'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
-import { releasedBuild, whyReleasesMissing } from '../../harness/released/checkout.ts'
+import { buildRelease, whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const options = { timeout: 900_000 }
@@ -16,7 +16,7 @@ const RECORDS = ['a', 'b', 'c', 'd']
 
 /** Sets up the machines of a test. CLI commands are sent to machine 1. */
 async function shardedMachines(t: TestContext) {
-  const { root, ports, at, launch, start, runOn } = await machines(t, '--stop-with-stdin')
+  const { root, ports, at, launch, start, runOn } = await createTestMachines(t, '--stop-with-stdin')
   const run = (line: string, input?: string) => runOn(1, line, input)
   const get = async (path: string, headers = {}) =>
     (await fetch(`http://${at('http')}${path}`, { headers: { connection: 'close', ...headers } })).text()
@@ -73,7 +73,7 @@ test(
   { ...options, skip: whyReleasesMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)
-    const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()
+    const old = await start(1, '', `${buildRelease(RELEASE_0_2)}/bin/chronik`).ready()
     await fill()
     await old.stop()
     const machine = await start(1, '--shards 2').says(/only shard 0 runs[^]*is ready/)

@@ -27,12 +27,12 @@ import { availableParallelism } from 'node:os'
 import { commandLine } from '../../harness/command-line.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { findRelease, RELEASES } from '../../harness/released/releases.ts'
-import type { BuildCount } from './cluster/builds.ts'
+import type { BuildMix } from './cluster/builds.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES, type ProfileName, profileOf } from './profiles.ts'
 import { RECORDED_FINDINGS } from './recorded-findings.ts'
-import { report, reportCoverage, runBatch, say } from './runner/batch.ts'
+import { printSeedResult, reportCoverage, runBatch, printLine } from './runner/batch.ts'
 import { type BugSearch, searchForBugs } from './runner/hunt.ts'
-import { featuresOf, mixesBuilds } from './runner/plan-seed.ts'
+import { featuresOf, allowsMixedVersions } from './runner/plan-seed.ts'
 import { runSeed } from './runner/run.ts'
 import { shrink } from './runner/shrink.ts'
 import type { SeedTask } from './runner/summary.ts'
@@ -77,11 +77,11 @@ async function main(): Promise<number> {
   }
   const wanted = values.builds === undefined ? undefined : buildsOf(values.builds)
   const needsRelease =
-    bug === undefined ? wanted !== 'one' && nodes !== 1 && mixesBuilds(first) : bug.builds !== undefined
+    bug === undefined ? wanted !== 'one' && nodes !== 1 && allowsMixedVersions(first) : bug.builds !== undefined
   const missing = needsRelease ? whyReleasesMissing() : undefined
   if (missing !== undefined) {
     const fails = wanted !== undefined || bug !== undefined || process.env['CI'] === 'true'
-    say(`upgrades ${fails ? "can't be tried" : 'are left out'}: ${missing}`)
+    printLine(`upgrades ${fails ? "can't be tried" : 'are left out'}: ${missing}`)
     if (fails) return 1
   }
   const task = { ...first, builds: missing === undefined ? wanted : 'one' } as const
@@ -104,11 +104,11 @@ async function main(): Promise<number> {
 async function runOne(task: SeedTask, bug: Bug | undefined): Promise<number> {
   const without = new Set(values.without.split(',').filter(Boolean).map(Number))
   const options = { ...task, without, bug }
-  if (values.shrink) return shrink(options, say)
-  const result = await runSeed({ ...options, ...(values.log ? { log: say } : {}) })
-  for (const line of result.story) say(line)
+  if (values.shrink) return shrink(options, printLine)
+  const result = await runSeed({ ...options, ...(values.log ? { log: printLine } : {}) })
+  for (const line of result.story) printLine(line)
   reportCoverage(result.coverage)
-  report(task, result, Infinity)
+  printSeedResult(task, result, Infinity)
   return result.problems.length === 0 ? 0 : 1
 }
 
@@ -138,7 +138,7 @@ function modeOf(text: string): ProfileName {
   return mode
 }
 
-function buildsOf(text: string): BuildCount {
+function buildsOf(text: string): BuildMix {
   if (text === 'one' || text === 'two') return text
   const release = findRelease(text)
   if (release !== undefined) return release.version

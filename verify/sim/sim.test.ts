@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { BuildCount } from './cluster/builds.ts'
+import type { BuildMix } from './cluster/builds.ts'
 import { CLUSTER_FAULTS, DAMAGE_FAULTS } from './faults/cluster-faults.ts'
 import { SINGLE_NODE_FAULTS, makePlan, type Plan } from './cluster/plan.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
@@ -47,7 +47,7 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
 })
 
 test('plans: a third of the clusters have two builds, which changes nothing else', () => {
-  const planOf = (i: number, builds?: BuildCount): Plan => makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
+  const planOf = (i: number, builds?: BuildMix): Plan => makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
   const upgrades: readonly string[] = BUILD_FAULTS
   let drawn = 0
   for (let i = 0; i < 300; i++) {

@@ -12,7 +12,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { Program } from '../../harness/program.ts'
 import { CHRONIK } from '../../harness/paths.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
 import { fetchAllGroupOffsets } from '../../src/client/admin/all-offsets.ts'
 import { Cluster } from '../../src/client/cluster.ts'
@@ -20,13 +20,13 @@ import { Coordinator } from '../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { retrying } from '../../src/client/retrying.ts'
+import { retryKafkaRequest } from '../../src/client/retrying.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { forEachPipelined } from '../../src/restore/pipelined.ts'
 import { readLog } from '../../src/server/testing/restored.ts'
 import { type NetworkLinkQuality, SlowNetworkLink } from '../cluster/slow-line.ts'
-import { Taps } from '../cluster/taps.ts'
+import { TcpProxies } from '../cluster/taps.ts'
 
 const SLOW: NetworkLinkQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }
 const GROUPS = 2000
@@ -44,10 +44,10 @@ async function startNode(t: TestContext, directory: string) {
     nodes: 1,
     portBase,
     settings: ['--set', 'offsets.topic.num.partitions=3'],
-    taps: (cluster) => new Taps(cluster.ids, cluster, undefined, lines),
+    taps: (cluster) => new TcpProxies(cluster.ids, cluster, undefined, lines),
   })
   const httpPorts = { kafkaPort: () => processes.httpPort(1), tapPort: () => portBase + PORTS_PER_CLUSTER - 1 }
-  const httpTap = new Taps([1], httpPorts, undefined, lines)
+  const httpTap = new TcpProxies([1], httpPorts, undefined, lines)
   const env = nodeEnv()
   const direct = processes.kafka.get(1)!
   const network: typeof env.network = {
@@ -91,7 +91,7 @@ async function positionsOf(client: Cluster): Promise<readonly string[]> {
       partitions.map(({ partition }) => ({ topic, partition, at: 'end' as const })),
     )
   const ends = await findOffsets(client, places)
-  const groups = await retrying(client, { timeoutMs: STEP_MS_MAX }, () => fetchAllGroupOffsets(client))
+  const groups = await retryKafkaRequest(client, { timeoutMs: STEP_MS_MAX }, () => fetchAllGroupOffsets(client))
   return [
     ...ends.map(({ topic, partition, offset }) => `${topic}-${partition} ends at ${offset}`),
     ...groups.flatMap(({ group, topics }) =>
@@ -109,7 +109,7 @@ async function assertSame(copy: Cluster, source: Cluster): Promise<void> {
   }
 }
 
-const chronik = (...args: readonly string[]) => runOk(CHRONIK, args, { timeoutMs: STEP_MS_MAX })
+const chronik = (...args: readonly string[]) => runOrThrow(CHRONIK, args, { timeoutMs: STEP_MS_MAX })
 
 test('backup, restore and a link all complete over a slow network', { concurrency: 2 }, async (t) => {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-slow-network-'))

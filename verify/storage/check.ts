@@ -14,10 +14,15 @@ export function expect(condition: unknown, message: string): asserts condition {
 }
 
 /** Runs the simulation until the promise settles. */
-export type Settle = <T>(promise: T | Promise<T>) => Promise<T>
+export type RunUntilSettled = <T>(promise: T | Promise<T>) => Promise<T>
 
 /** Checks that each log of the recovered store is in a state that the model allows, and then resets the model to that state. */
-export async function checkRecovered(model: StoreModel, store: Store, settle: Settle, chance: Prng): Promise<void> {
+export async function checkRecovered(
+  model: StoreModel,
+  store: Store,
+  settle: RunUntilSettled,
+  chance: Prng,
+): Promise<void> {
   const found = [...store.logs()]
   const ids = new Set<string>([...model.ids(), ...found.map((log) => log.id), ...store.tombstones.keys()])
   expect(new Set(found.map((log) => log.id)).size === found.length, 'two logs have one id')
@@ -44,7 +49,7 @@ export async function checkRecovered(model: StoreModel, store: Store, settle: Se
   }
 }
 
-async function checkLog(model: LogModel, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
+async function checkLog(model: LogModel, log: StoredLog, settle: RunUntilSettled, chance: Prng): Promise<void> {
   const name = `log ${log.id}`
   expect(Buffer.from(model.descriptor).equals(log.descriptor), `${name} has another descriptor`)
   const { epoch, offset } = log.durable
@@ -71,7 +76,7 @@ async function checkLog(model: LogModel, log: StoredLog, settle: Settle, chance:
 }
 
 /** Reads all local bytes of the log, in reads of random size. */
-export async function readAll(log: StoredLog, settle: Settle, chance: Prng): Promise<Uint8Array> {
+export async function readAll(log: StoredLog, settle: RunUntilSettled, chance: Prng): Promise<Uint8Array> {
   const chunks: Uint8Array[] = []
   let from = asOffset(log.localStart)
   while (from < log.end.offset) {
@@ -124,7 +129,12 @@ export function checkSegments(image: LogImage, log: StoredLog): void {
 }
 
 /** Checks that a lookup by timestamp returns the offset of the first batch that reaches the timestamp. */
-export async function checkTimestamps(image: LogImage, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
+export async function checkTimestamps(
+  image: LogImage,
+  log: StoredLog,
+  settle: RunUntilSettled,
+  chance: Prng,
+): Promise<void> {
   if (image.batches.length === 0) return
   const timestampMs = chance.pick(image.batches).maxTimestampMs + chance.between(-1, 1)
   const below = chance.chance(0.5) ? image.end : chance.pick(image.batches).base

@@ -9,7 +9,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { commandLine } from '../../harness/command-line.ts'
-import { CRASHES, FEATURES, type CrashAt, type Feature, type FuzzOptions } from './plan.ts'
+import { CRASHES, FEATURES, type CrashPoint, type Feature, type FuzzOptions } from './plan.ts'
 import { describeFailure, fuzzSeed, type FuzzResult } from './run.ts'
 
 const { values } = commandLine(import.meta.filename, {
@@ -40,7 +40,7 @@ function isFeature(text: string): text is Feature {
 }
 
 /** Parses a crash point of the form `life:step:how`. */
-function parseCrash(text: string | undefined): CrashAt | undefined {
+function parseCrash(text: string | undefined): CrashPoint | undefined {
   const [life, step, how] = text?.split(':') ?? []
   const kind = CRASHES.find((one) => one === how)
   if (life === undefined || step === undefined || kind === undefined) return undefined
@@ -128,7 +128,7 @@ async function runJobs(from: number, count: number, jobs: number): Promise<boole
 /** Reruns the same script with a crash of each kind at each disk step of each process lifetime. */
 async function runEveryStep(options: FuzzOptions): Promise<boolean> {
   const started = performance.now()
-  const never: CrashAt = { life: 0, step: 0, how: 'kill' }
+  const never: CrashPoint = { life: 0, step: 0, how: 'kill' }
   const { steps, failure } = await fuzzSeed({ ...options, crashAt: never })
   if (failure !== undefined) throw failure
   let runs = 0

@@ -6,11 +6,11 @@ import type { Prng } from '../../src/env/sim/prng.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import { summarizeBatches } from '../../src/records/batch-header.ts'
 import { StoreError, type DamagedRange, type StoredLog } from '../../src/storage/store.ts'
-import { expect, type Settle } from './check.ts'
+import { expect, type RunUntilSettled } from './check.ts'
 import type { LogImage, LogModel } from './model.ts'
 
 /** On a stopped machine, flips a random bit, or deletes or truncates a segment. Returns a description for the notes. */
-export async function damageFiles(host: SimHost, chance: Prng, settle: Settle): Promise<string> {
+export async function damageFiles(host: SimHost, chance: Prng, settle: RunUntilSettled): Promise<string> {
   const segments = host.files.files().filter(({ path }) => path.endsWith('.log'))
   if (segments.length === 0 || chance.chance(0.5)) {
     const flipped = host.flipBit(chance.chance(0.5) && segments.length > 0 ? /\.log$/ : /./)
@@ -32,14 +32,14 @@ export async function damageFiles(host: SimHost, chance: Prng, settle: Settle): 
 }
 
 interface How {
-  readonly settle: Settle
+  readonly settle: RunUntilSettled
   readonly chance: Prng
   /** Deletes local data below `to`, as tiered storage does. Undefined if this seed does not test that. */
   readonly release: ((to: number) => void) | undefined
 }
 
 /** Reads the whole log and repairs any corruption. Returns the number of repaired ranges. */
-export async function healLog(log: StoredLog, model: LogModel, how: How): Promise<number> {
+export async function repairLog(log: StoredLog, model: LogModel, how: How): Promise<number> {
   let healed = 0
   for (let from = asOffset(log.localStart); from < log.end.offset;) {
     const maxBytes = how.chance.pick([1, 2_000])

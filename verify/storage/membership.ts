@@ -17,7 +17,7 @@ const draws = ({ plan, chance }: Drawing, probability: number): boolean =>
   plan.features.has('membership') && chance.chance(probability)
 
 /** Draws the `voters` field of an epoch start: one set, a joint pair, or none. */
-export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
+export function randomVoters(life: Drawing): { readonly voters?: VoterSet } {
   if (!draws(life, 0.4)) return {}
   const { chance } = life
   const set = (): Voter[] => {
@@ -34,7 +34,7 @@ export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
  * Sometimes raises the hard state's floor (the minimum log position for voting) before a log reset, as Raft does. Returns the model's
  * `floorEpoch` field.
  */
-export function raiseFloor(life: Drawing, log: StoredLog, model: LogModel): { readonly floorEpoch?: number } {
+export function maybeRaiseVoteFloor(life: Drawing, log: StoredLog, model: LogModel): { readonly floorEpoch?: number } {
   if (!draws(life, 0.7)) return {}
   const state = withHigherFloor(life, log.hardState)
   log.saveHardState(state)
@@ -42,7 +42,7 @@ export function raiseFloor(life: Drawing, log: StoredLog, model: LogModel): { re
   return { floorEpoch: state.floor.epoch }
 }
 
-export function drawTombstone(life: Drawing, log: StoredLog): StoredHardState | undefined {
+export function randomTombstone(life: Drawing, log: StoredLog): StoredHardState | undefined {
   return draws(life, 0.7) ? withHigherFloor(life, log.hardState) : undefined
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../src/storage/store.ts'
 import { makeBatches } from './batches.ts'
 import { expect, FuzzFailure } from './check.ts'
-import { drawTombstone, drawVoters, raiseFloor } from './membership.ts'
+import { randomTombstone, randomVoters, maybeRaiseVoteFloor } from './membership.ts'
 import {
   EMPTY_LOG_IMAGE,
   containsPosition,
@@ -68,7 +68,7 @@ export function append(large: boolean): Operation {
 
 export const startEpoch: Operation = (life, log, model) => {
   const epoch = unusedEpoch(life, model)
-  const drawn = drawVoters(life)
+  const drawn = randomVoters(life)
   log.startEpoch(asLeaderEpoch(epoch), drawn.voters)
   model.accept({ kind: 'epoch', epoch, ...drawn, turn: life.turn() })
   model.needsEpoch = false
@@ -123,14 +123,14 @@ export const advanceLogStart: Operation = (life, log, model) => {
 }
 
 /** Releases local data up to a random batch boundary, as if it had been tiered. */
-export const release: Operation = (life, log, model) => {
+export const releaseLocalData: Operation = (life, log, model) => {
   const { image } = model
   const borders = image.batches.map((batch) => batch.last + 1).filter((at) => at > image.localStart)
   if (borders.length === 0) return
-  releaseTo(life, log, model, life.chance.pick(borders))
+  releaseLocalDataBelow(life, log, model, life.chance.pick(borders))
 }
 
-export function releaseTo(life: StoreLifetime, log: StoredLog, model: LogModel, offset: number): void {
+export function releaseLocalDataBelow(life: StoreLifetime, log: StoredLog, model: LogModel, offset: number): void {
   const { image } = model
   log.release(asOffset(offset))
   model.accept({ kind: 'release', offset, turn: life.turn() })
@@ -141,7 +141,7 @@ export function releaseTo(life: StoreLifetime, log: StoredLog, model: LogModel, 
 }
 
 /** Resets the log, as a follower does when it can't catch up because the leader has deleted or compacted records that it needs. */
-export const install: Operation = (life, log, model) => {
+export const resetLogForInstall: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
   const at = chance.chance(0.6) ? image.end + chance.below(50) : chance.between(0, image.end)
@@ -151,7 +151,7 @@ export const install: Operation = (life, log, model) => {
     const inherited = epochs.at(-1)?.voters
     epochs.push({
       ...(inherited && { voters: inherited }),
-      ...drawVoters(life),
+      ...randomVoters(life),
       epoch: unusedEpoch(life, model),
       start: chance.between(epochs.at(-1)?.start ?? 0, at),
     })
@@ -164,7 +164,7 @@ export const install: Operation = (life, log, model) => {
   // The leader's local data may begin above its log start.
   const isAbove = life.plan.features.has('release') && chance.chance(0.5)
   const logStart = isAbove ? chance.between(Math.min(epochs[0]!.start, at), at) : at
-  const floor = raiseFloor(life, log, model)
+  const floor = maybeRaiseVoteFloor(life, log, model)
   log.install({ logStart: asOffset(logStart), begin: asOffset(at), epochs: entries })
   model.accept({ kind: 'install', logStart, at, epochs, ...floor, turn: life.turn() })
   // Appends need a new epoch, unless the install itself added one.
@@ -213,7 +213,7 @@ export const saveHardState: Operation = (life, log, model) => {
   count(life, 'hard-state')
 }
 
-export function create(life: StoreLifetime, id: string): void {
+export function createLog(life: StoreLifetime, id: string): void {
   const { store, model, chance } = life
   const descriptor = chance.bytes(chance.chance(0.02) ? DESCRIPTOR_BYTES_MAX : chance.below(300))
   const options = { directory: `topic-${id}`, config: pickLogConfig(chance), descriptor }
@@ -242,8 +242,8 @@ export function create(life: StoreLifetime, id: string): void {
   count(life, 'create')
 }
 
-export const drop: Operation = (life, log, model) => {
-  model.tombstone = drawTombstone(life, log)
+export const dropLog: Operation = (life, log, model) => {
+  model.tombstone = randomTombstone(life, log)
   life.store.drop(log.id, model.tombstone)
   model.dropped = true
   life.note(`drop ${log.id} ${log.incarnation}`)
@@ -379,7 +379,7 @@ export const latestSnapshot: Operation = (life, log, model) => {
  * Rewrites sealed segments into one with the same content, so the log must be unchanged at every moment. This runs concurrently with
  * other operations on the log.
  */
-export const rewrite: Operation = (life, log) => {
+export const rewriteSealedSegments: Operation = (life, log) => {
   const { chance } = life
   const sealed = log
     .segments()
@@ -424,7 +424,7 @@ async function rewriteRange(life: StoreLifetime, log: StoredLog, range: SegmentR
   }
 }
 
-export const configure: Operation = (life, log) => {
+export const changeLogConfig: Operation = (life, log) => {
   log.configure(pickLogConfig(life.chance))
 }
 
@@ -435,15 +435,15 @@ export const WEIGHTED_OPERATIONS: readonly (readonly [number, Operation, Feature
   [1, startEpoch],
   [2, truncate, 'truncate'],
   [1, advanceLogStart, 'log-start'],
-  [1, release, 'release'],
-  [0.7, install, 'install'],
+  [1, releaseLocalData, 'release'],
+  [0.7, resetLogForInstall, 'install'],
   [1, saveHardState, 'hard-state'],
-  [0.7, drop, 'drop'],
+  [0.7, dropLog, 'drop'],
   [4, read, 'reads'],
   [1, saveSnapshot, 'snapshots'],
   [1, latestSnapshot, 'snapshots'],
-  [1, rewrite, 'rewrite'],
-  [0.3, configure],
+  [1, rewriteSealedSegments, 'rewrite'],
+  [0.3, changeLogConfig],
 ]
 
 function count(life: StoreLifetime, what: string): void {

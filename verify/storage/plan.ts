@@ -35,7 +35,7 @@ export type Feature = (typeof FEATURES)[number]
 export const CRASHES = ['kill', 'cut', 'kill, then cut'] as const
 
 /** A crash at a specific disk step, which replaces the seed's random crashes. */
-export interface CrashAt {
+export interface CrashPoint {
   /** The index of the process lifetime, from 0. */
   readonly life: number
   /** The disk step within that lifetime, counted from the process start so that it includes recovery. */
@@ -45,7 +45,7 @@ export interface CrashAt {
 
 export interface FuzzOptions {
   readonly seed: number
-  readonly crashAt?: CrashAt | undefined
+  readonly crashAt?: CrashPoint | undefined
   /** The number of process lifetimes. */
   readonly rounds?: number | undefined
   /** The maximum number of operations per lifetime. */

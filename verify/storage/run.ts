@@ -4,16 +4,16 @@
 import { DiskError } from '../../src/env/disk.ts'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { KNOWN_LEVELS, Level } from '../../src/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../src/base/format-level.ts'
 import { openStore } from '../../src/storage/open-store.ts'
 import { StoreError, type Store, type StoredLog } from '../../src/storage/store.ts'
 import { checkRecovered, checkSegments, checkTimestamps, expect, FuzzFailure, readAll } from './check.ts'
 import { CrashCountdown } from './fuse.ts'
-import { damageFiles, healLog } from './heal.ts'
+import { damageFiles, repairLog } from './heal.ts'
 import { StoreModel, type LogModel } from './model.ts'
 import * as operations from './operations.ts'
 import type { StoreLifetime, Operation } from './operations.ts'
-import { makePlan, type CrashAt, type Feature, type FuzzOptions, type Plan } from './plan.ts'
+import { makePlan, type CrashPoint, type Feature, type FuzzOptions, type Plan } from './plan.ts'
 
 const DIRECTORY = '/data'
 /** The simulated time within which any requested operation must complete. */
@@ -61,7 +61,7 @@ class FuzzRun {
   /** Whether faults are active that may end the process through `fatal`. */
   #mayDie = false
   #fuse: CrashCountdown | undefined
-  readonly #crashAt: CrashAt | undefined
+  readonly #crashAt: CrashPoint | undefined
   /** The number of disk steps in each process lifetime. */
   readonly #steps: number[] = []
 
@@ -165,10 +165,10 @@ class FuzzRun {
     if (interrupted && chance.chance(0.6)) this.#fuse = new CrashCountdown(chance, chance.pick([5, 20, 80]))
     for (const log of store.logs()) {
       const model = this.#liveModel(log)
-      const release = (to: number): void => operations.releaseTo(life, log, model, to)
-      const canRelease = this.#on('release') && store.level >= Level.TIERS
+      const release = (to: number): void => operations.releaseLocalDataBelow(life, log, model, to)
+      const canRelease = this.#on('release') && store.level >= FeatureLevel.TIERS
       const how = { settle: this.#settle, chance, release: canRelease ? release : undefined }
-      const healed = await healLog(log, model, how)
+      const healed = await repairLog(log, model, how)
       if (healed > 0) this.#counts.set('healed', (this.#counts.get('healed') ?? 0) + healed)
     }
     // Flush, because deleting tiered local data, unlike a repair, is not durable on completion.
@@ -200,7 +200,7 @@ class FuzzRun {
       await this.#crashInRecovery()
     }
     const store = await this.#recover()
-    const level = this.#on('membership') ? KNOWN_LEVELS.max : this.#on('release') ? Level.TIERS : 0
+    const level = this.#on('membership') ? SUPPORTED_FEATURE_LEVELS.max : this.#on('release') ? FeatureLevel.TIERS : 0
     if (store.level < level) await this.#await(store.raiseLevel(level))
     const life = this.#life(store)
     for (const log of store.logs()) operations.trackDurability(life, log, this.#liveModel(log))
@@ -281,7 +281,7 @@ class FuzzRun {
     const id = `log-${chance.below(this.#plan.logs)}`
     const log = [...life.store.logs()].find((one) => one.id === id)
     if (log === undefined) {
-      operations.create(life, id)
+      operations.createLog(life, id)
       return
     }
     this.#pickOperation(life)(life, log, this.#liveModel(log))

@@ -4,7 +4,7 @@
 // the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
 
 import kafkajs from 'kafkajs'
-import { LoadGenerator, loadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
+import { LoadGenerator, parseLoadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
 
 interface Waiting {
   readonly record: LoadRecord
@@ -17,7 +17,7 @@ const RETRY_MS_MAX = 1_000
 const GROWING_RETRIES = 4
 const ANSWER_MS_MAX = 30_000
 
-const given = loadArguments()
+const given = parseLoadArguments()
 const { Kafka, logLevel } = kafkajs
 /** kafkajs has no delivery timeout, so choose a retry count that lasts about as long. */
 const retries = Math.ceil(given.timeoutMs / RETRY_MS_MAX) + GROWING_RETRIES

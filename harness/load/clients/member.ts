@@ -12,7 +12,7 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { tokenOf } from '../../../src/chaos/history/tokens.ts'
+import { recordIdOfValue } from '../../../src/chaos/history/tokens.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 
@@ -44,7 +44,7 @@ async function poll(): Promise<void> {
     say(['share', ...consumer.assignment.map(({ partition }) => partition)])
   }
   for (const [partition, list] of Map.groupBy(records, (record) => record.partition)) {
-    say(['given', partition, ...list.flatMap(({ offset, value }) => [offset, tokenOf(value)])])
+    say(['given', partition, ...list.flatMap(({ offset, value }) => [offset, recordIdOfValue(value)])])
   }
 }
 

@@ -1,7 +1,7 @@
 // The audit record of a change made over HTTP. It holds the path's parameters and the fields that the operation lists, and nothing else
 // of the request, which may carry a password.
 
-import { auditedConfigValue } from '../../base/config/audited-value.ts'
+import { configValueForAuditLog } from '../../base/config/audited-value.ts'
 import type { Logger } from '../../env/env.ts'
 import { auditChange, type AuditOutcome } from '../../security/audit.ts'
 import type { Requester } from '../../security/authorizer.ts'
@@ -57,5 +57,5 @@ function fieldOf(name: string, value: unknown): string | number | boolean {
   }
   if (!CONFIG_FIELDS.includes(name)) return JSON.stringify(value)
   const configs = Object.entries(value as Readonly<Record<string, string>>)
-  return configs.map(([key, text]) => `${key}=${auditedConfigValue(key, text)}`).join(' ')
+  return configs.map(([key, text]) => `${key}=${configValueForAuditLog(key, text)}`).join(' ')
 }

@@ -14,7 +14,7 @@ import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { Requester } from '../../security/authorizer.ts'
-import type { ClusterWatch } from '../watch/cluster-watch.ts'
+import type { ClusterMonitor } from '../watch/cluster-watch.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 import type { OperationResponse, IsAuthorized, Operation, OperationInput, CallerIdentity } from './operation.ts'
 import type { QuotaMeter } from './quota-meter.ts'
@@ -28,11 +28,11 @@ export interface ApiContext {
   readonly timers: Timers
   /** Undefined if no object store is configured. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
-  readonly kafka: KafkaAccess
+  readonly kafka: LocalKafkaClient
   /** Absent only in tests. */
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
   readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems' | 'hasReport'>
-  readonly watch: ClusterWatch
+  readonly watch: ClusterMonitor
   readonly feed: ClusterEventStream
   readonly reports: ChaosReports
   /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
@@ -107,7 +107,7 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
 }
 
 /** A client of this node's own listener. */
-export interface KafkaAccess {
+export interface LocalKafkaClient {
   readonly cluster: Cluster
   readonly producer: Producer
   /** Returns undefined if the node is down or unknown. */

@@ -1,13 +1,13 @@
 // Tests a condition on the keys or values of records, and counts those that it could not test, so that an empty result can be explained.
 
 import { nearestName } from '../../base/nearest.ts'
-import { type FramedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
+import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
 import { type FieldCondition, type ComparisonOperator, pathOf } from './field-condition.ts'
 import { plainTextOf } from './record-json.ts'
 
 /** The number of records for each outcome of the filter. Each record is counted once. */
-export interface FieldCounts {
+export interface FilterOutcomeCounts {
   /** The condition was true or false. */
   tested: number
   /** Null, or JSON without the field. */
@@ -37,7 +37,7 @@ const HOLDS: Readonly<Record<ComparisonOperator, (order: number) => boolean>> = 
 }
 
 export class FieldFilter {
-  readonly counts: FieldCounts = { tested: 0, noField: 0, notComparable: 0, notJson: 0, binary: 0, encoded: 0 }
+  readonly counts: FilterOutcomeCounts = { tested: 0, noField: 0, notComparable: 0, notJson: 0, binary: 0, encoded: 0 }
   matched = 0
   /** The first value of the field that did not match, truncated. */
   example: string | undefined
@@ -66,14 +66,14 @@ export class FieldFilter {
     return sameName ?? nearestName(pathOf(steps).slice(0, EXCERPT_CHARACTERS), [...this.#paths.keys()])
   }
 
-  matches(record: FramedRecord): boolean {
+  matches(record: UndecodedRecord): boolean {
     const outcome = this.#test(record)
     this.counts[typeof outcome === 'boolean' ? 'tested' : outcome]++
     if (outcome === true) this.matched++
     return outcome === true
   }
 
-  #test(record: FramedRecord): boolean | keyof FieldCounts {
+  #test(record: UndecodedRecord): boolean | keyof FilterOutcomeCounts {
     const { steps, comparison } = this.#condition
     const bytes = record[this.#part]
     const isWhole = steps.length === 0

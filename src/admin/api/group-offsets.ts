@@ -10,7 +10,7 @@ import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { byCodeUnit } from '../names.ts'
 import type { ApiContext } from './context.ts'
-import { lagsOf, sumOfKnown } from './lag.ts'
+import { fetchLags, sumOfKnown } from './lag.ts'
 import { fetchHighWatermarks } from './leaders.ts'
 import type { OperationResponse } from './operation.ts'
 import type { groupOperations } from './operations/groups.ts'
@@ -59,7 +59,7 @@ async function consumerRows(
   for await (const at of turns.each(otherPartitions(here, [...places.values()]))) {
     places.set(clientPartitionKey(at), { ...at, committed: null, metadata: null, member: null })
   }
-  const lags = await lagsOf(here, places.values())
+  const lags = await fetchLags(here, places.values())
   return Array.from(places.values(), (place) => ({
     ...place,
     end: lags.endOf(place),
@@ -96,7 +96,7 @@ async function shareRows(here: ApiContext, { groupId }: DescribedGroup): Promise
   }))
 }
 
-export function queueTotals(rows: readonly OffsetRow[]): QueueFigures {
+export function shareGroupTotals(rows: readonly OffsetRow[]): QueueFigures {
   const total = (name: Exclude<keyof QueueFigures, 'deadLetterError'>): number | null =>
     sumOfKnown(rows.map(({ queue }) => queue?.[name] ?? null))
   return {

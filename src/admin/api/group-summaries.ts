@@ -13,7 +13,7 @@ import type { ResponseOf } from '../../protocol/message.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import type { ApiContext } from './context.ts'
-import { type Lags, lagsOf, sumOfKnown, fetchUncommittedTotals } from './lag.ts'
+import { type LagLookup, fetchLags, sumOfKnown, fetchUncommittedTotals } from './lag.ts'
 import { askNode } from './leaders.ts'
 import type { OperationResponse, IsAuthorized } from './operation.ts'
 import { GROUP_STATES, type groupOperations } from './operations/groups.ts'
@@ -103,7 +103,7 @@ export async function fetchGroupSummaries(
     await turns.take((list.length + partitions.length) / OFFSETS_PER_STEP)
   }
   const [lags, uncommitted] = await Promise.all([
-    lagsOf(here, positions),
+    fetchLags(here, positions),
     fetchUncommittedTotals(here, [...omitted.values()].flat()),
   ])
   const rows: GroupRow[] = []
@@ -155,7 +155,7 @@ async function lagOf(
   here: ApiContext,
   turns: Turns,
   partitions: readonly Committed[],
-  lags: Lags,
+  lags: LagLookup,
 ): Promise<number | null> {
   await turns.take(partitions.length / OFFSETS_PER_STEP)
   const existing = partitions.filter((one) => partitionExists(here, one))

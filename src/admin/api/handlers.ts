@@ -15,7 +15,7 @@ import { topicHandlers } from './handlers/topics.ts'
 import { transactionHandlers } from './handlers/transactions.ts'
 import { watchHandlers } from './handlers/watch.ts'
 import type { Handlers } from './context.ts'
-import { openApi } from './openapi.ts'
+import { buildOpenApiDocument } from './openapi.ts'
 import { type Operations, operations } from './operations.ts'
 
 export const handlers: Handlers<Operations> = {
@@ -34,6 +34,6 @@ export const handlers: Handlers<Operations> = {
   ...sessionHandlers,
   openApi: (_input, { timers }) => {
     const turns = new Turns(timers)
-    return openApi(operations, () => turns.take(STEPS_PER_TURN))
+    return buildOpenApiDocument(operations, () => turns.take(STEPS_PER_TURN))
   },
 }

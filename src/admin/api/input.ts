@@ -7,7 +7,7 @@ import type { FieldsSchema } from './operation.ts'
 import { jsonSchemaOf, describeAcceptedValues } from './accepted-values.ts'
 
 /** Throws ApiError `BAD_REQUEST`. */
-export function queryOf(schema: FieldsSchema | undefined, { query }: HttpRequest): unknown {
+export function parseRequestQuery(schema: FieldsSchema | undefined, { query }: HttpRequest): unknown {
   const given = new URLSearchParams(query)
   const shape = new Map<string, z.core.$ZodType>(Object.entries(schema?.def.shape ?? {}))
   const values: Record<string, unknown> = Object.create(null) as Record<string, unknown>
@@ -21,7 +21,7 @@ export function queryOf(schema: FieldsSchema | undefined, { query }: HttpRequest
 }
 
 /** Throws ApiError `BAD_REQUEST`. */
-export function bodyOf(schema: FieldsSchema | undefined, { body }: HttpRequest): unknown {
+export function parseRequestBody(schema: FieldsSchema | undefined, { body }: HttpRequest): unknown {
   if (schema === undefined) {
     if (body === '') return undefined
     throw bad('this request takes no body')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from '../../env/node/node-clock.ts'
 import { Turns } from '../../env/turns.ts'
-import { chunkedJsonResponse, jsonPieces } from './json.ts'
+import { chunkedJsonResponse, jsonChunks } from './json.ts'
 
 const VALUES: readonly unknown[] = [
   { a: 1, b: undefined, list: [1, undefined, { c: undefined, d: 'ü"\n' }], none: [], empty: {} },
@@ -15,7 +15,7 @@ const VALUES: readonly unknown[] = [
 ]
 
 test('the concatenated chunks equal the output of JSON.stringify', () => {
-  for (const value of VALUES) assert.equal([...jsonPieces(value)].join(''), JSON.stringify(value))
+  for (const value of VALUES) assert.equal([...jsonChunks(value)].join(''), JSON.stringify(value))
 })
 
 test('a short response is sent in one piece, and a long one in chunks without loss', async () => {

@@ -22,7 +22,7 @@ async function* joined(begun: readonly string[], rest: AsyncIterable<string>): A
 
 async function* writes(value: unknown, turns: Turns): AsyncGenerator<string, void, undefined> {
   let text = ''
-  for (const piece of jsonPieces(value)) {
+  for (const piece of jsonChunks(value)) {
     text += piece
     await turns.take(piece.length / STEP_BYTES)
     if (text.length < WRITE_CHARACTERS) continue
@@ -36,7 +36,7 @@ async function* writes(value: unknown, turns: Turns): AsyncGenerator<string, voi
 const DEPTH_MAX = 2
 
 /** Yields the output of JSON.stringify in chunks, one array item at a time. */
-export function* jsonPieces(value: unknown, depth = 0): Generator<string, void, undefined> {
+export function* jsonChunks(value: unknown, depth = 0): Generator<string, void, undefined> {
   if (typeof value !== 'object' || value === null || depth > DEPTH_MAX) {
     yield JSON.stringify(value)
   } else if (Array.isArray(value)) {
@@ -47,7 +47,7 @@ export function* jsonPieces(value: unknown, depth = 0): Generator<string, void, 
     for (const [name, field] of Object.entries(value)) {
       if (field === undefined) continue
       yield `${before}${JSON.stringify(name)}:`
-      yield* jsonPieces(field, depth + 1)
+      yield* jsonChunks(field, depth + 1)
       before = ','
     }
     yield before === '{' ? '{}' : '}'

@@ -3,7 +3,7 @@
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import type { ApiContext } from './context.ts'
-import { fetchEndsAndSkipped, fetchPartitionExtents } from './leaders.ts'
+import { fetchEndOffsetsWithSkipCounts, fetchPartitionExtents } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {
   /** Null if only the end offset is needed. */
@@ -11,7 +11,7 @@ export interface GroupPosition extends TopicPartition {
 }
 
 /** Looks up a partition's end offset or lag. Both methods return null if the partition's leader did not respond. */
-export interface Lags {
+export interface LagLookup {
   endOf(at: TopicPartition): number | null
   lagOf(at: GroupPosition): number | null
 }
@@ -23,7 +23,7 @@ export interface Lags {
  */
 const OFFSETS_PER_PARTITION_MAX = 8
 
-export async function lagsOf(here: ApiContext, positions: Iterable<GroupPosition>): Promise<Lags> {
+export async function fetchLags(here: ApiContext, positions: Iterable<GroupPosition>): Promise<LagLookup> {
   const nearest = new Map<string, { at: TopicPartition; offsets: readonly number[] }>()
   for await (const { topic, partition, committed } of new Turns(here.timers).each(positions)) {
     const at = { topic, partition }
@@ -36,7 +36,7 @@ export async function lagsOf(here: ApiContext, positions: Iterable<GroupPosition
   const rounds = await Promise.all(
     Array.from({ length: OFFSETS_PER_PARTITION_MAX }, (_, rank) => {
       const asked = partitions.filter(({ offsets }) => rank < offsets.length)
-      return fetchEndsAndSkipped(
+      return fetchEndOffsetsWithSkipCounts(
         here,
         asked.map(({ at, offsets }) => ({ ...at, lagFrom: offsets[rank]! })),
       )

@@ -2,7 +2,7 @@
 
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import type { ApiContext } from './context.ts'
-import { fetchEndsAndSkipped } from './leaders.ts'
+import { fetchEndOffsetsWithSkipCounts } from './leaders.ts'
 import type { ReadRange } from './record-pages.ts'
 
 const ROUNDS = 3
@@ -21,7 +21,7 @@ export async function extendRangesToCount(
   const widened = new Map(ranges.map((range) => [range.partition, range]))
   const skippedFrom = async (some: readonly ReadRange[], edge: 'from' | 'to') => {
     const asked = some.map((one) => ({ topic, partition: one.partition, lagFrom: one[edge] }))
-    const ends = await fetchEndsAndSkipped(here, asked)
+    const ends = await fetchEndOffsetsWithSkipCounts(here, asked)
     return ({ partition }: ReadRange): number => ends.get(clientPartitionKey({ topic, partition }))?.skipped ?? 0
   }
   let short = ranges

@@ -31,7 +31,7 @@ export interface PartitionExtent {
 export type ByPartition<T> = ReadonlyMap<string, T>
 
 /** Throws ApiError if the topic or one of the partitions does not exist. */
-export function checkPartitions(here: ApiContext, topic: string, indexes: Iterable<number>): void {
+export function requirePartitionsExist(here: ApiContext, topic: string, indexes: Iterable<number>): void {
   const count = countOf(here, topic)
   for (const index of indexes) {
     if (index < count) continue
@@ -57,8 +57,8 @@ export async function fetchPartitionExtents(
   isolation: Isolation = 'read_uncommitted',
 ): Promise<ByPartition<PartitionExtent>> {
   const [starts, ends] = await Promise.all([
-    offsetsAt(here, partitions, EARLIEST),
-    offsetsAt(here, partitions, LATEST, isolation),
+    fetchOffsetsAtTime(here, partitions, EARLIEST),
+    fetchOffsetsAtTime(here, partitions, LATEST, isolation),
   ])
   const extents = new Map<string, PartitionExtent>()
   for await (const [key, end] of new Turns(here.timers).each(ends)) {
@@ -72,17 +72,17 @@ export function fetchHighWatermarks(
   here: ApiContext,
   partitions: readonly TopicPartition[],
 ): Promise<ByPartition<number>> {
-  return offsetsAt(here, partitions, LATEST)
+  return fetchOffsetsAtTime(here, partitions, LATEST)
 }
 
 export function fetchLastStableOffsets(
   here: ApiContext,
   partitions: readonly TopicPartition[],
 ): Promise<ByPartition<number>> {
-  return offsetsAt(here, partitions, LATEST, 'read_committed')
+  return fetchOffsetsAtTime(here, partitions, LATEST, 'read_committed')
 }
 
-export interface EndAndSkipped {
+export interface EndOffsetWithSkipCount {
   /** The high watermark. */
   readonly end: number
   /** A lower bound of the markers and aborted records from `lagFrom` up to `end`. */
@@ -90,10 +90,10 @@ export interface EndAndSkipped {
 }
 
 /** Fetches high watermarks and skipped counts. `lagFrom` is a consumer's offset, or -1. Each partition may appear only once. */
-export function fetchEndsAndSkipped(
+export function fetchEndOffsetsWithSkipCounts(
   here: ApiContext,
   readers: readonly (TopicPartition & { readonly lagFrom: number })[],
-): Promise<ByPartition<EndAndSkipped>> {
+): Promise<ByPartition<EndOffsetWithSkipCount>> {
   return askLeaders(here, readers, async (connection, led) => {
     const from = new Map(led.map((one) => [clientPartitionKey(one), one.lagFrom]))
     const answer = await connection.request(listOffsets, () => ({
@@ -117,12 +117,15 @@ export function fetchEndsAndSkipped(
 }
 
 /** Fetches the first offset on each leader's local disk. */
-export function localStartsOf(here: ApiContext, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
-  return offsetsAt(here, partitions, EARLIEST_LOCAL)
+export function fetchLocalStartOffsets(
+  here: ApiContext,
+  partitions: readonly TopicPartition[],
+): Promise<ByPartition<number>> {
+  return fetchOffsetsAtTime(here, partitions, EARLIEST_LOCAL)
 }
 
 /** Fetches each partition's first offset with a timestamp at or after `timestampMs`, or -1 if there is none. */
-export function offsetsAt(
+export function fetchOffsetsAtTime(
   here: ApiContext,
   partitions: readonly TopicPartition[],
   timestampMs: number,
@@ -187,7 +190,7 @@ export function retryUntilComplete<T extends { readonly complete: boolean }>(
   return poll(kafka.cluster.env, { delay: PAUSE_MS, timeoutMs: NODE_QUERY_MS_MAX - PAUSE_MS, until }, ask)
 }
 
-export function noLeader({ topic, partition }: TopicPartition): ApiError {
+export function noLeaderError({ topic, partition }: TopicPartition): ApiError {
   return new ApiError(
     'LEADER_NOT_AVAILABLE',
     `${topic}-${partition} has no leader at the moment, or its leader does not respond`,

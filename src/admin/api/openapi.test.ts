@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { openApi } from './openapi.ts'
+import { buildOpenApiDocument } from './openapi.ts'
 import type { Operation } from './operation.ts'
 import { operations } from './operations.ts'
 
@@ -29,7 +29,7 @@ test('no request matches two operations', () => {
 })
 
 test('the description conforms to OpenAPI 3.1', async () => {
-  const document = JSON.parse(JSON.stringify(await openApi(operations))) as {
+  const document = JSON.parse(JSON.stringify(await buildOpenApiDocument(operations))) as {
     readonly openapi: string
     readonly paths: Readonly<Record<string, Readonly<Record<string, Described>>>>
     readonly components: { readonly schemas: Readonly<Record<string, object>> }

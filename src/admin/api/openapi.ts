@@ -29,7 +29,7 @@ const ERROR = {
 } as const
 
 /** Awaits `pause` after each operation, because converting its schemas is slow. */
-export async function openApi(
+export async function buildOpenApiDocument(
   operations: OperationTable,
   pause: () => Promise<void> = () => Promise.resolve(),
 ): Promise<Readonly<Record<string, unknown>>> {
@@ -71,7 +71,7 @@ function described(name: string, operation: Operation, components: Components): 
       : {
           requestBody: {
             required: true,
-            content: { 'application/json': { schema: schemaOf(body, 'input', components) } },
+            content: { 'application/json': { schema: toOpenApiSchema(body, 'input', components) } },
           },
         }),
     responses: {
@@ -86,7 +86,7 @@ function described(name: string, operation: Operation, components: Components): 
 
 function answerOf({ answer, text, summary }: Operation, components: Components): object {
   if (answer !== undefined) {
-    const schema = schemaOf(answer, 'output', components)
+    const schema = toOpenApiSchema(answer, 'output', components)
     return { description: summary, content: { 'application/json': { schema } } }
   }
   if (text === undefined) return { description: 'Done.' }
@@ -95,7 +95,7 @@ function answerOf({ answer, text, summary }: Operation, components: Components):
 
 function parametersOf(query: Operation['query'], components: Components): object[] {
   if (query === undefined) return []
-  const { properties = {}, required = [] } = schemaOf(query, 'input', components)
+  const { properties = {}, required = [] } = toOpenApiSchema(query, 'input', components)
   return Object.entries(properties).map(([name, { description, ...schema }]) => ({
     name,
     in: 'query',
@@ -106,7 +106,7 @@ function parametersOf(query: Operation['query'], components: Components): object
 }
 
 /** Converts a schema to JSON Schema, and moves its named subschemas to `components`. */
-export function schemaOf(
+export function toOpenApiSchema(
   schema: z.ZodMiniType,
   io: 'input' | 'output',
   components: Record<string, JsonSchema>,

@@ -7,7 +7,12 @@ import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
-import { type DecodedPart, type DecodedParts, RecordDecoder, schemaIdText } from '../../schemas/records/decoder.ts'
+import {
+  type DecodedKeyOrValue,
+  type DecodedKeyAndValue,
+  RecordDecoder,
+  schemaIdText,
+} from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Requester } from '../../security/authorizer.ts'
@@ -22,7 +27,7 @@ type DecodedFields = Pick<RecordJson, 'keyDecoded' | 'valueDecoded'>
 const LOOKUP_MS_MAX = 2000
 const OVER_LIMIT = 'the response reached its limit on decoding; ask for fewer records'
 
-export class BrowserDecoding {
+export class RecordBrowserDecoder {
   /** Scanned records whose key or value failed to decode, so that filters saw its raw bytes. */
   undecoded = 0
   readonly #here: ApiContext
@@ -76,7 +81,7 @@ export class BrowserDecoding {
     const untilMs = this.#clock.monotonicMs() + SCAN_MS_MAX
     const results = await this.#decoder.decode(this.#topic, records, untilMs)
     let characters = 0
-    const fitting = (part: DecodedPart<RegisteredSchema>): DecodedPart<RegisteredSchema> => {
+    const fitting = (part: DecodedKeyOrValue<RegisteredSchema>): DecodedKeyOrValue<RegisteredSchema> => {
       const length = part.json?.length ?? 0
       if (characters + length > DECODED_CHARACTERS_MAX) {
         return { schemaId: part.schemaId, error: OVER_LIMIT }
@@ -85,7 +90,8 @@ export class BrowserDecoding {
       return part
     }
     return records.map((record, i) => {
-      const { key, value }: DecodedParts<RegisteredSchema> = results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
+      const { key, value }: DecodedKeyAndValue<RegisteredSchema> =
+        results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
       const primitives = decodePrimitiveKeyAndValue(record, this.#formats)
       return {
         ...(primitives.key && { keyDecoded: primitiveJson(primitives.key) }),
@@ -116,7 +122,7 @@ function primitiveJson({ text: _, ...part }: DecodedPrimitive): NonNullable<Reco
   return part
 }
 
-function decodedJson(part: DecodedPart<RegisteredSchema>): NonNullable<RecordJson['valueDecoded']> {
+function decodedJson(part: DecodedKeyOrValue<RegisteredSchema>): NonNullable<RecordJson['valueDecoded']> {
   const { schemaId, schema, ...outcome } = part
   const about = schema && { type: schema.type, subject: schema.subject, version: schema.version }
   return { ...schemaId, ...about, ...outcome }

@@ -33,7 +33,7 @@ const WARNING_MS_MAX = 1000
 const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 
 /** Throws ApiError. */
-export async function encodedRecord(
+export async function encodeProduceRecord(
   here: ApiContext,
   requester: Requester | undefined,
   { topic, body, headers }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },

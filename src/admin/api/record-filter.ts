@@ -1,6 +1,6 @@
 // Which records a query selects: by key, by text, by header and by a JSON field. A record must pass every filter given.
 
-import { type FramedRecord, hasSchemaIdFraming } from '../../schemas/records/decoder.ts'
+import { type UndecodedRecord, hasSchemaIdFraming } from '../../schemas/records/decoder.ts'
 import { ApiError } from '../errors.ts'
 import { conditionOfInputs } from './field-condition.ts'
 import { FieldFilter } from './field-filter.ts'
@@ -19,7 +19,7 @@ export interface FilterQuery {
 }
 
 /** If the key or value was decoded, its bytes are the decoded JSON. */
-export interface FilteredRecord extends FramedRecord {
+export interface FilteredRecord extends UndecodedRecord {
   readonly isKeyDecoded?: boolean
 }
 

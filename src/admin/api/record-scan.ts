@@ -1,7 +1,7 @@
 // Scans partitions of a topic from given offsets until enough records match, the ranges are exhausted, or the request's byte or time
 // budget is used up. The result includes the positions from which the next request continues.
 
-import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'
@@ -9,11 +9,16 @@ import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'
-import { codecIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
+import { codecIdAt, completeBatchSizeAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import type { LogRecord } from '../../records/read.ts'
 import type { ApiContext } from './context.ts'
-import { RECORDS_RESPONSE_BYTES_MAX, BATCH_PARTS_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
+import {
+  RECORDS_RESPONSE_BYTES_MAX,
+  BATCH_RECORDS_AND_HEADERS_MAX,
+  SCAN_BYTES_MAX,
+  SCAN_MS_MAX,
+} from './operations/records.ts'
 import type { FilteredRecord } from './record-filter.ts'
 
 export interface MatchedRecord extends LogRecord {
@@ -230,21 +235,21 @@ class Scan {
   }
 
   async #read(progress: Progress, { bytes, aborted }: FetchedBatches): Promise<boolean> {
-    const filter = new AbortedFilter(aborted)
+    const filter = new AbortedBatchFilter(aborted)
     this.#bytesLeft -= bytes.length
     if (bytes.length > 0 && !this.#request.onRead(bytes.length)) this.#bytesLeft = 0
     let came = false
     for (let at = 0; ;) {
-      const length = wholeBatchBytesAt(bytes, at)
+      const length = completeBatchSizeAt(bytes, at)
       if (length === undefined || progress.position >= progress.to) return came
-      if (this.#headersFound >= BATCH_PARTS_MAX) return came
+      if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) return came
       const compression = codecOf(codecIdAt(bytes, at)) ?? 'none'
       await this.#turns.take(length / STEP_BYTES)
       const { records, next } = recordsFrom(
         bytes.subarray(at, at + length),
         progress.position,
         true,
-        BATCH_PARTS_MAX,
+        BATCH_RECORDS_AND_HEADERS_MAX,
         filter,
       )
       const inRange = records.filter(({ offset }) => offset < progress.to)
@@ -288,7 +293,7 @@ class Scan {
     if (!matches(content)) return
     // Limit the number of headers too, because empty headers use memory without counting towards the byte limits.
     this.#headersFound += record.headers.length
-    if (this.#headersFound >= BATCH_PARTS_MAX) this.#bytesLeft = 0
+    if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) this.#bytesLeft = 0
     const found = { ...record, partition: progress.partition, compression }
     if (!newest) {
       progress.found.push(found)

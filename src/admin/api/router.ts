@@ -13,7 +13,7 @@ import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
 import type { ApiContext } from './context.ts'
 import { chunkedJsonResponse } from './json.ts'
-import { bodyOf, queryOf } from './input.ts'
+import { parseRequestBody, parseRequestQuery } from './input.ts'
 import type { IsAuthorized, Method, Operation, CallerIdentity } from './operation.ts'
 import { operations } from './operations.ts'
 import { pathParams } from './path-params.ts'
@@ -94,8 +94,8 @@ async function answer(
   authorizeOperation(operation, params, caller)
   const input = {
     params,
-    query: queryOf(operation.query, { ...request, query }),
-    body: bodyOf(operation.body, request),
+    query: parseRequestQuery(operation.query, { ...request, query }),
+    body: parseRequestBody(operation.body, request),
   }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
     auditHttpChange(log, caller.requester, { operation, ...input, outcome, answer })

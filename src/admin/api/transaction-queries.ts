@@ -1,7 +1,7 @@
 // Queries coordinators and partition leaders about transactions. An unresponsive node causes missing entries, not an error.
 
 import { throwIfError } from '../../client/client-error.ts'
-import { coversAllCoordinatorPartitions, withLedPartitions } from '../../client/admin/group-list.ts'
+import { coversAllCoordinatorPartitions, withLeadershipCheck } from '../../client/admin/group-list.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
 import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
@@ -46,7 +46,7 @@ export async function listTransactionalIds(
         here,
         nodeId,
         (connection) =>
-          withLedPartitions(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
+          withLeadershipCheck(connection, nodeId, TRANSACTIONS_TOPIC, async () => {
             const request = { stateFilters: [], producerIdFilters: [], ...filter }
             const response = await connection.request(listTransactions, () => request)
             throwIfError(response.errorCode, `transactions of node ${nodeId}`)
@@ -86,20 +86,20 @@ export async function describeTransactionalIds(
   return { found: ids.flatMap((id) => byId.get(id) ?? []), complete: !responded.includes(false) }
 }
 
-export interface StableEnd extends TopicPartition {
+export interface PartitionStableOffsets extends TopicPartition {
   readonly lastStableOffset: number
   readonly highWatermark: number
 }
 
 /** Fetches last stable offsets and high watermarks, keyed by `clientPartitionKey`. Omits partitions whose leader did not respond. */
-export async function fetchStableEnds(
+export async function fetchPartitionStableOffsets(
   here: ApiContext,
   partitions: readonly TopicPartition[],
-): Promise<ByPartition<StableEnd>> {
+): Promise<ByPartition<PartitionStableOffsets>> {
   // Fetch the high watermarks first, so that records appended between the two requests do not look like an open transaction.
   const ends = await fetchHighWatermarks(here, partitions)
   const stable = await fetchLastStableOffsets(here, partitions)
-  const found = new Map<string, StableEnd>()
+  const found = new Map<string, PartitionStableOffsets>()
   for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
     const key = clientPartitionKey({ topic, partition })
     const [end, lastStableOffset] = [ends.get(key), stable.get(key)]
@@ -110,13 +110,13 @@ export async function fetchStableEnds(
   return found
 }
 
-export const isHeldBack = (end: StableEnd): boolean => end.lastStableOffset < end.highWatermark
+export const isBlockedByTransaction = (end: PartitionStableOffsets): boolean => end.lastStableOffset < end.highWatermark
 
 /** Returns the partitions whose last stable offset is furthest behind the high watermark, up to the lookup limit. */
-export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
-  const held = (end: StableEnd): number => end.highWatermark - end.lastStableOffset
+export function mostBlockedPartitions(ends: Iterable<PartitionStableOffsets>): PartitionStableOffsets[] {
+  const held = (end: PartitionStableOffsets): number => end.highWatermark - end.lastStableOffset
   return [...ends]
-    .filter(isHeldBack)
+    .filter(isBlockedByTransaction)
     .toSorted((a, b) => held(b) - held(a))
     .slice(0, BLOCKING_PRODUCER_LOOKUPS_MAX)
 }
@@ -124,7 +124,7 @@ export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
 /** Finds the producer id whose transaction holds back each partition, or null if that transaction has since ended. */
 export function fetchBlockingProducers(
   here: ApiContext,
-  held: readonly StableEnd[],
+  held: readonly PartitionStableOffsets[],
 ): Promise<ByPartition<number | null>> {
   const stableAt = new Map(held.map((one) => [clientPartitionKey(one), one.lastStableOffset]))
   return askLeaders(here, held, async (connection, led) => {

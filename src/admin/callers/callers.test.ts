@@ -6,10 +6,10 @@ import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '../../env/http.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { principalText } from '../../security/principal.ts'
-import { credentialOf, saltPasswordForAllMechanisms } from '../../security/sasl/scram-credential.ts'
-import { PasswordChecks } from '../../broker/login/password-checks.ts'
+import { deriveScramCredential, saltPasswordForAllMechanisms } from '../../security/sasl/scram-credential.ts'
+import { PasswordVerifier } from '../../broker/login/password-checks.ts'
 import { testAuthenticator } from '../testing/test-authenticator.ts'
-import type { Accounts } from './callers.ts'
+import type { UserAccounts } from './callers.ts'
 import { SESSIONS_MAX, SESSIONS_OF_USER_MAX, Sessions } from './sessions.ts'
 import { SESSION_HOURS_MAX } from './auth-methods.ts'
 
@@ -19,13 +19,13 @@ const REFUSAL_MS = 100
 
 function credentialsFor(password: string): UserImage {
   const salted = saltPasswordForAllMechanisms(password, (bytes) => env.random.bytes(bytes))
-  return new Map(salted.map((one) => [one.mechanism, credentialOf(one.mechanism, one.saltedPassword, one)]))
+  return new Map(salted.map((one) => [one.mechanism, deriveScramCredential(one.mechanism, one.saltedPassword, one)]))
 }
 
 const users = new Map<string, UserImage>([['alice', credentialsFor('a:b')]])
-const accounts: Accounts = {
+const accounts: UserAccounts = {
   users: () => users,
-  passwords: new PasswordChecks(env, () => ({ users, decoySeed: undefined })),
+  passwords: new PasswordVerifier(env, () => ({ users, decoySeed: undefined })),
   refusalDelayMs: () => REFUSAL_MS,
 }
 

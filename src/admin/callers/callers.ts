@@ -1,7 +1,7 @@
 // Authenticates HTTP API callers by the node's bearer token, a password, a console session or a client certificate. Anonymous callers
 // are accepted if one of the node's Kafka listeners would accept them without authentication.
 
-import type { KnownUsers, PasswordChecks } from '../../broker/login/password-checks.ts'
+import type { KnownUsers, PasswordVerifier } from '../../broker/login/password-checks.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Env } from '../../env/env.ts'
 import type { HttpRequest } from '../../env/http.ts'
@@ -22,9 +22,9 @@ import {
 import { SESSION_HOURS_MAX, type HttpAuthMethod } from './auth-methods.ts'
 
 /** The users of the cluster, as the node knows them. */
-export interface Accounts {
+export interface UserAccounts {
   readonly users: () => KnownUsers['users']
-  readonly passwords: Pick<PasswordChecks, 'check'>
+  readonly passwords: Pick<PasswordVerifier, 'check'>
   /** The delay before responding to a failed login. */
   readonly refusalDelayMs: () => number
 }
@@ -36,7 +36,7 @@ export interface HttpAuthenticatorOptions {
   /** Maps a certificate to a principal, or to undefined if no rule matches. If absent, certificates do not authenticate. */
   readonly principalOf?: ((certificate: Uint8Array) => Principal | undefined) | undefined
   /** Returns undefined until the node has loaded the cluster metadata. */
-  readonly accounts: () => Accounts | undefined
+  readonly accounts: () => UserAccounts | undefined
   /** Whether a Kafka listener would accept a client from this host without authentication. */
   readonly letsIn: (host: string) => boolean
 }
@@ -132,7 +132,7 @@ export class HttpAuthenticator {
   }
 
   /** Throws ApiError if the node has not loaded the users yet. */
-  #accounts(): Accounts {
+  #accounts(): UserAccounts {
     const accounts = this.#options.accounts()
     if (accounts !== undefined) return accounts
     const others = 'authenticate with the token of http.token.file or a client certificate'

@@ -14,7 +14,7 @@ import { EndOffsets } from './end-offsets.ts'
 import { type ReaderPosition, SkippedOffsets, type SkippedOffsetsOptions } from './skipped-offsets.ts'
 import { declareUncommittedPartitions } from './uncommitted-partitions.ts'
 
-export interface ClusterParts {
+export interface ClusterMetricsOptions {
   readonly nodeId: NodeId
   readonly clock: Clock
   readonly timers: Timers
@@ -26,7 +26,7 @@ export interface ClusterParts {
   readonly partitions: SkippedOffsetsOptions['partitions']
 }
 
-export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): void {
+export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOptions): void {
   const { nodeId, host, controller, groups, share, cluster } = parts
   metrics.read(
     'gauge',
@@ -80,7 +80,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
 /** Yields the position of every group. Consumer groups are assumed to use `read_committed`, because the broker cannot know. */
 function* positionsOf(
   groups: GroupCoordinator,
-  share: ClusterParts['share'],
+  share: ClusterMetricsOptions['share'],
 ): Iterable<ReaderPosition | ScrapeYieldPoint> {
   for (const { committed } of groups.coordinatedGroups()) {
     for (const { topic, partition, entry } of committed) {
@@ -95,7 +95,10 @@ function* positionsOf(
 const OFFSETS_PER_TURN = 2_000
 
 /** Yields the topics for which groups have committed offsets or share state. */
-function* topicsRead(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<string | ScrapeYieldPoint> {
+function* topicsRead(
+  groups: GroupCoordinator,
+  share: ClusterMetricsOptions['share'],
+): Iterable<string | ScrapeYieldPoint> {
   const topics = share.coordinatedTopics()
   let seen = 0
   for (const { committed } of groups.coordinatedGroups()) {

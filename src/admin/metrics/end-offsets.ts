@@ -7,7 +7,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -28,7 +28,7 @@ const ANSWER_MS_MAX = 1_000
 /** The response has one high watermark for each log, or null where the node is not the leader. */
 export const HIGH_WATERMARKS_RPC = defineRpc({
   name: 'HIGH_WATERMARKS',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(json.array(json.logId)),
   response: jsonBody(json.array(json.nullable(json.integer))),
 })

@@ -23,7 +23,7 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
 }
 
 /** Samples the event loop delay until the returned function is called. */
-export function watchLoop(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
+export function monitorEventLoopDelay(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
   const delays = metrics.histogram(
     { name: 'chronik_event_loop_delay_seconds', help: 'Event loop delay, sampled twenty times per second' },
     SECONDS_BUCKETS,

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { mergePages, shardPage } from './shard-metrics.ts'
+import { mergePages, renderShardMetrics } from './shard-metrics.ts'
 
 test('a family appears once, and ACLs filter the series of every shard', async () => {
   const simulation = new Simulation(1)
@@ -14,7 +14,7 @@ test('a family appears once, and ACLs filter the series of every shard', async (
     const metrics = new Metrics()
     const counters = metrics.counters({ name: 'a_total', help: 'A', labels: ['group'] })
     for (const group of [hidden, 'open']) counters.of(group).add(index + 5)
-    return shardPage(metrics, index, timers)
+    return renderShardMetrics(metrics, index, timers)
   })
   const pieces = mergePages(await simulation.settle(Promise.all(pages)), (_, value) => value !== hidden)
   assert.equal(

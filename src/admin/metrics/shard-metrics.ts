@@ -6,7 +6,7 @@ import { metricFamilyLines, lineMatchesSeriesFilter, type SeriesFilter } from '.
 import type { Timers } from '../../env/env.ts'
 
 /** Maps a metric family's HELP and TYPE lines to its series, in chunks of complete lines. */
-export type ShardPage = ReadonlyMap<string, readonly string[]>
+export type ShardMetricsPage = ReadonlyMap<string, readonly string[]>
 
 export interface ShardHealth {
   readonly index: number
@@ -19,7 +19,7 @@ export interface ShardMetrics {
   /** The health of all shards. Empty except on the shard that serves HTTP. */
   health(): readonly ShardHealth[]
   /** Never rejects: a shard that does not respond in time is left out. */
-  pagesOfOthers(): Promise<readonly ShardPage[]>
+  pagesOfOthers(): Promise<readonly ShardMetricsPage[]>
 }
 
 const PIECE_CHARACTERS = 8 * 1024
@@ -49,7 +49,7 @@ export function declareShardMetrics(metrics: Metrics, shard: ShardMetrics | unde
 }
 
 /** Labels every series with the shard. Yields to the event loop after each piece. */
-export async function shardPage(metrics: Metrics, index: number, timers: Timers): Promise<ShardPage> {
+export async function renderShardMetrics(metrics: Metrics, index: number, timers: Timers): Promise<ShardMetricsPage> {
   await metrics.refresh()
   const page = new Map<string, string[]>()
   for (const family of metrics.families()) {
@@ -69,7 +69,7 @@ export async function shardPage(metrics: Metrics, index: number, timers: Timers)
   return page
 }
 
-export function* mergePages(pages: readonly ShardPage[], shows?: SeriesFilter): Iterable<string> {
+export function* mergePages(pages: readonly ShardMetricsPage[], shows?: SeriesFilter): Iterable<string> {
   const headers = new Set(pages.flatMap((page) => [...page.keys()]))
   let text = ''
   let seen = 0

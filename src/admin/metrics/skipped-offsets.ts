@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { ScrapeYieldPoint } from '../../base/metrics/registry.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -14,7 +14,7 @@ import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import { Turns } from '../../env/turns.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { countSkipped, skippedTail } from '../../partition/transactions/skipped.ts'
+import { countSkippedOffsets, trailingSkippedOffsets } from '../../partition/transactions/skipped.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 
 export interface ReaderPosition {
@@ -41,7 +41,10 @@ const partitionQuery = json.object({
 })
 
 const partitionCounts = json.object({
-  /** The range of markers and aborted records at the log end (`skippedTail`). It also applies to offsets committed after the count. */
+  /**
+   * The range of markers and aborted records at the log end (`trailingSkippedOffsets`). It also applies to offsets committed after the
+   * count.
+   */
   tail: json.tuple(json.number, json.number),
   logStart: json.number,
   /** Keyed by the consumer's offset. Counted from `logStart` if that is higher. */
@@ -54,7 +57,7 @@ type Counts = json.Infer<typeof partitionCounts>
 /** The response has one entry for each query: null where the partition has no offsets to skip, or is not on the node. */
 export const SKIPPED_OFFSETS_RPC = defineRpc({
   name: 'SKIPPED_OFFSETS',
-  since: Level.TRANSACTIONS,
+  since: FeatureLevel.TRANSACTIONS,
   request: jsonBody(json.array(partitionQuery)),
   response: jsonBody(json.array(json.nullable(partitionCounts))),
 })
@@ -168,13 +171,13 @@ export class SkippedOffsets {
         results.push({ tail: [0, 0], logStart, skipped: {} })
         continue
       }
-      const tail: Counts['tail'] = readCommitted ? skippedTail(partition) : [0, 0]
+      const tail: Counts['tail'] = readCommitted ? trailingSkippedOffsets(partition) : [0, 0]
       const recordsEnd = readCommitted ? tail[0] : partition.log.highWatermark
       const skipped: Record<number, number> = {}
       for (const offset of new Set(query.offsets)) {
         const from = Math.max(offset, logStart)
         if (from >= recordsEnd || readsLeft-- <= 0) continue
-        skipped[offset] = await countSkipped(partition, from, readCommitted)
+        skipped[offset] = await countSkippedOffsets(partition, from, readCommitted)
       }
       results.push({ tail, logStart, skipped })
     }

@@ -1,7 +1,7 @@
 // Asks the nodes for their free disk space and for the sizes of the partitions that they lead.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc, type PeerBuild, type RpcRequestOf, type RpcResponseOf } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -23,7 +23,7 @@ export interface ClusterProbeOptions {
 
 export const DISK_USAGE_RPC = defineRpc({
   name: 'DISK_USAGE',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ logs: json.array(json.logId), disk: json.boolean })),
   response: jsonBody(
     json.object({

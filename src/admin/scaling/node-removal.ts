@@ -3,7 +3,7 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import { type Departure, otherShardsOf } from '../../controller/members/removal.ts'
+import { type LeavingNodes, otherShardsOf } from '../../controller/members/removal.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { machineNameOf } from '../../controller/placement.ts'
@@ -17,7 +17,7 @@ import { previewRemoval, stallReasons, previewWithoutMoves } from './removal-pre
 import { NO_CONTROLLER, type AdminRefusal, isRetriableAdminError, adminRefusal, adminRefusalOf } from './results.ts'
 import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
-export interface ScalingParts {
+export interface ScalingAdminOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly controller: MetadataView
@@ -33,7 +33,7 @@ const ELECTION_POLL_MS = 50
  * Waits up to one election's duration for a controller. Node removal can cause an election, by changing the metadata voters or
  * stopping the leader.
  */
-export function waitForController(parts: ScalingParts): Promise<boolean> {
+export function waitForController(parts: ScalingAdminOptions): Promise<boolean> {
   // Polls are counted instead of time, because an event loop stall also delays the election.
   const policy = { delay: ELECTION_POLL_MS, attemptsMax: ELECTION_MS_MAX / ELECTION_POLL_MS + 1 }
   return poll(parts, policy, () => parts.controller.controllerId !== undefined)
@@ -52,9 +52,9 @@ export function retryAdminOperation<T>(
 }
 
 export class NodeRemoval {
-  readonly #parts: ScalingParts
+  readonly #parts: ScalingAdminOptions
 
-  constructor(parts: ScalingParts) {
+  constructor(parts: ScalingAdminOptions) {
     this.#parts = parts
   }
 
@@ -164,7 +164,7 @@ function departureOf(
   image: MetadataImage,
   nodeId: NodeId,
   { machine = false, mayName = () => true }: RemovalOptions,
-): Departure | AdminRefusal {
+): LeavingNodes | AdminRefusal {
   if (stateOf(image, nodeId) === undefined) return unknownNode(image, nodeId)
   if (!machine) return { nodes: [nodeId], mayName }
   const name = machineNameOf(image, nodeId)

@@ -12,7 +12,7 @@ import {
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
-import { waitForController, NodeRemoval, retryAdminOperation, type ScalingParts } from './node-removal.ts'
+import { waitForController, NodeRemoval, retryAdminOperation, type ScalingAdminOptions } from './node-removal.ts'
 import { NO_CONTROLLER, type AdminRefusal, adminRefusal, redactedAdminRefusal, adminRefusalOf } from './results.ts'
 import type {
   BalanceReport,
@@ -27,10 +27,10 @@ import type {
 } from './scaling-admin.ts'
 
 export class NodeScalingAdmin implements ScalingAdmin {
-  readonly #parts: ScalingParts
+  readonly #parts: ScalingAdminOptions
   readonly #removal: NodeRemoval
 
-  constructor(parts: ScalingParts) {
+  constructor(parts: ScalingAdminOptions) {
     this.#parts = parts
     this.#removal = new NodeRemoval(parts)
   }

@@ -4,7 +4,7 @@ import { asOffset, type NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import type { CatchUp } from '../../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../../replication/catch-up/catch-ups.ts'
 import { ReassignmentTracker, type ReassignmentTrackerOptions } from './reassignment-tracker.ts'
 
 const votersOf = (...ids: number[]) => ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
@@ -15,7 +15,7 @@ test('a move keeps its progress while no leader reports it, until its step chang
   const reassignment = { original: voters, target, step, superseded: [], startedMs: 0 }
   const metadataGroup = { initial: voters, voters, startOffset: asOffset(0), reassignment }
   const learner = { log: METADATA_LOG_ID, leader: 1 as NodeId, nodeId: 4 as NodeId }
-  let reported: CatchUp[] = [{ ...learner, bytesDone: 900, bytesTotal: 1000, bytesPerSecond: 50 }]
+  let reported: LearnerProgress[] = [{ ...learner, bytesDone: 900, bytesTotal: 1000, bytesPerSecond: 50 }]
   const time = new FakeClock()
   const tracker = new ReassignmentTracker({
     env: time,

@@ -18,7 +18,7 @@ import {
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import type { LogHost } from '../../replicated-log/replicated-log.ts'
-import type { CatchUp } from '../../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../../replication/catch-up/catch-ups.ts'
 import type { MoveProgress, ReassignmentProgress, Reassignments } from './scaling-admin.ts'
 
 export interface ReassignmentTrackerOptions {
@@ -51,7 +51,7 @@ interface Mark {
 /** What a group's leader last reported during one step. */
 interface LastReport {
   readonly stepId: number
-  readonly catchUps: readonly CatchUp[]
+  readonly catchUps: readonly LearnerProgress[]
 }
 
 interface Sample {
@@ -119,7 +119,7 @@ export class ReassignmentTracker {
   }
 
   /** Learners are not reported during a voter or leader change, so reuse the last report of the same step. */
-  #rememberedOf(id: LogId, stepId: number | undefined): readonly CatchUp[] {
+  #rememberedOf(id: LogId, stepId: number | undefined): readonly LearnerProgress[] {
     const last = this.#reports.get(id)
     return last !== undefined && last.stepId === stepId ? last.catchUps : []
   }
@@ -135,7 +135,12 @@ export class ReassignmentTracker {
     return bytes
   }
 
-  #progressOf(group: MovingGroup, size: number, catchUps: readonly CatchUp[], isReported: boolean): MoveProgress {
+  #progressOf(
+    group: MovingGroup,
+    size: number,
+    catchUps: readonly LearnerProgress[],
+    isReported: boolean,
+  ): MoveProgress {
     const { topic, partition, membership, reassignment } = group
     const { original, target, step, startedMs } = reassignment
     const adding = nodeIdsOf(votersWithout(target, membership.voters))
@@ -164,7 +169,7 @@ export class ReassignmentTracker {
   }
 
   /** The mean rate since the move was first seen. The leader's recent rate fluctuates, because throttled learners take turns. */
-  #rateOf(id: LogId, bytesCopied: number, learners: readonly CatchUp[]): number {
+  #rateOf(id: LogId, bytesCopied: number, learners: readonly LearnerProgress[]): number {
     if (learners.length === 0) return 0
     const atMs = this.#options.env.clock.monotonicMs()
     const first = getOrInsert(this.#firstSeen, id, () => ({ atMs, bytesCopied }))

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import { type Departure, leaveObstacle, shardObstacle } from '../../controller/members/removal.ts'
+import { type LeavingNodes, whyNodesCannotLeave, whyShardCannotLeave } from '../../controller/members/removal.ts'
 import { logIdOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { machineNameOf } from '../../controller/placement.ts'
@@ -25,12 +25,12 @@ type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
 export const previewWithoutMoves = (obstacles: readonly string[]): Preview => ({ moves: [], bytes: 0, obstacles })
 
 /** Returns an AdminRefusal if the controller could not be reached. That does not mean that the removal is blocked. */
-export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview | AdminRefusal> {
+export async function previewRemoval(parts: Parts, departure: LeavingNodes): Promise<Preview | AdminRefusal> {
   const { controller, probe } = parts
   const check = await controller.changeMember({ kind: 'leave', nodeId: departure.nodes[0]!, validateOnly: true })
   const { image } = controller
   // Check locally too, because the controller validates only one node at a time and its errors do not name the topics.
-  const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
+  const obstacle = whyNodesCannotLeave(image, departure, controller.brokerConfigs())
   if (obstacle !== undefined) return previewWithoutMoves([obstacle])
   if (check.errorCode !== ErrorCode.NONE) {
     const refusal = adminRefusalOf(check)
@@ -52,12 +52,12 @@ export async function previewRemoval(parts: Parts, departure: Departure): Promis
 }
 
 /** Explains why leaving nodes have not been removed, although no move is running. */
-export function stallReasons(parts: Parts, departure: Departure): string[] {
-  const shards = shardObstacle(parts.controller.image, departure.nodes)
+export function stallReasons(parts: Parts, departure: LeavingNodes): string[] {
+  const shards = whyShardCannotLeave(parts.controller.image, departure.nodes)
   return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
 }
 
-function planOf({ controller, probe }: Parts, { nodes }: Departure): EvacuationPlan {
+function planOf({ controller, probe }: Parts, { nodes }: LeavingNodes): EvacuationPlan {
   return planEvacuation(controller.image, nodes, (id) => probe.isUp(id), controller.brokerConfigs())
 }
 
@@ -86,7 +86,7 @@ const REMEDIES: Readonly<Record<EvacuationRefusal['kind'], string>> = {
 }
 
 /** One sentence for each kind of refusal. */
-function obstaclesOf({ refusals }: EvacuationPlan, { mayName }: Departure): string[] {
+function obstaclesOf({ refusals }: EvacuationPlan, { mayName }: LeavingNodes): string[] {
   return [...Map.groupBy(refusals, ({ kind }) => kind)].map(([kind, alike]) => {
     const named = alike.find(({ topic }) => mayName(topic))
     const subject = named === undefined ? 'A partition' : `Partition ${named.topic}-${named.partition}`

@@ -11,12 +11,12 @@ import type {
   MetadataCopy,
   NodeView,
   PartitionView,
-  SuspectsView,
+  DamagedReplicaCounts,
   TierView,
   TopicView,
-  TransferDone,
+  LeaderTransferResult,
   TransferRequest,
-  UpgradeDone,
+  FeatureUpgradeResult,
 } from '../cluster-admin.ts'
 import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
 
@@ -24,7 +24,7 @@ export class FakeCluster implements ClusterAdmin {
   readonly asked: string[] = []
   /** The error that the next mutating call returns. */
   failure: AdminError | undefined
-  suspects: SuspectsView | undefined
+  suspects: DamagedReplicaCounts | undefined
   metadataOffset = 5
   level: FeatureLevelView = { inForce: 1, known: 2 }
   /** By `<topic>-<partition>`. */
@@ -86,7 +86,7 @@ export class FakeCluster implements ClusterAdmin {
     return this.partitionsOf(topic).slice(from)
   }
 
-  transferLeader({ topic, partition, to = 2 }: TransferRequest): Promise<AdminResult<TransferDone>> {
+  transferLeader({ topic, partition, to = 2 }: TransferRequest): Promise<AdminResult<LeaderTransferResult>> {
     this.asked.push(`transfer ${topic}-${partition} to ${to}`)
     return this.#answer(() => {
       const partitions = this.#topics.get(topic) ?? []
@@ -108,7 +108,7 @@ export class FakeCluster implements ClusterAdmin {
     return this.#answer(() => this.#setDraining(nodeId, false))
   }
 
-  upgrade({ dryRun }: { readonly dryRun: boolean }): Promise<AdminResult<UpgradeDone>> {
+  upgrade({ dryRun }: { readonly dryRun: boolean }): Promise<AdminResult<FeatureUpgradeResult>> {
     this.asked.push(dryRun ? 'could it upgrade' : 'upgrade')
     return this.#answer(() => {
       const before = this.level.inForce

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { Limiter } from '../../env/limiter.ts'
 import { NodeTimers } from '../../env/node/node-clock.ts'
-import type { ApiContext, KafkaAccess } from '../api/context.ts'
+import type { ApiContext, LocalKafkaClient } from '../api/context.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
-import type { ClusterWatch } from '../watch/cluster-watch.ts'
+import type { ClusterMonitor } from '../watch/cluster-watch.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 
 export function testApiContext(
@@ -25,10 +25,10 @@ export function testApiContext(
     },
     timers: new NodeTimers(),
     cleaner,
-    get kafka(): KafkaAccess {
+    get kafka(): LocalKafkaClient {
       return assert.fail('the test asks for something that takes a Kafka client')
     },
-    get watch(): ClusterWatch {
+    get watch(): ClusterMonitor {
       return assert.fail('the test asks for something that takes other nodes')
     },
     get feed(): ClusterEventStream {

@@ -5,14 +5,14 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { MetadataChange, TopicImage } from '../../controller/metadata/metadata-image.ts'
 import type { Logger } from '../../env/env.ts'
 
-export interface ChangesOptions {
+export interface MetadataChangeLogOptions {
   readonly log: Logger
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'controllerId' | 'onChange'>
 }
 
 /** Logs changes until the returned function is called. */
-export function logMetadataChanges({ log, nodeId, controller }: ChangesOptions): () => void {
+export function logMetadataChanges({ log, nodeId, controller }: MetadataChangeLogOptions): () => void {
   return controller.onChange((change) => {
     if (controller.controllerId === nodeId) logMetadataChange(log, change)
   })

@@ -13,7 +13,7 @@ export type Events = OperationResponse<(typeof watchOperations)['events']>
 export type Event = Events['events'][number]
 
 /** Serves this node's own statistics and events. */
-export class NodeWatch {
+export class NodeMonitor {
   readonly #stats: StatsHistory
   readonly #events: EventLog
 
@@ -35,10 +35,10 @@ export class NodeWatch {
   }
 }
 
-export interface ClusterWatchOptions {
+export interface ClusterMonitorOptions {
   readonly nodeId: number
   readonly clock: Clock
-  readonly own: NodeWatch
+  readonly own: NodeMonitor
   readonly nodes: () => readonly { readonly nodeId: number; readonly up: boolean }[]
   /** Resolves with undefined if the node does not respond in time. */
   readonly ask: <Q extends WatchQuery>(nodeId: number, question: Q) => Promise<WatchResponses[Q['kind']] | undefined>
@@ -47,11 +47,11 @@ export interface ClusterWatchOptions {
 /** How long statistics are cached, so that concurrent callers share one query. */
 const FRESH_MS = 500
 
-export class ClusterWatch {
-  readonly #options: ClusterWatchOptions
+export class ClusterMonitor {
+  readonly #options: ClusterMonitorOptions
   #stats: { readonly atMs: number; readonly nodes: Promise<StatsOfNodes> } | undefined
 
-  constructor(options: ClusterWatchOptions) {
+  constructor(options: ClusterMonitorOptions) {
     this.#options = options
   }
 

@@ -4,12 +4,12 @@
 import { stackOfError } from '../../base/error-text.ts'
 import type { Logger, Timer, Timers } from '../../env/env.ts'
 import { ApiError } from '../errors.ts'
-import type { ClusterWatch, Event } from './cluster-watch.ts'
+import type { ClusterMonitor, Event } from './cluster-watch.ts'
 
 export interface ClusterEventStreamOptions {
   readonly timers: Timers
   readonly log: Logger
-  readonly watch: Pick<ClusterWatch, 'stats' | 'events'>
+  readonly watch: Pick<ClusterMonitor, 'stats' | 'events'>
   /** The state of the cluster, as JSON. */
   readonly cluster: () => Promise<string>
 }

@@ -2,7 +2,7 @@
 
 import { computeClusterStatus } from '../cluster-status.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { ClusterWatch, NodeWatch } from './cluster-watch.ts'
+import { ClusterMonitor, NodeMonitor } from './cluster-watch.ts'
 import type { EventLog } from './event-log.ts'
 import { ClusterEventStream } from './feed.ts'
 import { StatsHistory } from './node-stats.ts'
@@ -27,7 +27,7 @@ export interface NodeMonitoringOptions {
 const ANSWER_MS_MAX = 700
 
 export class NodeMonitoring {
-  readonly watch: ClusterWatch
+  readonly watch: ClusterMonitor
   readonly feed: ClusterEventStream
   readonly #ends: readonly (() => void)[]
 
@@ -39,9 +39,9 @@ export class NodeMonitoring {
       size: await disk.sizeBytes(dataDir),
     }))
     const stats = new StatsHistory({ nodeId, metrics, clock, timers, space })
-    const own = new NodeWatch(stats, events)
+    const own = new NodeMonitor(stats, events)
     WATCH_RPC.serve(calls, (question) => own.answer(question))
-    this.watch = new ClusterWatch({
+    this.watch = new ClusterMonitor({
       nodeId,
       clock,
       own,

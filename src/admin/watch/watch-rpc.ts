@@ -1,6 +1,6 @@
 // The RPC by which a node asks another for its statistics or its events.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody, jsonBodyFor } from '../../peers/rpc-bodies.ts'
 import { json } from '../../protocol/json.ts'
@@ -61,7 +61,7 @@ export type WatchResponses = json.ObjectOf<typeof ANSWERS>
 
 export const WATCH_RPC = defineRpc({
   name: 'WATCH',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(question),
   response: jsonBodyFor<WatchResponses[keyof WatchResponses], WatchQuery>(({ kind }) => ANSWERS[kind]),
 })

@@ -8,24 +8,31 @@ import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
-import { ChainWriter, type ChainWriterOptions } from '../chain-writer.ts'
-import { ChunkDraft, type ClusterStateUpdate, type FetchedPiece } from '../chunk-draft.ts'
+import { ChunkChainWriter, type ChunkChainWriterOptions } from '../chain-writer.ts'
+import { ChunkDraft, type ClusterStateUpdate, type FetchedRecordRange } from '../chunk-draft.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 export const FOLDER = 'backups/test/01767225600000-000000000000/'
 
-export const persist = (action: () => Promise<void>): Promise<void> => action()
+export const runWithoutRetry = (action: () => Promise<void>): Promise<void> => action()
 
 export function writerEnv(seed = 1): Env {
   return new Simulation(seed).host('backup').boot()
 }
 
-export function openWriter(store: ObjectStore, options: Partial<ChainWriterOptions> = {}): Promise<ChainWriter> {
-  return ChainWriter.open({ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv(), ...options })
+export function openWriter(
+  store: ObjectStore,
+  options: Partial<ChunkChainWriterOptions> = {},
+): Promise<ChunkChainWriter> {
+  return ChunkChainWriter.open({ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv(), ...options })
 }
 
 /** One record for each offset. */
-export function pieceOf(from: number, to: number, { partition = 0, missed = 0, logStart = 0 } = {}): FetchedPiece {
+export function testRecordRange(
+  from: number,
+  to: number,
+  { partition = 0, missed = 0, logStart = 0 } = {},
+): FetchedRecordRange {
   const records = Array.from({ length: to - from }, (_, i) => ({
     key: null,
     value: new TextEncoder().encode(`record ${from + i}`),
@@ -47,21 +54,21 @@ export function pieceOf(from: number, to: number, { partition = 0, missed = 0, l
 }
 
 export async function writeChunk(
-  writer: ChainWriter,
-  pieces: readonly FetchedPiece[],
+  writer: ChunkChainWriter,
+  pieces: readonly FetchedRecordRange[],
   { parts = {}, upToMs = 1 }: { readonly parts?: ClusterStateUpdate; readonly upToMs?: number } = {},
 ): Promise<void> {
   const draft = new ChunkDraft()
   for (const piece of pieces) draft.take(piece)
   const state = writer.state.metadata === null ? emptyState() : {}
-  await writer.write(draft, { ...state, ...parts }, { upToMs, persist })
+  await writer.write(draft, { ...state, ...parts }, { upToMs, persist: runWithoutRetry })
 }
 
 function emptyState(): ClusterStateUpdate {
   return { metadata: encodeMetadataSnapshot(EMPTY_METADATA), offsets: new Uint8Array(0) }
 }
 
-export async function collected<T>(items: AsyncIterable<T>): Promise<T[]> {
+export async function collectAsync<T>(items: AsyncIterable<T>): Promise<T[]> {
   const all: T[] = []
   for await (const item of items) all.push(item)
   return all

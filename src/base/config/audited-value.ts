@@ -9,7 +9,7 @@ import { topicConfigs } from './topic-configs.ts'
 const TABLES: readonly ConfigTable[] = [topicConfigs, groupConfigs, allBrokerConfigs]
 
 /** Hides passwords and unknown configs, which may also be secrets, such as `listener.name.x.ssl.key.password`. */
-export function auditedConfigValue(name: string, value: string): string {
+export function configValueForAuditLog(name: string, value: string): string {
   const definition = TABLES.find((table) => Object.hasOwn(table, name))?.[name]
   return definition === undefined || definition.type === 'password' ? REDACTED : redactedConfigValue(value)
 }

@@ -15,7 +15,7 @@ import {
   resolveTopicConfigs,
 } from './resolve.ts'
 import { topicConfigs } from './topic-configs.ts'
-import { refuseDynamicBrokerConfig, validateBrokerConfigs, validateTopicConfigs } from './validate.ts'
+import { dynamicBrokerConfigProblem, validateBrokerConfigs, validateTopicConfigs } from './validate.ts'
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries))
 
@@ -133,7 +133,7 @@ test('unknown names are rejected, including inherited object properties', () => 
   assert.match(validateTopicConfigs([['retention.ms', null]]) ?? '', /Null value/)
   assert.match(validateBrokerConfigs([['retention.ms', '1']]) ?? '', /Unknown broker config name/)
   assert.match(validateBrokerConfigs([['num.io.threads', '8']]) ?? '', /io\.threads .*event loop/)
-  assert.match(refuseDynamicBrokerConfig('num.io.threads', true) ?? '', /io\.threads .*event loop/)
+  assert.match(dynamicBrokerConfigProblem('num.io.threads', true) ?? '', /io\.threads .*event loop/)
 })
 
 test('a topic override takes precedence over broker synonyms, and a finer time unit over a coarser one', () => {
@@ -184,8 +184,8 @@ test('broker configs: typed values, read-only ones are marked', () => {
       ['log.retention.ms', false],
     ]),
   )
-  assert.match(refuseDynamicBrokerConfig('num.partitions', true) ?? '', /while the broker runs/)
-  assert.equal(refuseDynamicBrokerConfig('log.retention.ms', true), undefined)
+  assert.match(dynamicBrokerConfigProblem('num.partitions', true) ?? '', /while the broker runs/)
+  assert.equal(dynamicBrokerConfigProblem('log.retention.ms', true), undefined)
 })
 
 test("a topic's described configs are valid in Kafka, unless one was set to a Chronik-only value", () => {

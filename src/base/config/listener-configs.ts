@@ -40,11 +40,11 @@ export function staticConfigDefinition(name: string): AnyConfigDefinition | unde
 
 /** Returns the listener's override, else the broker-wide value, else undefined. */
 export function listenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
-  return ownListenerConfigText(texts, listener, config) ?? texts.get(config)
+  return listenerOverrideText(texts, listener, config) ?? texts.get(config)
 }
 
 /** Returns the listener's own override, without falling back to the broker-wide value. */
-export function ownListenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
+export function listenerOverrideText(texts: ConfigTexts, listener: string, config: string): string | undefined {
   return texts.get(`${PREFIX}${listener.toLowerCase()}.${config}`)
 }
 
@@ -73,7 +73,7 @@ function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): 
   const overrides: Overrides = {}
   const prefix = mechanism === undefined ? '' : `${mechanism.toLowerCase()}.`
   for (const [config, definition] of Object.entries(saslConfigs as ConfigTable)) {
-    const text = ownListenerConfigText(texts, listener, prefix + config)
+    const text = listenerOverrideText(texts, listener, prefix + config)
     if (text === undefined) continue
     const parsed = parseConfig(config, definition, text, { honoured: false })
     assert(parsed.ok, () => `${config} of listener ${listener} was not validated`)
@@ -82,7 +82,7 @@ function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): 
   // A listener with its own JWKS URL does not inherit the token file, which would leak the token to another identity provider.
   const hasOwnUrl = Object.hasOwn(overrides, JWKS_URL_CONFIG)
   const tokenFile = JWKS_ACCESS_CONFIGS.tokenFile
-  if (hasOwnUrl && ownListenerConfigText(texts, listener, tokenFile) === undefined) {
+  if (hasOwnUrl && listenerOverrideText(texts, listener, tokenFile) === undefined) {
     overrides[tokenFile] ??= ''
   }
   return overrides

@@ -12,7 +12,7 @@ export type ObjectStoreAddress =
   | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string }
 
 /** Returns undefined for an invalid object store URL. The returned `prefix` is empty or ends with a slash. */
-export function parseObjectStore(address: string): ObjectStoreAddress | undefined {
+export function parseObjectStoreUrl(address: string): ObjectStoreAddress | undefined {
   const path = /^file:\/\/(\/[^%?#]*[^/%?#])\/?$/.exec(address)?.[1]
   if (path !== undefined) return { kind: 'directory', path }
   const [, bucket, prefix = ''] = /^s3:\/\/([\w.-]{3,255})(?:\/(.*?)\/?)?$/.exec(address) ?? []
@@ -41,7 +41,7 @@ export const objectStoreConfigs = {
       'name a directory below the mount point, so that nothing is written while the file system is not mounted. An empty ' +
       'value means that the cluster has no object store.',
     refuse: (address) =>
-      address === '' || parseObjectStore(address) !== undefined
+      address === '' || parseObjectStoreUrl(address) !== undefined
         ? undefined
         : 'give s3://bucket/prefix or file:///path; a prefix may contain letters, digits and _ = - .',
   }),
@@ -175,7 +175,7 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
   }
   const names = Object.keys(objectStoreConfigs) as Name[]
   const address = texts.get('chronik.object.store')?.trim() ?? ''
-  if (parseObjectStore(address)?.kind !== 's3') {
+  if (parseObjectStoreUrl(address)?.kind !== 's3') {
     const idle = names.find((name) => name.startsWith('chronik.s3.') && isSet(name))
     return idle && `${idle} has no effect without chronik.object.store=s3://…`
   }

@@ -5,7 +5,9 @@ import { REDACTED, redactedConfigValue } from '../redaction.ts'
 import { parseAmountInConfigUnit } from './amount.ts'
 import { type AnyConfigDefinition, type ConfigValue, LONG_MAX } from './definition.ts'
 
-export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
+export type ConfigParseResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly message: string }
 
 /**
  * Parses and validates a value. With `honoured` (the default), it also rejects values that are valid in Kafka but unsupported here.
@@ -16,7 +18,7 @@ export function parseConfig(
   definition: AnyConfigDefinition,
   text: string,
   options: { readonly honoured: boolean } = { honoured: true },
-): Parsed<ConfigValue> {
+): ConfigParseResult<ConfigValue> {
   const parsed = parseValue(definition, text.trim())
   const shown = (): string => (definition.type === 'password' ? REDACTED : redactedConfigValue(text))
   if (!parsed.ok) return invalid(name, shown(), parsed.message ?? wholeNumberHint(name, definition, text))
@@ -63,7 +65,7 @@ function parseValue(definition: AnyConfigDefinition, text: string): Attempt {
   }
 }
 
-function parseBoolean(text: string): Parsed<boolean> {
+function parseBoolean(text: string): ConfigParseResult<boolean> {
   const lower = text.toLowerCase()
   if (lower === 'true') return { ok: true, value: true }
   if (lower === 'false') return { ok: true, value: false }
@@ -82,7 +84,7 @@ export function compareLongs(a: string, b: string): number {
   return Math.sign(Number(BigInt(a.trim()) - BigInt(b.trim())))
 }
 
-function parseDouble(text: string): Parsed<number> {
+function parseDouble(text: string): ConfigParseResult<number> {
   const value = /^[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?$/.test(text) ? Number(text) : NaN
   return Number.isFinite(value) ? { ok: true, value } : { ok: false, message: 'Not a number' }
 }

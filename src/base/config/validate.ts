@@ -51,7 +51,7 @@ export function validateBrokerConfigs(
 }
 
 /** Returns an error message if the config cannot be updated dynamically. `forAll` is true for a cluster-wide update. */
-export function refuseDynamicBrokerConfig(name: string, forAll: boolean): string | undefined {
+export function dynamicBrokerConfigProblem(name: string, forAll: boolean): string | undefined {
   const definition = configDefinitionOf(allBrokerConfigs, name)
   if (definition === undefined && staticConfigDefinition(name) === undefined) {
     return unknownName('broker', name)

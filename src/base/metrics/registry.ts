@@ -50,7 +50,7 @@ export class Counter {
 }
 
 /** One counter or histogram per combination of label values. Hot paths should cache the instrument instead of looking it up each time. */
-export class LabelledInstruments<Instrument> {
+export class LabelledMetric<Instrument> {
   readonly #make: () => Instrument
   readonly #byLabels = new Map<string, { labels: readonly string[]; instrument: Instrument }>()
 
@@ -106,8 +106,8 @@ export class Metrics {
     return counter
   }
 
-  counters(definition: LabelledMetricDefinition): LabelledInstruments<Counter> {
-    const counters = new LabelledInstruments(() => new Counter())
+  counters(definition: LabelledMetricDefinition): LabelledMetric<Counter> {
+    const counters = new LabelledMetric(() => new Counter())
     this.readEach('counter', definition, function* () {
       for (const { labels, instrument } of counters.all()) {
         yield { labels, value: instrument.value }
@@ -120,8 +120,8 @@ export class Metrics {
     return this.histograms({ ...definition, labels: NONE }, buckets).of()
   }
 
-  histograms(definition: LabelledMetricDefinition, buckets: HistogramBuckets): LabelledInstruments<Histogram> {
-    const histograms = new LabelledInstruments(() => new Histogram(buckets))
+  histograms(definition: LabelledMetricDefinition, buckets: HistogramBuckets): LabelledMetric<Histogram> {
+    const histograms = new LabelledMetric(() => new Histogram(buckets))
     this.#declare({
       ...definition,
       type: 'histogram',

@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { serveApi } from '../dispatcher.ts'
+import { defineServedApi } from '../dispatcher.ts'
 import { ConsumerGroupDescribeHandler, ConsumerGroupHeartbeatHandler } from '../handlers/consumer-groups.ts'
 import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'
 import type { Services } from '../services.ts'
@@ -11,13 +11,13 @@ const { read, write, describe } = AclOperation
 
 export function consumerGroupApis(services: Services) {
   return {
-    TxnOffsetCommit: serveApi(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
+    TxnOffsetCommit: defineServedApi(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
       each: { transactionalId: [write], group: [read], topic: [read] },
     }),
-    ConsumerGroupHeartbeat: serveApi(APIS.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatHandler(services), {
+    ConsumerGroupHeartbeat: defineServedApi(APIS.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatHandler(services), {
       each: { group: [read], topic: [describe] },
     }),
-    ConsumerGroupDescribe: serveApi(APIS.ConsumerGroupDescribe, new ConsumerGroupDescribeHandler(services), {
+    ConsumerGroupDescribe: defineServedApi(APIS.ConsumerGroupDescribe, new ConsumerGroupDescribeHandler(services), {
       each: { group: [describe], topic: [describe] },
     }),
   }

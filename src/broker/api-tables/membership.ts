@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { serveApi } from '../dispatcher.ts'
+import { defineServedApi } from '../dispatcher.ts'
 import { AlterPartitionReassignmentsHandler } from '../handlers/membership/alter-partition-reassignments.ts'
 import { AlterReplicaLogDirsHandler } from '../handlers/membership/alter-replica-log-dirs.ts'
 import { ListPartitionReassignmentsHandler } from '../handlers/membership/list-partition-reassignments.ts'
@@ -13,19 +13,19 @@ import type { Services } from '../services.ts'
 export function membershipApis(services: Services) {
   const alter = { request: AclOperation.alter }
   return {
-    AlterReplicaLogDirs: serveApi(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
-    AlterPartitionReassignments: serveApi(
+    AlterReplicaLogDirs: defineServedApi(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
+    AlterPartitionReassignments: defineServedApi(
       APIS.AlterPartitionReassignments,
       new AlterPartitionReassignmentsHandler(services),
       alter,
     ),
-    ListPartitionReassignments: serveApi(
+    ListPartitionReassignments: defineServedApi(
       APIS.ListPartitionReassignments,
       new ListPartitionReassignmentsHandler(services),
       { request: AclOperation.describe },
     ),
-    UnregisterBroker: serveApi(APIS.UnregisterBroker, new UnregisterBrokerHandler(services), alter),
-    AddRaftVoter: serveApi(APIS.AddRaftVoter, new RaftVoterHandler(services, 'add'), alter),
-    RemoveRaftVoter: serveApi(APIS.RemoveRaftVoter, new RaftVoterHandler(services, 'remove'), alter),
+    UnregisterBroker: defineServedApi(APIS.UnregisterBroker, new UnregisterBrokerHandler(services), alter),
+    AddRaftVoter: defineServedApi(APIS.AddRaftVoter, new RaftVoterHandler(services, 'add'), alter),
+    RemoveRaftVoter: defineServedApi(APIS.RemoveRaftVoter, new RaftVoterHandler(services, 'remove'), alter),
   }
 }

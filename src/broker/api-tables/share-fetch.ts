@@ -2,14 +2,14 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { serveApi } from '../dispatcher.ts'
+import { defineServedApi } from '../dispatcher.ts'
 import { ShareAcknowledgeHandler, ShareFetchHandler } from '../handlers/share-fetch.ts'
 import type { Services } from '../services.ts'
 
 export function shareFetchApis(services: Services) {
   const needs = { each: { group: [AclOperation.read], topic: [AclOperation.read] } }
   return {
-    ShareFetch: serveApi(APIS.ShareFetch, new ShareFetchHandler(services), needs),
-    ShareAcknowledge: serveApi(APIS.ShareAcknowledge, new ShareAcknowledgeHandler(services), needs),
+    ShareFetch: defineServedApi(APIS.ShareFetch, new ShareFetchHandler(services), needs),
+    ShareAcknowledge: defineServedApi(APIS.ShareAcknowledge, new ShareAcknowledgeHandler(services), needs),
   }
 }

@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { serveApi } from '../dispatcher.ts'
+import { defineServedApi } from '../dispatcher.ts'
 import { AlterShareGroupOffsetsHandler } from '../handlers/share-groups/alter-offsets.ts'
 import { DeleteShareGroupOffsetsHandler } from '../handlers/share-groups/delete-offsets.ts'
 import { ShareGroupDescribeHandler } from '../handlers/share-groups/describe.ts'
@@ -14,22 +14,24 @@ const { read, describe, delete: remove } = AclOperation
 
 export function shareGroupApis(services: Services) {
   return {
-    ShareGroupHeartbeat: serveApi(APIS.ShareGroupHeartbeat, new ShareGroupHeartbeatHandler(services), {
+    ShareGroupHeartbeat: defineServedApi(APIS.ShareGroupHeartbeat, new ShareGroupHeartbeatHandler(services), {
       each: { group: [read], topic: [describe] },
     }),
-    ShareGroupDescribe: serveApi(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
+    ShareGroupDescribe: defineServedApi(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
       each: { group: [describe] },
     }),
-    DescribeShareGroupOffsets: serveApi(
+    DescribeShareGroupOffsets: defineServedApi(
       APIS.DescribeShareGroupOffsets,
       new DescribeShareGroupOffsetsHandler(services),
       { each: { group: [describe], topic: [describe] } },
     ),
-    AlterShareGroupOffsets: serveApi(APIS.AlterShareGroupOffsets, new AlterShareGroupOffsetsHandler(services), {
+    AlterShareGroupOffsets: defineServedApi(APIS.AlterShareGroupOffsets, new AlterShareGroupOffsetsHandler(services), {
       each: { group: [read], topic: [read] },
     }),
-    DeleteShareGroupOffsets: serveApi(APIS.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsHandler(services), {
-      each: { group: [remove], topic: [read] },
-    }),
+    DeleteShareGroupOffsets: defineServedApi(
+      APIS.DeleteShareGroupOffsets,
+      new DeleteShareGroupOffsetsHandler(services),
+      { each: { group: [remove], topic: [read] } },
+    ),
   }
 }

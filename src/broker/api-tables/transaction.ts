@@ -2,7 +2,7 @@
 
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { serveApi } from '../dispatcher.ts'
+import { defineServedApi } from '../dispatcher.ts'
 import { AddOffsetsToTxnHandler } from '../handlers/transactions/add-offsets-to-txn.ts'
 import { AddPartitionsToTxnHandler } from '../handlers/transactions/add-partitions-to-txn.ts'
 import { DescribeTransactionsHandler } from '../handlers/transactions/describe-transactions.ts'
@@ -15,20 +15,20 @@ const { read, write, describe, alter, clusterAction } = AclOperation
 
 export function transactionApis(services: Services) {
   return {
-    AddPartitionsToTxn: serveApi(APIS.AddPartitionsToTxn, new AddPartitionsToTxnHandler(services), {
+    AddPartitionsToTxn: defineServedApi(APIS.AddPartitionsToTxn, new AddPartitionsToTxnHandler(services), {
       each: { transactionalId: [write], topic: [write], cluster: [clusterAction] },
     }),
-    AddOffsetsToTxn: serveApi(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
+    AddOffsetsToTxn: defineServedApi(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
       each: { transactionalId: [write], group: [read] },
     }),
-    EndTxn: serveApi(APIS.EndTxn, new EndTxnHandler(services), { each: { transactionalId: [write] } }),
-    WriteTxnMarkers: serveApi(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
+    EndTxn: defineServedApi(APIS.EndTxn, new EndTxnHandler(services), { each: { transactionalId: [write] } }),
+    WriteTxnMarkers: defineServedApi(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
       each: { cluster: [alter, clusterAction] },
     }),
-    DescribeTransactions: serveApi(APIS.DescribeTransactions, new DescribeTransactionsHandler(services), {
+    DescribeTransactions: defineServedApi(APIS.DescribeTransactions, new DescribeTransactionsHandler(services), {
       each: { transactionalId: [describe], topic: [describe] },
     }),
-    ListTransactions: serveApi(APIS.ListTransactions, new ListTransactionsHandler(services), {
+    ListTransactions: defineServedApi(APIS.ListTransactions, new ListTransactionsHandler(services), {
       each: { transactionalId: [describe] },
     }),
   }

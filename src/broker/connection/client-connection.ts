@@ -6,7 +6,7 @@
 // backpressure. When the client closes, its queued acks=0 requests still start (closed-backlog.ts).
 
 import { ProtocolError } from '../../protocol/errors.ts'
-import { type ConnectionReply, NO_ANSWER, type DispatchResult } from '../dispatcher.ts'
+import { type ConnectionReply, EMPTY_CONNECTION_REPLY, type DispatchResult } from '../dispatcher.ts'
 import type { ConnectionMute } from '../quotas/mute.ts'
 import { Backpressure } from './backpressure.ts'
 import { ClientSession } from './client-session.ts'
@@ -16,7 +16,7 @@ import { MisroutedClient } from './misrouted-client.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 import type { RequestBudget } from './request-budget.ts'
 import { RequestQueue } from './request-queue.ts'
-import { type InFlight, ResponseQueue } from './response-queue.ts'
+import { type QueuedResponse, ResponseQueue } from './response-queue.ts'
 
 /** The delay before closing the connection. A client that gets the error and the disconnect together misses the error, and retries. */
 const FAILED_AUTHENTICATION_DELAY_MS = 500
@@ -40,7 +40,7 @@ export class ClientConnection {
   /** Whether new requests may start. `finishing`: none may, and the connection closes once the in-flight ones have completed. */
   #intake: 'stopped' | 'serving' | 'finishing' = 'stopped'
   /** The request that must be accepted before the next one can start. */
-  #unaccepted: InFlight | undefined
+  #unaccepted: QueuedResponse | undefined
   #isPumping = false
   /** Set while the socket is closed and acks=0 requests are still queued. */
   #releaseBacklog: (() => void) | undefined
@@ -198,7 +198,7 @@ export class ClientConnection {
     else if (!started.accepted) this.#unaccepted = request
   }
 
-  #complete(request: InFlight, answer: ConnectionReply): void {
+  #complete(request: QueuedResponse, answer: ConnectionReply): void {
     if (this.#state === 'closed' || request.answer !== undefined) return
     if (request === this.#unaccepted) this.#unaccepted = undefined
     // The connection will close after the earlier responses are written, so start no later requests.
@@ -245,7 +245,7 @@ export class ClientConnection {
     this.#requests.retain(backlog)
     // Abandon in-flight requests, so that a long poll cannot delay the queued acks=0 requests. Produce requests stay, to keep record order.
     const abandoned = this.#responses.requests.filter(({ isProduce }) => !isProduce)
-    for (const request of abandoned) this.#complete(request, NO_ANSWER)
+    for (const request of abandoned) this.#complete(request, EMPTY_CONNECTION_REPLY)
     this.#pump()
   }
 

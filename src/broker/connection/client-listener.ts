@@ -7,13 +7,13 @@ import type { QuietLog } from '../../env/quiet-log.ts'
 import { failedLoginFields } from '../../security/audit.ts'
 import { ANONYMOUS, type Principal } from '../../security/principal.ts'
 import { ClientConnection } from './client-connection.ts'
-import { ClosedBacklog } from './closed-backlog.ts'
+import { ClosedConnectionBacklog } from './closed-backlog.ts'
 import type { ConnectionLimits } from './connection-options.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { ListenerEncryption } from '../listener-encryption.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
-import type { ConnectionRates } from '../quotas/connection-rates.ts'
+import type { ConnectionRateLimiter } from '../quotas/connection-rates.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
 /** The longest interval between checks for idle and stalled connections. */
@@ -54,7 +54,7 @@ export interface ClientListenerOptions {
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas
   /** Absent: the connection creation rate is unlimited. */
-  readonly rates?: ConnectionRates
+  readonly rates?: ConnectionRateLimiter
   /** connections.max.idle.ms; negative: never. */
   readonly idleMsMax: number
 }
@@ -63,7 +63,7 @@ export class ClientListener {
   readonly name: string
   readonly #options: ClientListenerOptions
   readonly #connections = new Set<ClientConnection>()
-  readonly #backlog = new ClosedBacklog()
+  readonly #backlog = new ClosedConnectionBacklog()
   #listener: NetListener | undefined
   #watchTimer: Timer | undefined
   #serving = false

@@ -8,7 +8,7 @@ import * as tls from 'node:tls'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
-import { BACKLOG_BYTES_MAX, ClosedBacklog } from './closed-backlog.ts'
+import { BACKLOG_BYTES_MAX, ClosedConnectionBacklog } from './closed-backlog.ts'
 import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 import type { RigOptions } from '../testing/rig.ts'
 
@@ -111,7 +111,7 @@ test('a long poll does not block the backlog, and requests that the client will 
 })
 
 test('the backlog of closed connections is bounded', () => {
-  const backlog = new ClosedBacklog()
+  const backlog = new ClosedConnectionBacklog()
   const release = backlog.hold([{ length: BACKLOG_BYTES_MAX } as Uint8Array])
   assert.equal(backlog.hold([frameOf('a')]), undefined)
   release?.()

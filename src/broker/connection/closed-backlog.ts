@@ -26,7 +26,7 @@ export function isUnacknowledgedProduce(frame: Uint8Array): boolean {
 }
 
 /** The memory of acks=0 requests whose connections have closed and which have not started yet. */
-export class ClosedBacklog {
+export class ClosedConnectionBacklog {
   #bytes = 0
 
   /** Reserves memory for the frames and returns a release function, or undefined if the limit was already reached. */

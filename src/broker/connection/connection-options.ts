@@ -5,7 +5,7 @@ import type { Connection } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ClientConnection } from './client-connection.ts'
-import type { ClosedBacklog } from './closed-backlog.ts'
+import type { ClosedConnectionBacklog } from './closed-backlog.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
@@ -34,7 +34,7 @@ export interface ClientConnectionOptions {
   readonly dispatcher: Dispatcher
   readonly limits: ConnectionLimits
   readonly budgets: RequestBudgets
-  readonly backlog: ClosedBacklog
+  readonly backlog: ClosedConnectionBacklog
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas | undefined
   readonly clock: Clock

@@ -16,7 +16,7 @@ const ADDITIONAL_SHARE = 1 / 16
  */
 export type RequestBudgets = Readonly<Record<'main' | 'small' | 'unauthenticated', RequestBudget>>
 
-export function requestBudgets(bytesMax: number): RequestBudgets {
+export function createRequestBudgets(bytesMax: number): RequestBudgets {
   return {
     main: new RequestBudget({ bytesMax }),
     small: new RequestBudget({ bytesMax: bytesMax * ADDITIONAL_SHARE }),

@@ -2,26 +2,26 @@
 
 import type { Connection } from '../../env/network.ts'
 import type { ConnectionReply } from '../dispatcher.ts'
-import type { CountedRequest } from '../request-metrics.ts'
+import type { RequestMetricsRecorder } from '../request-metrics.ts'
 import type { ConnectionLimits } from './connection-options.ts'
 import type { RequestBudget } from './request-budget.ts'
 import { isProduce } from './request-queue.ts'
 
-export interface InFlight {
+export interface QueuedResponse {
   readonly requestBytes: number
   readonly isProduce: boolean
   /** Holds `requestBytes` until the request completes. */
   readonly budget: RequestBudget
   /** Undefined until the request completes. */
   answer: ConnectionReply | undefined
-  counted: CountedRequest | undefined
+  counted: RequestMetricsRecorder | undefined
 }
 
 export class ResponseQueue {
   readonly #limits: ConnectionLimits
   /** Undefined once the socket has closed. */
   #socket: Pick<Connection, 'write'> | undefined
-  readonly #requests: InFlight[] = []
+  readonly #requests: QueuedResponse[] = []
   #requestBytes = 0
   /** Bytes of responses queued behind an earlier one. */
   #heldBytes = 0
@@ -32,7 +32,7 @@ export class ResponseQueue {
     this.#limits = limits
   }
 
-  get requests(): readonly InFlight[] {
+  get requests(): readonly QueuedResponse[] {
     return this.#requests
   }
 
@@ -55,8 +55,8 @@ export class ResponseQueue {
   }
 
   /** Tracks a request that is starting. The caller must already have charged the frame to `budget`. */
-  add(frame: Uint8Array, budget: RequestBudget): InFlight {
-    const request: InFlight = {
+  add(frame: Uint8Array, budget: RequestBudget): QueuedResponse {
+    const request: QueuedResponse = {
       requestBytes: frame.length,
       isProduce: isProduce(frame),
       budget,
@@ -69,7 +69,7 @@ export class ResponseQueue {
   }
 
   /** Stores the response and refunds the request's memory. The refund may synchronously start requests on any connection, even this one. */
-  complete(request: InFlight, answer: ConnectionReply): void {
+  complete(request: QueuedResponse, answer: ConnectionReply): void {
     request.answer = answer
     request.counted?.answered()
     this.#requestBytes -= request.requestBytes

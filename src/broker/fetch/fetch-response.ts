@@ -7,7 +7,7 @@ import type { fetch } from '../../protocol/messages/fetch.ts'
 import { INLINE_BYTES_MAX } from '../../protocol/writer.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RequestContext } from '../handler.ts'
-import { CurrentLeaders } from '../handlers/current-leaders.ts'
+import { LeaderHints } from '../handlers/current-leaders.ts'
 import type { FetchEntry } from './fetch-entry.ts'
 
 export type FetchResponse = ResponseInputOf<typeof fetch> & {
@@ -35,7 +35,7 @@ export class FetchResponseBuilder {
   readonly #topics: { topic: string; topicId: string; partitions: PartitionData[] }[] = []
   #releases: (() => void)[] | undefined
   #bufferBytes = HEADER_BYTES
-  #leaders: CurrentLeaders | undefined
+  #leaders: LeaderHints | undefined
 
   constructor(cluster: ClusterView, context: RequestContext, readCommitted: boolean) {
     this.#cluster = cluster
@@ -103,7 +103,7 @@ export class FetchResponseBuilder {
 
   #withLeader(entry: FetchEntry, data: PartitionData): PartitionData {
     const context = this.#context
-    const leaders = (this.#leaders ??= new CurrentLeaders(this.#cluster, context))
+    const leaders = (this.#leaders ??= new LeaderHints(this.#cluster, context))
     const isRedirect = data.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER
     if (context.version < CURRENT_LEADER_SINCE) {
       if (!isRedirect || !context.isMisrouted()) return data

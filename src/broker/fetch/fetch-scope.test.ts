@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
-import { type FetchConsumer, FetchScope, RESELECT_MS } from './fetch-scope.ts'
+import { type FetchConsumer, FetchScope, REPLICA_RESELECT_INTERVAL_MS } from './fetch-scope.ts'
 
 const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }
 
@@ -32,6 +32,6 @@ test('only reads for a consumer with a rack expire', () => {
       clock.stall(ms)
       return scope.update({ ...CONSUMER, rack }, 0, clock)
     }
-    assert.deepEqual([0, RESELECT_MS - 1, 1, 1].map(isVoidAfter), [false, false, rack !== '', false])
+    assert.deepEqual([0, REPLICA_RESELECT_INTERVAL_MS - 1, 1, 1].map(isVoidAfter), [false, false, rack !== '', false])
   }
 })

@@ -8,7 +8,7 @@ import type { Requester } from '../../security/authorizer.ts'
  * How often a rack-aware consumer's read replica is selected again. A timer is needed because ISR and node health changes raise no
  * event.
  */
-export const RESELECT_MS = 250
+export const REPLICA_RESELECT_INTERVAL_MS = 250
 
 export interface FetchConsumer extends Requester {
   readonly rack: string
@@ -31,7 +31,7 @@ export class FetchScope {
       consumer.listener === before.listener &&
       consumer.readCommitted === before.readCommitted &&
       consumer.rack === before.rack &&
-      (consumer.rack === '' || clock.monotonicMs() - this.#sinceMs < RESELECT_MS)
+      (consumer.rack === '' || clock.monotonicMs() - this.#sinceMs < REPLICA_RESELECT_INTERVAL_MS)
     if (isSame) return false
     this.#consumer = consumer
     this.#metadataVersion = metadataVersion

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
-import { produced } from '../../partition/testing/partition-requests.ts'
+import { expectAccepted } from '../../partition/testing/partition-requests.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
 import { FakeRemoteLog } from '../../partition/testing/fake-remote-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { fetchOf } from '../testing/fetch-of.ts'
+import { createTestFetch } from '../testing/fetch-of.ts'
 
 const VALUE_BYTES = 500
 const BATCH_BYTES = batchOf(['x'.repeat(VALUE_BYTES)]).length
@@ -19,7 +19,7 @@ async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
   const log = new ReplicatedLogDouble()
   const writer = fixture({ log }).partition
   for (let i = 0; i < 10; i++) {
-    await produced(writer, batchOf(['x'.repeat(valueBytes)])).completed
+    await expectAccepted(writer, batchOf(['x'.repeat(valueBytes)])).completed
   }
   if (where === 'here') return { log, older: undefined, partition: writer }
   const older = new FakeRemoteLog(log, log.highWatermark)
@@ -28,7 +28,7 @@ async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
   return { log, older, partition }
 }
 
-const fetched = (...given: Parameters<typeof fetchOf>) => fetchOf(...given).fetch.run()
+const fetched = (...given: Parameters<typeof createTestFetch>) => createTestFetch(...given).fetch.run()
 
 const batches = (answers: readonly PartitionFetchResult[]): number[] =>
   answers.map(({ records }) => Math.round((records?.bytes ?? 0) / BATCH_BYTES))
@@ -62,7 +62,7 @@ test('a write to another partition ends the wait for remote records', async (t) 
   const tailed = fixture().partition
   const waiting = fetched(t, [partition, tailed])
   await new Promise(setImmediate)
-  await produced(tailed, batchOf(['x'.repeat(VALUE_BYTES)])).completed
+  await expectAccepted(tailed, batchOf(['x'.repeat(VALUE_BYTES)])).completed
   assert.deepEqual(batches(await waiting), [0, 1])
 })
 

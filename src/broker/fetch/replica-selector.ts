@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { RACK_AWARE_SELECTOR } from '../../base/config/replica-selector-configs.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import type { PartitionFetchResult, FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -33,7 +33,7 @@ export class ReplicaSelector {
       return undefined
     }
     // Followers that run an earlier version reject every fetch.
-    if (levelOf(cluster.metadata.image) < Level.MEMBERSHIP) return undefined
+    if (levelOf(cluster.metadata.image) < FeatureLevel.MEMBERSHIP) return undefined
     const nearby = cluster
       .nodes(consumer.listener)
       .filter(({ rack }) => rack === consumer.rack)

@@ -7,7 +7,7 @@ import type { alterClientQuotas } from '../../protocol/messages/alter-client-quo
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 import { QUOTA_NOTES } from './describe-client-quotas.ts'
 
 type Request = RequestOf<typeof alterClientQuotas>
@@ -27,7 +27,7 @@ export class AlterClientQuotasHandler implements ApiHandler<Request, Response> {
     const results = await this.#services.controller.alterClientQuotas(alterations, { validateOnly })
     if (!validateOnly) {
       const asked = entries.map((entry, i) => [textOf(entry), results[i]?.errorCode] as const)
-      logChange(this.#services, context, 'quotasAltered', asked)
+      auditRequestItems(this.#services, context, 'quotasAltered', asked)
     }
     return { throttleTimeMs: 0, entries: entries.map(({ entity }, i) => ({ ...results[i]!, entity })) }
   }

@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { changeConfigs, unchangedConfigs } from './change-configs.ts'
+import { changeConfigs, alterConfigsErrorResponse } from './change-configs.ts'
 
 type Request = RequestOf<typeof alterConfigs>
 type Response = ResponseInputOf<typeof alterConfigs>
@@ -24,6 +24,6 @@ export class AlterConfigsHandler extends BrokerHandler<Request, Response> {
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return unchangedConfigs(request, error)
+    return alterConfigsErrorResponse(request, error)
   }
 }

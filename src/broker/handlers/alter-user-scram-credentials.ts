@@ -1,15 +1,15 @@
 // AlterUserScramCredentials: sets and deletes SCRAM credentials (KIP-554) in the cluster metadata, so that every node has them.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { credentialText, type UserChange } from '../../controller/alter-users.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
-import { credentialOf, scramMechanismOf } from '../../security/sasl/scram-credential.ts'
+import { deriveScramCredential, scramMechanismOf } from '../../security/sasl/scram-credential.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { type AuditedItem, logChange } from './log-change.ts'
+import { type AuditedItem, auditRequestItems } from './log-change.ts'
 
 type Request = RequestOf<typeof alterUserScramCredentials>
 type Response = ResponseInputOf<typeof alterUserScramCredentials>
@@ -17,7 +17,7 @@ type Response = ResponseInputOf<typeof alterUserScramCredentials>
 export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Response> {
   readonly notes =
     'One request may set both SCRAM mechanisms for a user. Changing SCRAM credentials requires feature level ' +
-    `${Level.USERS} (\`chronik cluster upgrade\`). \`chronik restore\` sends the stored credentials in a ` +
+    `${FeatureLevel.USERS} (\`chronik cluster upgrade\`). \`chronik restore\` sends the stored credentials in a ` +
     'Chronik-specific tagged field (10000).'
   readonly #services: Pick<Services, 'controller' | 'env'>
 
@@ -35,8 +35,8 @@ export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Res
       `${name} (${scramMechanismOf(mechanism)})`,
       errors.get(name),
     ]
-    logChange(this.#services, context, 'credentialsDeleted', deletions.map(itemOf))
-    logChange(this.#services, context, 'credentialsSet', upsertions.map(itemOf))
+    auditRequestItems(this.#services, context, 'credentialsDeleted', deletions.map(itemOf))
+    auditRequestItems(this.#services, context, 'credentialsSet', upsertions.map(itemOf))
     return { throttleTimeMs: 0, results }
   }
 
@@ -55,6 +55,7 @@ function changeOf(upsertion: Request['upsertions'][number]): UserChange {
   const mechanism = scramMechanismOf(number)
   // No keys can be derived for an unknown mechanism, so send empty ones and let the controller reject the change.
   const unknown = { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
-  const credential = mechanism === undefined ? unknown : credentialOf(mechanism, saltedPassword, { salt, iterations })
+  const credential =
+    mechanism === undefined ? unknown : deriveScramCredential(mechanism, saltedPassword, { salt, iterations })
   return { user, mechanism: number, credential: credentialText(credential) }
 }

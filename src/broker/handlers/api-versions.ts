@@ -1,6 +1,6 @@
 // ApiVersions: which APIs and versions this node serves (KIP-35, KIP-511, KIP-584, KIP-1242).
 
-import { LEVEL_FEATURE } from '../../base/format-level.ts'
+import { CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { kafkaFeaturesAt } from '../../base/kafka-features.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { API_VERSIONS_KEY } from '../../protocol/api-keys.ts'
@@ -60,16 +60,16 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
     }
     const level = levelOf(image)
     const stored = [...image.features]
-      .filter(([name, version]) => version > 0 && name !== LEVEL_FEATURE)
+      .filter(([name, version]) => version > 0 && name !== CHRONIK_FEATURE_NAME)
       .map(([name, version]) => ({ name, version }))
-    const finalized = [{ name: LEVEL_FEATURE, version: level }, ...stored, ...kafkaFeaturesAt(level)]
+    const finalized = [{ name: CHRONIK_FEATURE_NAME, version: level }, ...stored, ...kafkaFeaturesAt(level)]
     const supported = context.version >= FEATURE_MIN_ZERO_SINCE ? kafkaFeaturesAt(knownLevels.max) : []
     return {
       errorCode: ErrorCode.NONE,
       apiKeys: this.#advertised(),
       throttleTimeMs: 0,
       supportedFeatures: [
-        { name: LEVEL_FEATURE, minVersion: knownLevels.min, maxVersion: knownLevels.max },
+        { name: CHRONIK_FEATURE_NAME, minVersion: knownLevels.min, maxVersion: knownLevels.max },
         ...stored.map(({ name, version }) => ({ name, minVersion: 1, maxVersion: version })),
         ...supported.map(({ name, version }) => ({ name, minVersion: 0, maxVersion: version })),
       ],

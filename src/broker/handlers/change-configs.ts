@@ -7,7 +7,7 @@ import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { actOnAuthorized } from './authorized-items.ts'
 import { alterConfigsAuthorizationError } from './config-authorization.ts'
-import { logConfigChange } from './log-change.ts'
+import { auditConfigChange } from './log-change.ts'
 
 type Request = RequestOf<typeof alterConfigs>
 type Response = ResponseInputOf<typeof alterConfigs>
@@ -27,11 +27,11 @@ export async function changeConfigs<Changed extends Resource>(
     },
     act: (allowed) => change(allowed, { validateOnly }),
   })
-  if (!validateOnly) logConfigChange(services, context, resources, results)
+  if (!validateOnly) auditConfigChange(services, context, resources, results)
   return { throttleTimeMs: 0, responses: results }
 }
 
-export function unchangedConfigs({ resources }: Request, error: ErrorCode): Response {
+export function alterConfigsErrorResponse({ resources }: Request, error: ErrorCode): Response {
   return { throttleTimeMs: 0, responses: resources.map((resource) => refused(resource, error)) }
 }
 

@@ -4,7 +4,7 @@ import type { ChangeToken } from '../../controller/token-commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
 import {
-  logTokenChange,
+  auditTokenChange,
   NO_TOKEN_TIMESTAMP,
   plainPrincipal,
   tokenRequestError,
@@ -37,7 +37,7 @@ export async function changeToken(
   if (id === undefined) return tokenErrorResponse(ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
   const by = plainPrincipal(context.principal)
   const changed = await controller.changeToken({ id, by, ...asked })
-  logTokenChange(services, context, asked.change === 'renew' ? 'renewed' : 'ended', changed)
+  auditTokenChange(services, context, asked.change === 'renew' ? 'renewed' : 'ended', changed)
   const { errorCode, token } = changed
   if (token === null) return tokenErrorResponse(errorCode)
   return { errorCode, expiryTimestampMs: token.expiresMs, throttleTimeMs: 0 }

@@ -8,7 +8,7 @@ import { normalizeAclHost } from '../../security/acl-host.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 
 type Request = RequestOf<typeof createAcls>
 type Response = ResponseInputOf<typeof createAcls>
@@ -28,7 +28,7 @@ export class CreateAclsHandler extends BrokerHandler<Request, Response> {
     }))
     const results = await this.services.controller.createAccessRules(rules)
     const asked = rules.map((rule, i) => [formatAclBinding(rule), results[i]?.errorCode] as const)
-    logChange(this.services, context, 'aclsCreated', asked)
+    auditRequestItems(this.services, context, 'aclsCreated', asked)
     return { throttleTimeMs: 0, results }
   }
 

@@ -1,6 +1,6 @@
 // CreateDelegationToken: an authenticated client gets a token with which others can authenticate as its owner for a limited time (KIP-48).
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createDelegationToken } from '../../protocol/messages/create-delegation-token.ts'
@@ -10,7 +10,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import {
-  logTokenChange,
+  auditTokenChange,
   NO_TOKEN_TIMESTAMP,
   plainPrincipal,
   tokenRequestError,
@@ -22,7 +22,7 @@ type Response = ResponseInputOf<typeof createDelegationToken>
 
 export class CreateDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    `Creating a delegation token requires \`delegation.token.secret.key\` and feature level ${Level.DELEGATION_TOKENS} ` +
+    `Creating a delegation token requires \`delegation.token.secret.key\` and feature level ${FeatureLevel.DELEGATION_TOKENS} ` +
     '(`chronik cluster upgrade`). When the node rejects a CreateDelegationToken request, it logs the reason.'
   readonly #services: TokenServices
 
@@ -52,7 +52,7 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
       lifetimeMs: request.maxLifetimeMs,
       renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({ type, name })),
     })
-    logTokenChange(this.#services, context, 'made', made)
+    auditTokenChange(this.#services, context, 'made', made)
     const { token } = made
     if (token === null) return this.failed(request, made.errorCode, context)
     return {

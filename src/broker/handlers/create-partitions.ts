@@ -7,7 +7,7 @@ import type { createPartitions } from '../../protocol/messages/create-partitions
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 import { actOnAuthorized } from './authorized-items.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
@@ -44,7 +44,7 @@ export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
     if (!validateOnly) {
       const totals = new Map(topics.map(({ name, count }) => [name, count]))
       const asked = results.map(({ name, errorCode }) => [`${name} to ${totals.get(name)}`, errorCode] as const)
-      logChange(this.services, context, 'partitionsAdded', asked)
+      auditRequestItems(this.services, context, 'partitionsAdded', asked)
       await waitForPartitionsOpen(this.services, names, timeoutMs)
     }
     return {

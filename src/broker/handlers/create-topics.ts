@@ -11,7 +11,7 @@ import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 import { actOnAuthorized } from './authorized-items.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
@@ -52,7 +52,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     const names = created.map(({ name }) => name)
     if (!validateOnly) {
       const asked = results.map(({ name, errorCode }) => [name, errorCode] as const)
-      logChange(this.services, context, 'topicsCreated', asked)
+      auditRequestItems(this.services, context, 'topicsCreated', asked)
       await waitForPartitionsOpen(this.services, names, timeoutMs)
     }
     const answers: TopicAnswer[] = []

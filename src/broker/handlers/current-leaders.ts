@@ -7,7 +7,7 @@ import type { RequestedPartition } from './find-partition.ts'
 
 const NO_LEADER: KnownLeader = { leaderId: -1, leaderEpoch: -1 }
 
-export class CurrentLeaders {
+export class LeaderHints {
   readonly #cluster: ClusterView
   readonly #listener: string
   readonly #endpoints = new Map<number, NodeAddress>()

@@ -29,7 +29,7 @@ const CHANGES = {
 } as const
 
 /** Audits a token change, with the reason for a failure because the response carries none. Logs the token id, never the secret HMAC. */
-export function logTokenChange(
+export function auditTokenChange(
   { env }: Pick<Services, 'env'>,
   context: RequestContext,
   what: keyof typeof CHANGES,

@@ -7,7 +7,7 @@ import { formatAclBinding } from '../../security/acl-binding.ts'
 import type { RequestContext } from '../handler.ts'
 import { hasAccessControl, NO_AUTHORIZER_MESSAGE, aclFilterOf } from './acl-requests.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 
 type Request = RequestOf<typeof deleteAcls>
 type Response = ResponseInputOf<typeof deleteAcls>
@@ -29,7 +29,7 @@ export class DeleteAclsHandler extends BrokerHandler<Request, Response> {
       const texts = errorCode === ErrorCode.NONE ? rules.map(formatAclBinding) : [JSON.stringify(filters[i])]
       return texts.map((text) => [text, errorCode] as const)
     })
-    logChange(this.services, context, 'aclsDeleted', asked)
+    auditRequestItems(this.services, context, 'aclsDeleted', asked)
     return {
       throttleTimeMs: 0,
       filterResults: results.map(({ errorCode, errorMessage, rules }) => ({

@@ -8,8 +8,8 @@ import { AclOperation } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { findPartition, type RequestedPartition } from './find-partition.ts'
-import { type AuditedItem, logChange } from './log-change.ts'
-import { localWaitMs, withTimeout } from './with-timeout.ts'
+import { type AuditedItem, auditRequestItems } from './log-change.ts'
+import { localCommitTimeoutMs, withTimeout } from './with-timeout.ts'
 
 type Request = RequestOf<typeof deleteRecords>
 type Response = ResponseInputOf<typeof deleteRecords>
@@ -37,7 +37,7 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
           deletions.push(deletion)
           return withTimeout(
             this.services.deadlines,
-            this.#hasFollowers(of) ? request.timeoutMs : localWaitMs(request.timeoutMs),
+            this.#hasFollowers(of) ? request.timeoutMs : localCommitTimeoutMs(request.timeoutMs),
             deletion.then(({ answer }) => answer),
             () => refused(index, ErrorCode.REQUEST_TIMED_OUT),
           )
@@ -48,7 +48,7 @@ export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
     // reports them.
     void Promise.allSettled(deletions).then((ends) => {
       const changes = ends.flatMap((end) => (end.status === 'fulfilled' ? end.value.changes : []))
-      logChange(this.services, context, 'recordsDeleted', changes)
+      auditRequestItems(this.services, context, 'recordsDeleted', changes)
     })
     return { throttleTimeMs: 0, topics: await Promise.all(topics) }
   }

@@ -10,7 +10,7 @@ import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 import { actOnAuthorized } from './authorized-items.ts'
 
 type Request = RequestOf<typeof deleteTopics>
@@ -48,7 +48,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
       act: (allowed) => controller.deleteTopics(allowed),
     })
     const asked = results.map(({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const)
-    logChange(this.services, context, 'topicsDeleted', asked)
+    auditRequestItems(this.services, context, 'topicsDeleted', asked)
     return {
       throttleTimeMs: 0,
       responses: results.map(({ name, topicId, errorCode, errorMessage }) => ({

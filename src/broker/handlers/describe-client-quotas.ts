@@ -1,6 +1,6 @@
 // DescribeClientQuotas: returns the quotas that match a filter, by Kafka's rules (`ClientQuotasImage.describe`).
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
@@ -13,7 +13,7 @@ type Request = RequestOf<typeof describeClientQuotas>
 type Response = ResponseInputOf<typeof describeClientQuotas>
 
 export const QUOTA_NOTES =
-  `Quotas require feature level ${Level.QUOTAS} (\`chronik cluster upgrade\`). Each node enforces quotas ` +
+  `Quotas require feature level ${FeatureLevel.QUOTAS} (\`chronik cluster upgrade\`). Each node enforces quotas ` +
   'independently, as in Kafka. A client that exceeds its quota is throttled to a steady rate, not in bursts and ' +
   'pauses. IP quotas take IP addresses; host names are not resolved. A client without a client id gets the default ' +
   'client id quota, whereas Kafka applies none. A batch that is larger than `consumer_byte_rate` would ever allow is ' +

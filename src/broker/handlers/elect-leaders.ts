@@ -8,7 +8,7 @@ import type { electLeaders } from '../../protocol/messages/elect-leaders.ts'
 import type { TransferOutcome } from '../../replicated-log/replicated-log.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 
 type Request = RequestOf<typeof electLeaders>
 type Response = ResponseInputOf<typeof electLeaders>
@@ -37,7 +37,7 @@ export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
     const asked = answers.flatMap(({ topic, partitionResult }) =>
       partitionResult.map((one) => [`${topic}-${one.partitionId}`, one.errorCode] as const),
     )
-    logChange(this.services, context, 'leadersElected', asked)
+    auditRequestItems(this.services, context, 'leadersElected', asked)
     const replicaElectionResults =
       topicPartitions === null
         ? answers.map(({ topic, partitionResult }) => ({

@@ -11,7 +11,7 @@ import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-respons
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
-import { Accepted, type HandlerReturn, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, type HandlerReturn, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { PartitionFinder } from './find-partition.ts'
@@ -102,7 +102,7 @@ class FetchCall implements FetchSource {
     try {
       const running = this.#operation.run()
       if (running === undefined) return this.#respond()
-      return new Accepted((complete, fail) => void this.#respondAfter(running).then(complete, fail))
+      return new AcceptedRequest((complete, fail) => void this.#respondAfter(running).then(complete, fail))
     } catch (error) {
       this.#operation.abort()
       throw error

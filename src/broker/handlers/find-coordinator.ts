@@ -1,6 +1,6 @@
 // FindCoordinator: the node that leads the partition of an internal topic which holds a group or a transactional id.
 
-import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { levelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage as messageOf } from '../../protocol/error-codes.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -21,7 +21,7 @@ const GROUP = 0
 const TRANSACTION = 1
 const BATCHED_SINCE = 4
 const LOG_INTERVAL_MS = 60_000
-const NEEDS_UPGRADE = `Transactions need ${LEVEL_FEATURE} ${Level.TRANSACTIONS}: upgrade all nodes, then run "chronik cluster upgrade".`
+const NEEDS_UPGRADE = `Transactions need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TRANSACTIONS}: upgrade all nodes, then run "chronik cluster upgrade".`
 
 export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -87,7 +87,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   /** Returns an error result unless the active feature level supports transactions. */
   async #checkFeatureLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
     const { controller } = this.services
-    const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
+    const hasLevel = (): boolean => levelOf(controller.image) >= FeatureLevel.TRANSACTIONS
     if (hasLevel()) return undefined
     // Catch up on metadata before rejecting, because the error is fatal for the client and the feature level may just have been raised.
     const { errorCode } = await controller.catchUp()

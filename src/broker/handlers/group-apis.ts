@@ -21,8 +21,8 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import { actOnAuthorized } from './authorized-items.ts'
-import { logChange } from './log-change.ts'
-import { offsetFetchErrorResponse, GroupOffsets, type GroupServices } from './group-offsets.ts'
+import { auditRequestItems } from './log-change.ts'
+import { offsetFetchErrorResponse, GroupOffsetHandlers, type GroupServices } from './group-offsets.ts'
 
 type Call<Request, Response> = (
   request: Request,
@@ -123,7 +123,7 @@ async function deleteGroups(
     },
   })
   const asked = results.map(({ groupId, errorCode }) => [groupId, errorCode] as const)
-  logChange({ env }, context, 'groupsDeleted', asked)
+  auditRequestItems({ env }, context, 'groupsDeleted', asked)
   return { results }
 }
 
@@ -135,7 +135,7 @@ export function groupApiHandlers(services: GroupServices): {
   readonly [Name in keyof GroupApi]: HandlerOf<Name>
 } {
   const { authorizer, groups } = services
-  const offsets = new GroupOffsets(services)
+  const offsets = new GroupOffsetHandlers(services)
   /** Builds a handler that first authorizes `operation` on the request's group. */
   const inGroup = <Request extends { readonly groupId: string }, Response>(
     operation: AclOperation,

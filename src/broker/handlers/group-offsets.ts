@@ -18,7 +18,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { actOnAuthorized } from './authorized-items.ts'
-import { isAudited, logChange } from './log-change.ts'
+import { isAudited, auditRequestItems } from './log-change.ts'
 import { NonMemberCommitTracker } from './non-member-commits.ts'
 
 export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups' | 'env'>
@@ -32,7 +32,7 @@ const TOPIC_IDS_SINCE = 10
 /** The first version whose clients know UNSTABLE_OFFSET_COMMIT (KIP-447). */
 const UNSTABLE_SINCE = 7
 
-export class GroupOffsets {
+export class GroupOffsetHandlers {
   readonly #services: GroupServices
   readonly #outsideCommits: NonMemberCommitTracker
 
@@ -94,7 +94,7 @@ export class GroupOffsets {
     const kind = this.#outsideCommits.note(context, groupId, committed)
     if (kind === 'routine') return
     const fields = { group: groupId, ...(kind === 'last' ? { lastLogged: true } : {}) }
-    logChange(this.#services, context, 'offsetsReset', asked, fields)
+    auditRequestItems(this.#services, context, 'offsetsReset', asked, fields)
   }
 
   readonly delete = async (
@@ -122,7 +122,7 @@ export class GroupOffsets {
           [`${name}-${one.partitionIndex}`, one.errorCode ?? outcome] as const,
       ),
     )
-    logChange(this.#services, context, 'offsetsDeleted', asked, { group: request.groupId })
+    auditRequestItems(this.#services, context, 'offsetsDeleted', asked, { group: request.groupId })
     return { errorCode: outcome, topics: outcome === ErrorCode.NONE ? topics : [] }
   }
 

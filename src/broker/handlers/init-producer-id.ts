@@ -8,7 +8,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { fencedErrorFor, mayUseTransactionalId } from './transactions/transaction-access.ts'
+import { fencedErrorForVersion, mayUseTransactionalId } from './transactions/transaction-access.ts'
 
 type Request = RequestOf<typeof initProducerId>
 type Response = ResponseInputOf<typeof initProducerId>
@@ -54,7 +54,7 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
     const expected = producerId === -1 ? undefined : { producerId, producerEpoch }
     const { errorCode, producer } = await this.#services.transactions.init(id, { timeoutMs, expected })
     if (producer !== undefined) return { throttleTimeMs: 0, errorCode, ...producer }
-    return this.failed(request, fencedErrorFor(errorCode, context.version, FENCED_SINCE))
+    return this.failed(request, fencedErrorForVersion(errorCode, context.version, FENCED_SINCE))
   }
 
   /** Returns the authorization error, if any. Write on any topic is enough for an idempotent producer. */

@@ -1,6 +1,6 @@
 // The audit records of changes made through the Kafka protocol (docs/operations/audit-log.md).
 
-import { auditedConfigValue } from '../../base/config/audited-value.ts'
+import { configValueForAuditLog } from '../../base/config/audited-value.ts'
 import { ResourceType } from '../../controller/commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type AuditActor, type AuditAction, auditChange, truncateForAudit } from '../../security/audit.ts'
@@ -39,7 +39,7 @@ const CHANGES = {
 export type AuditedItem = readonly [text: string, errorCode: number | undefined]
 
 /** Audits the items that succeeded or timed out, since a timed-out change may have taken effect. Rejected items are not logged. */
-export function logChange(
+export function auditRequestItems(
   { env }: Pick<Services, 'env'>,
   actor: AuditActor,
   change: keyof typeof CHANGES,
@@ -86,7 +86,7 @@ interface ConfigsAsked extends ConfigResource {
   }[]
 }
 
-export function logConfigChange(
+export function auditConfigChange(
   services: Pick<Services, 'env'>,
   actor: AuditActor,
   resources: readonly ConfigsAsked[],
@@ -95,13 +95,13 @@ export function logConfigChange(
   const keyOf = (one: ConfigResource): string => `${one.resourceType} ${one.resourceName}`
   const errors = new Map(results.map((one) => [keyOf(one), one.errorCode]))
   const asked = resources.map((one): AuditedItem => [configsText(one), errors.get(keyOf(one))])
-  logChange(services, actor, 'configsAltered', asked)
+  auditRequestItems(services, actor, 'configsAltered', asked)
 }
 
 /** Formats a config change for the audit log, such as `topic orders: retention.ms=5000 cleanup.policy=`. */
 function configsText({ resourceType, resourceName, configs }: ConfigsAsked): string {
   const said = configs.map(({ name, value, configOperation = 0 }) => {
-    const text = value === null || configOperation === DELETE ? '' : auditedConfigValue(name, value)
+    const text = value === null || configOperation === DELETE ? '' : configValueForAuditLog(name, value)
     return `${name}${OPERATORS[configOperation] ?? '='}${truncateForAudit(text, VALUE_CHARACTERS_MAX)}`
   })
   const kind = RESOURCE_KINDS.get(resourceType) ?? 'node'

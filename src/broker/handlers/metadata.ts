@@ -9,12 +9,12 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import { Accepted, type HandlerReturn, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, type HandlerReturn, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 import { authorizedClusterOperations } from './cluster-operations.ts'
-import { pendingElections, waitForElections } from './wait-for-elections.ts'
+import { watchPendingElections, waitForElections } from './wait-for-elections.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 import { describePartitions } from './topic-description.ts'
 
@@ -55,12 +55,12 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   #respondAfterElections(answer: () => Response): HandlerReturn<Response> {
     const led = this.#awaitElections(answer)
     if (!(led instanceof Promise)) return led
-    return new Accepted((complete, fail) => void led.then(complete, fail))
+    return new AcceptedRequest((complete, fail) => void led.then(complete, fail))
   }
 
   #awaitElections(answer: () => Response): Response | Promise<Response> {
     const now = answer()
-    const elected = pendingElections(this.services, now.topics)
+    const elected = watchPendingElections(this.services, now.topics)
     return elected === undefined ? now : waitForElections(this.services, elected).then(answer)
   }
 
@@ -110,7 +110,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     const results = await controller.autoCreateTopics(names)
     const created = results.filter((one) => !one.existed)
     const asked = created.map(({ name, errorCode }) => [name, errorCode] as const)
-    logChange(this.services, context, 'topicsAutoCreated', asked)
+    auditRequestItems(this.services, context, 'topicsAutoCreated', asked)
     for (const { name, errorCode } of results) {
       if (errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) errors.set(name, errorCode)
       // Any other failure may be transient, so return an error that clients retry.

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { endAt } from '../../partition/testing/transactional.ts'
+import { writeCommitMarkerAt } from '../../partition/testing/transactional.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { TransactionJoin, TransactionJoinResult } from '../../replicated-log/transaction-ports.ts'
+import type { AddPartitionToTxn, AddPartitionToTxnResult } from '../../replicated-log/transaction-ports.ts'
 import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 
 const JOINED = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 1 } } as const
@@ -14,11 +14,11 @@ async function until(holds: () => boolean): Promise<void> {
   while (!holds()) await new Promise((resolve) => setImmediate(resolve))
 }
 
-async function opened(t: TestContext, answer: () => Promise<TransactionJoinResult>) {
+async function opened(t: TestContext, answer: () => Promise<AddPartitionToTxnResult>) {
   const rig = await rigFor(t)
   await rig.createTopic('topic')
-  const joins: TransactionJoin[] = []
-  t.mock.method(rig.broker.transactions, 'join', (join: TransactionJoin) => {
+  const joins: AddPartitionToTxn[] = []
+  t.mock.method(rig.broker.transactions, 'join', (join: AddPartitionToTxn) => {
     joins.push(join)
     return answer()
   })
@@ -33,7 +33,7 @@ async function opened(t: TestContext, answer: () => Promise<TransactionJoinResul
 }
 
 test('pipelined batches wait for one join and not for each commit; the marker wakes a long poll', async (t) => {
-  const join = Promise.withResolvers<TransactionJoinResult>()
+  const join = Promise.withResolvers<AddPartitionToTxnResult>()
   const { rig, joins, send, partition } = await opened(t, () => join.promise)
   const log = rig.host.get(partition.log.id)!
   log.autoCommit = false
@@ -57,7 +57,7 @@ test('pipelined batches wait for one join and not for each commit; the marker wa
   const other = await rig.connect()
   const described = await other.send(APIS.DescribeProducers, 0, { topics: [{ name: 'topic', partitionIndexes: [0] }] })
   assert.equal(described.topics[0]?.partitions[0]?.activeProducers[0]?.currentTxnStartOffset, 0)
-  await endAt(partition, 2, { committed: false })
+  await writeCommitMarkerAt(partition, 2, { committed: false })
   const fetched = (await polled).responses[0]!.partitions[0]!
   assert.equal(fetched.lastStableOffset, 4)
   assert.deepEqual(fetched.abortedTransactions, [{ producerId: 1, firstOffset: 0 }])

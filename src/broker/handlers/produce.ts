@@ -7,9 +7,15 @@ import type { produce } from '../../protocol/messages/produce.ts'
 import { truncateForAudit } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
-import { Accepted, CLOSE_CONNECTION, type HandlerReturn, type HandlerOutcome, type RequestContext } from '../handler.ts'
-import { ProduceHolds } from '../produce/holds.ts'
-import { isTransactional, needsPreparation, prepareProduce } from '../produce/prepare.ts'
+import {
+  AcceptedRequest,
+  CLOSE_CONNECTION,
+  type HandlerReturn,
+  type HandlerOutcome,
+  type RequestContext,
+} from '../handler.ts'
+import { ProduceHoldQueues } from '../produce/holds.ts'
+import { isTransactional, mayWaitBeforeAppend, prepareProduce } from '../produce/prepare.ts'
 import { type ProducePreparation, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
 import type { Services } from '../services.ts'
 
@@ -42,7 +48,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
   #settled: ProduceOperation[] | undefined
 
   constructor(services: Services) {
-    this.#shared = { services, holds: new ProduceHolds(services), respondSoon: this.#respondSoon }
+    this.#shared = { services, holds: new ProduceHoldQueues(services), respondSoon: this.#respondSoon }
     this.#quietLog = new QuietLog({ ...services.env, intervalMs: LOG_INTERVAL_MS })
   }
 
@@ -59,7 +65,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     const isKeyed = operation.batches.length > 1 && acks !== 0 && transactionalId === null
     if (isKeyed) context.onKeyedProduce?.()
     operation.resolve()
-    if (!operation.batches.some(needsPreparation)) return this.#append(operation)
+    if (!operation.batches.some(mayWaitBeforeAppend)) return this.#append(operation)
     return prepareProduce(this.#shared.services, operation, transactionalId ?? '', (prepared) =>
       this.#append(operation, prepared),
     )
@@ -83,7 +89,10 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     return authorizer.allows(context, write, AclResource.transactionalId, transactionalId)
   }
 
-  #append(operation: ProduceOperation, prepared?: ProducePreparation): HandlerOutcome<Response> | Accepted<Response> {
+  #append(
+    operation: ProduceOperation,
+    prepared?: ProducePreparation,
+  ): HandlerOutcome<Response> | AcceptedRequest<Response> {
     operation.append(prepared)
     const rejected = operation.firstRejected
     if (operation.acks === 0 && rejected !== undefined) {
@@ -96,7 +105,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       return CLOSE_CONNECTION
     }
     if (operation.isSettled) return operation.outcome()
-    return new Accepted((complete) => operation.onceCompleted(complete))
+    return new AcceptedRequest((complete) => operation.onceCompleted(complete))
   }
 
   /** One microtask responds to all requests that a commit settles, so that their responses share a socket write. */

@@ -1,6 +1,6 @@
 // ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader and acknowledge them (KIP-932).
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -10,15 +10,15 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
+import type { ShareClientConnection } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
 import { SHARE_SUCCESS, type ShareOutcome } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
-import { Accepted, type HandlerReturn, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, type HandlerReturn, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { CurrentLeaders } from './current-leaders.ts'
+import { LeaderHints } from './current-leaders.ts'
 import { findPartition } from './find-partition.ts'
 
 type FetchRequest = RequestOf<typeof shareFetch>
@@ -66,7 +66,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
 
   #respond(context: RequestContext, member: Member, result: ShareRequestResult): FetchResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
-    const leaders = new CurrentLeaders(this.services.cluster, context)
+    const leaders = new LeaderHints(this.services.cluster, context)
     const responses = byTopic(result, (one) => {
       const { acknowledged, fetched } = one
       const outcome = fetched?.outcome ?? SHARE_SUCCESS
@@ -109,7 +109,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
 
   #respond(context: RequestContext, member: Member, result: ShareRequestResult): AcknowledgeResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
-    const leaders = new CurrentLeaders(this.services.cluster, context)
+    const leaders = new LeaderHints(this.services.cluster, context)
     const responses = byTopic(result, (one) => ({
       partitionIndex: one.partition,
       ...one.acknowledged,
@@ -130,8 +130,8 @@ function identify(
   context: RequestContext,
   { groupId, memberId }: AcknowledgeRequest,
 ): Member | ShareOutcome {
-  if (levelOf(controller.image) < Level.SHARE_GROUPS) {
-    const errorMessage = `Share groups need feature level ${Level.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
+  if (levelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
+    const errorMessage = `Share groups need feature level ${FeatureLevel.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage }
   }
   if (groupId === null) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'The request has no group id.' }
@@ -147,7 +147,7 @@ function identify(
   return { groupId, memberId }
 }
 
-function callerOf(services: Services, context: RequestContext, { groupId }: Member): ShareCaller {
+function callerOf(services: Services, context: RequestContext, { groupId }: Member): ShareClientConnection {
   const { accessRules } = services.controller.image
   return {
     principal: principalText(context.principal),
@@ -168,8 +168,8 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
 }
 
 /** Keeps the connection reading while the request waits, so that a disconnect releases the member's records at once. */
-function accepted<Response>(response: Promise<Response>): Accepted<Response> {
-  return new Accepted((complete, fail) => void response.then(complete, fail))
+function accepted<Response>(response: Promise<Response>): AcceptedRequest<Response> {
+  return new AcceptedRequest((complete, fail) => void response.then(complete, fail))
 }
 
 function refusedResponse({ errorCode, errorMessage }: ShareOutcome) {
@@ -182,7 +182,7 @@ function byTopic<Data>({ partitions }: ShareRequestResult, dataOf: (one: SharePa
 }
 
 function redirect(
-  leaders: CurrentLeaders,
+  leaders: LeaderHints,
   { topicId, partition }: SharePartitionResult,
   { errorCode }: ShareOutcome,
 ): KnownLeader {

@@ -1,6 +1,6 @@
 // UpdateFeatures: raises the cluster's feature level, `chronik.version` (KIP-584). Used by `kafka-features`.
 
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { updateFeatures } from '../../protocol/messages/update-features.ts'
@@ -8,14 +8,14 @@ import { UpgradeType } from '../../controller/levels.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { logChange } from './log-change.ts'
+import { auditRequestItems } from './log-change.ts'
 
 type Request = RequestOf<typeof updateFeatures>
 type Response = ResponseInputOf<typeof updateFeatures>
 
 export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
   readonly notes =
-    `UpdateFeatures raises the feature level, \`chronik.version\` (the latest is ${KNOWN_LEVELS.max}), provided that ` +
+    `UpdateFeatures raises the feature level, \`chronik.version\` (the latest is ${SUPPORTED_FEATURE_LEVELS.max}), provided that ` +
     'every node is connected and supports the new level. The feature level cannot be lowered, because earlier Chronik ' +
     "versions cannot read the data written at a higher level. Kafka's own features follow the level, and cannot be set."
   readonly #services: Pick<Services, 'controller' | 'env'>
@@ -35,7 +35,7 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
     const { errorCode, errorMessage } = await controller.updateFeatures(updates, { validateOnly })
     if (!validateOnly) {
       const asked = updates.map((one) => [`${one.feature}=${one.maxVersionLevel}`, errorCode] as const)
-      logChange(this.#services, context, 'featuresUpdated', asked)
+      auditRequestItems(this.#services, context, 'featuresUpdated', asked)
     }
     return answer(request, errorCode, errorMessage)
   }

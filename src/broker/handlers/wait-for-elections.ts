@@ -23,7 +23,7 @@ interface TopicDescription {
  * Finds the leaderless partitions that have a quorum of live voters. Returns a predicate that is true once they all have a leader, or
  * undefined if there are none.
  */
-export function pendingElections(
+export function watchPendingElections(
   { cluster, controller }: Pick<Services, 'cluster' | 'controller'>,
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {

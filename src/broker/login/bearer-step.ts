@@ -2,7 +2,7 @@
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { readBearerToken } from '../../security/sasl/bearer.ts'
-import { NO_TOKEN, type SaslStepResult } from './step.ts'
+import { EMPTY_SASL_TOKEN, type SaslStepResult } from './step.ts'
 import type { JwksCache } from './jwks-cache.ts'
 
 interface BearerServices {
@@ -44,5 +44,5 @@ export async function authenticateBearerToken(
   if (bearer.authorizationId !== '' && bearer.authorizationId !== user) {
     return { kind: 'refused', why: 'the authorization id is not the user of the token' }
   }
-  return { kind: 'proven', token: NO_TOKEN, user, expiresMs }
+  return { kind: 'proven', token: EMPTY_SASL_TOKEN, user, expiresMs }
 }

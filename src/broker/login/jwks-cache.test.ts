@@ -11,7 +11,7 @@ import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
-import { PasswordChecks } from './password-checks.ts'
+import { PasswordVerifier } from './password-checks.ts'
 import { JwksCache } from './jwks-cache.ts'
 
 const HOUR_MS = 3_600_000
@@ -52,7 +52,7 @@ function world(more: Readonly<Record<string, string>> = {}) {
       listener: 'SASL_SSL',
       clientHost: 'client',
       configs: () => configs,
-      passwords: new PasswordChecks(env, users),
+      passwords: new PasswordVerifier(env, users),
       quietLog: new QuietLog({ ...env, intervalMs: 0 }),
       failedLogins: { record: () => {} },
       onDone: () => {},

@@ -13,11 +13,11 @@ import { encodeRequest } from '../../protocol/requests.ts'
 import { encodeSaslPlainMessage } from '../../security/sasl/plain.ts'
 import { ScramClient } from '../../security/sasl/scram-client.ts'
 import type { RequestDispatcher } from '../dispatcher.ts'
-import { userWith } from '../testing/logins.ts'
+import { scramUserWithPassword } from '../testing/logins.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { LoginGate } from './login-gate.ts'
-import { PasswordChecks } from './password-checks.ts'
+import { PasswordVerifier } from './password-checks.ts'
 import { JwksCache } from './jwks-cache.ts'
 
 const MECHANISM = 'SCRAM-SHA-256'
@@ -34,7 +34,7 @@ function world() {
     'sasl.oauthbearer.jwks.endpoint.url': KEYS,
   }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(texts)) })
-  const known = new Map([['alice', userWith('a')]])
+  const known = new Map([['alice', scramUserWithPassword('a')]])
   const users = known as unknown as typeof EMPTY_METADATA.users
   let decoys = 0
   const image = {
@@ -45,7 +45,7 @@ function world() {
       return undefined
     },
   }
-  const passwords = new PasswordChecks(env, () => image)
+  const passwords = new PasswordVerifier(env, () => image)
   const login = new Login({
     tokenSecrets: new TokenSecrets({ image, brokerConfigs: () => configs }),
     env,
@@ -117,7 +117,7 @@ test('the node does the same work for a known and an unknown user', async () => 
 })
 
 test('authentication fails if the password changes during it', async () => {
-  for (const after of [userWith('b'), undefined]) {
+  for (const after of [scramUserWithPassword('b'), undefined]) {
     const { known, begin, show } = world()
     const client = new ScramClient({ mechanism: MECHANISM, user: 'alice', password: 'a', nonce: 'n' })
     await begin(MECHANISM)

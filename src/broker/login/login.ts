@@ -23,8 +23,8 @@ import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { authenticateBearerToken } from './bearer-step.ts'
-import { decoyCredentialFor, type KnownUsers, type PasswordChecks } from './password-checks.ts'
-import { NO_TOKEN, type SaslSuccess, type SaslStepResult } from './step.ts'
+import { decoyCredentialFor, type KnownUsers, type PasswordVerifier } from './password-checks.ts'
+import { EMPTY_SASL_TOKEN, type SaslSuccess, type SaslStepResult } from './step.ts'
 import type { JwksCache } from './jwks-cache.ts'
 
 export type Mechanism = 'PLAIN' | 'OAUTHBEARER' | ScramMechanism
@@ -34,7 +34,7 @@ export interface LoginServices {
   /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
   readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens'>
-  readonly passwords: PasswordChecks
+  readonly passwords: PasswordVerifier
   readonly tokenKeys: JwksCache
   readonly tokenSecrets: TokenSecrets
   readonly quietLog: QuietLog
@@ -226,7 +226,7 @@ export class Login {
     if (verdict === 'wrong') {
       return { kind: 'refused', why: 'there is no such user, or the password is wrong' }
     }
-    return { kind: 'proven', token: NO_TOKEN, ...this.#byPassword(login.user, verdict) }
+    return { kind: 'proven', token: EMPTY_SASL_TOKEN, ...this.#byPassword(login.user, verdict) }
   }
 
   #claim(user: string): void {
@@ -281,5 +281,5 @@ export class Login {
 }
 
 function refusedAnswer(errorCode: ErrorCode, errorMessage: string | null): SaslResponse {
-  return { errorCode, errorMessage, token: NO_TOKEN, sessionLifetimeMs: 0 }
+  return { errorCode, errorMessage, token: EMPTY_SASL_TOKEN, sessionLifetimeMs: 0 }
 }

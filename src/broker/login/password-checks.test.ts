@@ -4,16 +4,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import { userWith } from '../testing/logins.ts'
-import { PasswordChecks } from './password-checks.ts'
+import { scramUserWithPassword } from '../testing/logins.ts'
+import { PasswordVerifier } from './password-checks.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 test('all waiters with the verified password succeed with the first one; excess clients must retry', async () => {
   const { clock, random } = nodeEnv()
   const timers = new FakeClock()
-  const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
-  const checks = new PasswordChecks({ clock, random, timers }, () => known)
+  const known = { users: new Map([['alice', scramUserWithPassword('a')]]), decoySeed: undefined }
+  const checks = new PasswordVerifier({ clock, random, timers }, () => known)
   assert.equal(await checks.check({ user: 'nobody', password: 'a' }, 'here'), 'wrong')
   const verdicts: Partial<Record<'right' | 'wrong' | 'unchecked', number>> = {}
   const ask = (password: string): void => {
@@ -37,8 +37,8 @@ test('all waiters with the verified password succeed with the first one; excess 
 test('a client that tries many passwords neither delays nor locks out other clients', async () => {
   const { clock, random } = nodeEnv()
   const timers = new FakeClock()
-  const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
-  const checks = new PasswordChecks({ clock, random, timers }, () => known)
+  const known = { users: new Map([['alice', scramUserWithPassword('a')]]), decoySeed: undefined }
+  const checks = new PasswordVerifier({ clock, random, timers }, () => known)
   for (let i = 0; i < 1_100; i++) void checks.check({ user: 'alice', password: `${i}` }, 'there')
   const verdict = checks.check({ user: 'alice', password: 'a' }, 'here')
   for (let i = 0; i < 2; i++) timers.fireNext()

@@ -8,7 +8,7 @@ import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import type { PlainLogin } from '../../security/sasl/plain.ts'
 import {
-  credentialOf,
+  deriveScramCredential,
   decoyScramCredential,
   saltPassword,
   type ScramCredential,
@@ -57,7 +57,7 @@ export const decoyCredentialFor = (
 /** The decoy seed of a cluster that has never had a user. */
 const NO_SEED = new Uint8Array(1)
 
-export class PasswordChecks {
+export class PasswordVerifier {
   readonly #env: { readonly clock: Clock; readonly timers: Timers }
   readonly #users: () => KnownUsers
   readonly #key: Uint8Array
@@ -121,7 +121,7 @@ export class PasswordChecks {
   #compute({ user, password }: PlainLogin, mac: Uint8Array): ScramCredential | 'wrong' {
     const { mechanism, credential } = this.#credential(user)
     const salted = saltPassword(mechanism, password, credential)
-    const { storedKey } = credentialOf(mechanism, salted, credential)
+    const { storedKey } = deriveScramCredential(mechanism, salted, credential)
     if (!equalMacs(storedKey, credential.storedKey)) return 'wrong'
     const [oldest] = this.#remembered.keys()
     if (this.#remembered.size >= REMEMBERED_MAX && oldest !== undefined) {

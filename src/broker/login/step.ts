@@ -18,4 +18,4 @@ export type SaslStepResult =
 
 export type SaslSuccess = Extract<SaslStepResult, { kind: 'proven' }>
 
-export const NO_TOKEN = new Uint8Array(0)
+export const EMPTY_SASL_TOKEN = new Uint8Array(0)

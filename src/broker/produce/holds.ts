@@ -6,11 +6,11 @@ import type { Partition } from '../../partition/partition.ts'
 import type { Services } from '../services.ts'
 
 /** The longest time that a batch is held. It is short because responses are sent in order, so a held batch delays later ones. */
-export const HOLD_MS_MAX = 100
+export const PRODUCE_HOLD_MS_MAX = 100
 /** After a hold times out, batches are not held for this long, because the partition may have lost its majority. */
 const REFUSE_MS = 5_000
 
-export class ProduceHolds {
+export class ProduceHoldQueues {
   readonly #services: Pick<Services, 'env' | 'controller' | 'deadlines'>
   readonly #queues = new Map<Partition, (() => void)[]>()
   readonly #refusesUntilMs = new WeakMap<Partition, number>()
@@ -56,7 +56,7 @@ export class ProduceHolds {
       onRoleChanged: () => void Promise.resolve().then(() => isPaused(partition) || release()),
       onClosed: () => void Promise.resolve().then(release),
     })
-    const deadline = deadlines.after(HOLD_MS_MAX, () => {
+    const deadline = deadlines.after(PRODUCE_HOLD_MS_MAX, () => {
       this.#refusesUntilMs.set(partition, env.clock.monotonicMs() + REFUSE_MS)
       release()
     })

@@ -2,17 +2,17 @@
 // partition waits until the coordinator has added the partition (transaction version 2) or verified that the client did (version 1).
 
 import type { Partition } from '../../partition/partition.ts'
-import type { TransactionJoinOutcome } from '../../partition/produce.ts'
+import type { TransactionVerificationResult } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
-import type { TransactionJoinPort } from '../../replicated-log/transaction-ports.ts'
+import type { AddPartitionToTxnPort } from '../../replicated-log/transaction-ports.ts'
 
 /** From this Produce version on, a partition is added to the transaction implicitly by its first batch (KIP-890). */
-export const IMPLICIT_JOIN_SINCE = 12
+export const PRODUCE_TRANSACTION_V2_SINCE = 12
 const ABORTABLE_SINCE = 11
 
 /** The result if the coordinator did not respond. Clients retry this code without refreshing their metadata. */
-const UNANSWERED: TransactionJoinOutcome = {
+const UNANSWERED: TransactionVerificationResult = {
   kind: 'refused',
   error: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'the transaction coordinator could not verify the partition yet',
@@ -24,14 +24,14 @@ export function isTransactionalBatch(records: Uint8Array | null): records is Uin
   return header.magicAt(records, 0) === header.MAGIC_V2 && header.isTransactionalAt(records, 0)
 }
 
-export class ProduceTransactionJoins {
-  readonly #port: TransactionJoinPort
+export class ProduceTransactionVerifier {
+  readonly #port: AddPartitionToTxnPort
   readonly #transactionalId: string
   readonly #version: number
-  readonly #joins = new Map<Partition, TransactionJoinOutcome>()
+  readonly #joins = new Map<Partition, TransactionVerificationResult>()
   readonly #answers: Promise<void>[] = []
 
-  constructor(port: TransactionJoinPort, request: { transactionalId: string; version: number }) {
+  constructor(port: AddPartitionToTxnPort, request: { transactionalId: string; version: number }) {
     this.#port = port
     this.#transactionalId = request.transactionalId
     this.#version = request.version
@@ -42,7 +42,7 @@ export class ProduceTransactionJoins {
     return this.#answers.length === 0 ? undefined : Promise.all(this.#answers)
   }
 
-  of(partition: Partition): TransactionJoinOutcome | undefined {
+  of(partition: Partition): TransactionVerificationResult | undefined {
     return this.#joins.get(partition)
   }
 
@@ -62,10 +62,10 @@ export class ProduceTransactionJoins {
       topic: partition.topic,
       topicId: partition.topicId,
       partition: partition.index,
-      verifyOnly: this.#version < IMPLICIT_JOIN_SINCE,
+      verifyOnly: this.#version < PRODUCE_TRANSACTION_V2_SINCE,
     })
     const answered = joined.then((result) => {
-      const join: TransactionJoinOutcome =
+      const join: TransactionVerificationResult =
         result.kind === 'joined'
           ? { kind: 'joined', guard, position: result.position }
           : this.#refusalOf(result.errorCode)
@@ -74,7 +74,7 @@ export class ProduceTransactionJoins {
     this.#answers.push(answered)
   }
 
-  #refusalOf(error: ErrorCode): TransactionJoinOutcome {
+  #refusalOf(error: ErrorCode): TransactionVerificationResult {
     if (error === ErrorCode.COORDINATOR_NOT_AVAILABLE) return UNANSWERED
     if (error !== ErrorCode.TRANSACTION_ABORTABLE) return { kind: 'refused', error, message: null }
     return {

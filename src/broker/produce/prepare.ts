@@ -3,9 +3,9 @@
 // pipelined batches keep their order.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { localWaitMs, withTimeout } from '../handlers/with-timeout.ts'
+import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
-import { isTransactionalBatch, ProduceTransactionJoins } from './joins.ts'
+import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
 import type { ProduceEntry } from './produce-entry.ts'
 import type { ProducePreparation, ProduceOperation } from './produce-operation.ts'
 import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
@@ -14,7 +14,7 @@ import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 export const isTransactional = ({ isRestore, records }: ProduceEntry): boolean =>
   !isRestore && isTransactionalBatch(records)
 
-export function needsPreparation(batch: ProduceEntry): boolean {
+export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
   return !target.producers.isLoaded || validatesSchemaIds(target.config) || isTransactional(batch)
@@ -38,13 +38,13 @@ export function prepareProduce<Result>(
   }
   return after(whenLoaded(services, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
-    return after(checks?.answered, localWaitMs(timeoutMs), () => {
-      const joins = new ProduceTransactionJoins(services.transactions, { transactionalId, version: context.version })
+    return after(checks?.answered, localCommitTimeoutMs(timeoutMs), () => {
+      const joins = new ProduceTransactionVerifier(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)
       }
-      return after(joins.answered, localWaitMs(timeoutMs), () => append({ joins, checks }))
+      return after(joins.answered, localCommitTimeoutMs(timeoutMs), () => append({ joins, checks }))
     })
   })
 }

@@ -38,7 +38,7 @@ export class ProduceEntry {
   readonly restoreAt: number
   /** Null once the batch is appended or rejected, so that the request's frame can be freed before the commit. */
   records: Uint8Array | null
-  /** The partition, or the lookup error, from the last `resolveTargets`. */
+  /** The partition, or the lookup error, from the last `resolveProducePartitions`. */
   target: Partition | ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR
 
   /** REQUEST_TIMED_OUT until the outcome is known (law R9). */
@@ -81,7 +81,11 @@ export function produceTopicOf(topic: TopicData): ProduceTopic {
 }
 
 /** Looks up and authorizes each topic once. To be repeated after any wait, because the metadata may have changed. */
-export function resolveTargets(services: Services, context: RequestContext, topics: readonly ProduceTopic[]): void {
+export function resolveProducePartitions(
+  services: Services,
+  context: RequestContext,
+  topics: readonly ProduceTopic[],
+): void {
   const finder = new PartitionFinder(services, context, AclOperation.write)
   for (const { partitionResponses } of topics) {
     let isInternal: boolean | undefined

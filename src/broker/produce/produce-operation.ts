@@ -2,7 +2,7 @@
 // reference the operation until the commits resolve, possibly long after the response, so it keeps none of the appended bytes.
 
 import { effectiveMinIsr } from '../../base/config/topic-configs.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -15,27 +15,27 @@ import { allowsOnCluster } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import type { PendingDeadline } from '../deadlines.ts'
 import { CLOSE_CONNECTION, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
-import { CurrentLeaders } from '../handlers/current-leaders.ts'
-import { localWaitMs } from '../handlers/with-timeout.ts'
+import { LeaderHints } from '../handlers/current-leaders.ts'
+import { localCommitTimeoutMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
-import type { ProduceHolds } from './holds.ts'
-import { IMPLICIT_JOIN_SINCE, type ProduceTransactionJoins } from './joins.ts'
-import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveTargets } from './produce-entry.ts'
-import { type SchemaIdChecks, schemaIdRefusal } from './schema-ids.ts'
+import type { ProduceHoldQueues } from './holds.ts'
+import { PRODUCE_TRANSACTION_V2_SINCE, type ProduceTransactionVerifier } from './joins.ts'
+import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveProducePartitions } from './produce-entry.ts'
+import { type SchemaIdChecks, schemaIdValidationError } from './schema-ids.ts'
 
 type Response = ResponseInputOf<typeof produce>
 
 /** Shared by all operations of a node. */
 export interface ProduceServices {
   readonly services: Services
-  readonly holds: ProduceHolds
+  readonly holds: ProduceHoldQueues
   /** Calls the operation's `respond` in a microtask, after the log has finished its current update. */
   readonly respondSoon: (operation: ProduceOperation) => void
 }
 
 /** The results of the transaction coordinator calls and schema id checks that precede the append. */
 export interface ProducePreparation {
-  readonly joins?: ProduceTransactionJoins | undefined
+  readonly joins?: ProduceTransactionVerifier | undefined
   readonly checks?: SchemaIdChecks | undefined
 }
 
@@ -61,7 +61,7 @@ export class ProduceOperation {
   #awaitsFollowers = false
   #complete: ((outcome: HandlerOutcome<Response>) => void) | undefined
   #deadline: PendingDeadline | undefined
-  #leaders: CurrentLeaders | undefined
+  #leaders: LeaderHints | undefined
   #firstRejected: ProduceEntry | undefined
 
   constructor(shared: ProduceServices, context: RequestContext, request: RequestOf<typeof produce>) {
@@ -83,14 +83,14 @@ export class ProduceOperation {
   }
 
   resolve(): void {
-    resolveTargets(this.#shared.services, this.context, this.#topics)
+    resolveProducePartitions(this.#shared.services, this.context, this.#topics)
   }
 
   /** Appends the batches. Call this synchronously after `resolve`, so that the partitions it looked up are still current. */
   append(prepared?: ProducePreparation): void {
     const { services, holds } = this.#shared
     this.#prepared = prepared
-    this.#wideTimestampsAllowed = levelOf(services.controller.image) >= Level.WIDE_TIMESTAMPS
+    this.#wideTimestampsAllowed = levelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
     for (let i = 0; i < this.batches.length; i++) {
       const batch = this.batches[i]!
       const { target, records } = batch
@@ -109,7 +109,7 @@ export class ProduceOperation {
     if (this.isSettled) return this.#shared.respondSoon(this)
     // With acks=0 there is no timeout. The request stays in flight until its batches are committed.
     if (this.acks === 0) return
-    const waitMs = this.#awaitsFollowers ? this.timeoutMs : localWaitMs(this.timeoutMs)
+    const waitMs = this.#awaitsFollowers ? this.timeoutMs : localCommitTimeoutMs(this.timeoutMs)
     this.#deadline = this.#shared.services.deadlines.after(waitMs, () => this.#timeOut())
   }
 
@@ -129,11 +129,11 @@ export class ProduceOperation {
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
     const { version } = this.context
     const result =
-      schemaIdRefusal(partition, records, this.#prepared?.checks) ??
+      schemaIdValidationError(partition, records, this.#prepared?.checks) ??
       partition.produce({
         records,
         join: this.#prepared?.joins?.of(partition),
-        hasEpochPerTransaction: version >= IMPLICIT_JOIN_SINCE,
+        hasEpochPerTransaction: version >= PRODUCE_TRANSACTION_V2_SINCE,
         acks: this.acks,
         inSyncReplicas: this.#inSyncCount(partition),
         zstdAllowed: version >= ZSTD_SINCE,
@@ -193,7 +193,7 @@ export class ProduceOperation {
     batch.fail(error, message)
     this.#firstRejected ??= batch
     if (error === ErrorCode.NOT_LEADER_OR_FOLLOWER && this.context.version >= CURRENT_LEADER_SINCE) {
-      this.#leaders ??= new CurrentLeaders(this.#shared.services.cluster, this.context)
+      this.#leaders ??= new LeaderHints(this.#shared.services.cluster, this.context)
       batch.currentLeader = this.#leaders.findOther(batch)
     }
   }

@@ -6,10 +6,10 @@ import type { ProduceRefused } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
-import type { SchemaIdVerdict } from '../../schema-registry/validation/validator.ts'
+import type { SchemaIdValidationResult } from '../../schema-registry/validation/validator.ts'
 
 /** The verdict for a batch that could not be checked in time. Clients retry this code without refreshing their metadata. */
-const UNCHECKED: SchemaIdVerdict = {
+const UNCHECKED: SchemaIdValidationResult = {
   error: ErrorCode.NOT_ENOUGH_REPLICAS,
   message: 'the schema registry could not validate the schema ids yet',
   recordErrors: [],
@@ -20,7 +20,7 @@ export const validatesSchemaIds = (config: TopicConfigs): boolean =>
 
 export class SchemaIdChecks {
   readonly #registry: RegistryService
-  readonly #verdicts = new WeakMap<Uint8Array, SchemaIdVerdict>()
+  readonly #verdicts = new WeakMap<Uint8Array, SchemaIdValidationResult>()
   readonly #pending: Promise<void>[] = []
 
   constructor(registry: RegistryService) {
@@ -42,13 +42,13 @@ export class SchemaIdChecks {
     else this.#pending.push(verdict.then((given) => void this.#verdicts.set(batch, given)))
   }
 
-  verdictOf(batch: Uint8Array): SchemaIdVerdict | undefined {
+  verdictOf(batch: Uint8Array): SchemaIdValidationResult | undefined {
     return this.#verdicts.get(batch)
   }
 }
 
 /** Returns undefined if the batch may be appended. A batch without a verdict is rejected, so none is stored unchecked. */
-export function schemaIdRefusal(
+export function schemaIdValidationError(
   partition: Partition,
   batch: Uint8Array | null,
   checks: SchemaIdChecks | undefined,

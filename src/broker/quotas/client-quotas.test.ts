@@ -9,7 +9,7 @@ import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { ClientQuotas } from './client-quotas.ts'
-import { ThrottleCounts } from './throttle-counts.ts'
+import { ThrottleMetrics } from './throttle-counts.ts'
 
 function quotasWith(time: FakeClock) {
   const log = new FakeLogger('info')
@@ -17,7 +17,7 @@ function quotasWith(time: FakeClock) {
   const quotas = new ClientQuotas({
     clock: time.clock,
     timers: time.timers,
-    counts: new ThrottleCounts({ ...time, log }),
+    counts: new ThrottleMetrics({ ...time, log }),
     image: () => ({ clientQuotas }),
     configs: resolveBrokerConfigs({ staticBroker: new Map() }),
   })

@@ -16,7 +16,7 @@ import type { Principal } from '../../security/principal.ts'
 import { ConnectionMute } from './mute.ts'
 import { QuotaUsage } from './quota-usage.ts'
 import { RequestQuotaCharge } from './request-charge.ts'
-import type { ThrottleCounts } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-counts.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
 /** A client's usage trackers by quota name. A missing entry means unlimited. */
@@ -27,7 +27,7 @@ export interface ClientQuotasOptions {
   readonly timers: Timers
   readonly image: () => Pick<MetadataImage, 'clientQuotas'>
   readonly configs: BrokerConfigs
-  readonly counts: ThrottleCounts
+  readonly counts: ThrottleMetrics
 }
 
 /** Clients can choose any number of ids, so beyond this limit the oldest usage entry is evicted. */

@@ -5,10 +5,10 @@ import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { CONNECTION_RATE_QUOTA, normalizeQuotaAddress } from '../../security/client-quota.ts'
-import type { ThrottleCounts } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-counts.ts'
 import { type BurstSeconds, TokenBucket } from './token-bucket.ts'
 
-export interface ConnectionRatesOptions {
+export interface ConnectionRateLimiterOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly image: () => Pick<MetadataImage, 'clientQuotas'>
@@ -17,7 +17,7 @@ export interface ConnectionRatesOptions {
   readonly burstSeconds: BurstSeconds
   /** The longest delay before a connection over its IP quota is closed. */
   readonly waitMsMax: number
-  readonly counts: ThrottleCounts
+  readonly counts: ThrottleMetrics
 }
 
 /** Means no limit, as in Kafka. */
@@ -35,8 +35,8 @@ interface PendingConnection {
   serve(): void
 }
 
-export class ConnectionRates {
-  readonly #options: ConnectionRatesOptions
+export class ConnectionRateLimiter {
+  readonly #options: ConnectionRateLimiterOptions
   /** Cached from the metadata. Undefined until the next connection reloads it. */
   #quotas: AddressQuotas | undefined
   readonly #byAddress = new Map<string, TokenBucket>()
@@ -46,7 +46,7 @@ export class ConnectionRates {
   readonly #waiting = new Set<PendingConnection>()
   #timer: Timer | undefined
 
-  constructor(options: ConnectionRatesOptions) {
+  constructor(options: ConnectionRateLimiterOptions) {
     this.#options = options
     this.#nodeBucket = new TokenBucket(options.burstSeconds)
   }

@@ -1,12 +1,12 @@
 // Mutes a connection for a while after its client has exceeded a quota (KIP-219).
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
-import type { ThrottleCounts } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-counts.ts'
 
 export interface ConnectionMuteOptions {
   readonly clock: Clock
   readonly timers: Timers
-  readonly counts: ThrottleCounts
+  readonly counts: ThrottleMetrics
   readonly onEnd: () => void
 }
 

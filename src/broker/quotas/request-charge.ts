@@ -7,12 +7,12 @@
 import { type Clock, TIMER_MS_MAX } from '../../env/env.ts'
 import type { ClientLimits } from './client-quotas.ts'
 import type { QuotaUsage } from './quota-usage.ts'
-import type { ThrottleCounts } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-counts.ts'
 
 export interface RequestQuotaChargeOptions {
   readonly limits: ClientLimits
   readonly clock: Clock
-  readonly counts: ThrottleCounts
+  readonly counts: ThrottleMetrics
   /** The size of a Produce request; 0 for other APIs. */
   readonly producedBytes: number
   /** The longest wait for `request_percentage`. */

@@ -22,7 +22,7 @@ interface Exceeded {
   readonly sharedBy: QuotaEntity
 }
 
-export class ThrottleCounts {
+export class ThrottleMetrics {
   readonly #byQuota = new Map<string, { readonly labels: readonly string[]; readonly ms: Counter }>()
   /** The number of connections that are currently muted by a quota. */
   muted = 0

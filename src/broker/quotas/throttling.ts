@@ -5,21 +5,21 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import { CONNECTION_RATE_QUOTA } from '../../security/client-quota.ts'
 import { burstSecondsOf, ClientQuotas } from './client-quotas.ts'
-import { ConnectionRates } from './connection-rates.ts'
-import { ThrottleCounts } from './throttle-counts.ts'
+import { ConnectionRateLimiter } from './connection-rates.ts'
+import { ThrottleMetrics } from './throttle-counts.ts'
 
 export class Throttling {
   /** Passed to the listeners that enforce quotas. */
-  readonly forClients: { readonly quotas: ClientQuotas; readonly rates: ConnectionRates }
+  readonly forClients: { readonly quotas: ClientQuotas; readonly rates: ConnectionRateLimiter }
 
   constructor(env: Pick<Env, 'clock' | 'timers' | 'log'>, metadata: MetadataView, metrics: Metrics | undefined) {
     const { clock, timers } = env
     const configs = metadata.brokerConfigs()
-    const counts = new ThrottleCounts(env)
+    const counts = new ThrottleMetrics(env)
     if (metrics !== undefined) counts.declare(metrics)
     const shared = { clock, timers, counts, image: () => metadata.image }
     const quotas = new ClientQuotas({ ...shared, configs })
-    const rates = new ConnectionRates({
+    const rates = new ConnectionRateLimiter({
       ...shared,
       burstSeconds: burstSecondsOf(CONNECTION_RATE_QUOTA, configs),
       waitMsMax: configs['quota.window.size.seconds'] * 1000,

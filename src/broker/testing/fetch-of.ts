@@ -16,7 +16,7 @@ const LIMITS: FetchLimits = {
   readCommitted: false,
 }
 
-export function fetchOf(
+export function createTestFetch(
   t: TestContext,
   partitions: readonly Partition[],
   options: Partial<FetchLimits> & { readonly partitionMaxBytes?: number } = {},

@@ -7,7 +7,7 @@ import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import { encodeSaslPlainMessage } from '../../security/sasl/plain.ts'
 import {
-  credentialOf,
+  deriveScramCredential,
   saltPassword,
   SCRAM_MECHANISMS,
   type ScramMechanism,
@@ -21,7 +21,7 @@ export function setPasswordChanges(user: string, password: string): UserChange[]
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   return MECHANISMS.map((mechanism) => {
     const salted = saltPassword(mechanism, password, options)
-    const credential = credentialText(credentialOf(mechanism, salted, options))
+    const credential = credentialText(deriveScramCredential(mechanism, salted, options))
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential }
   })
 }
@@ -41,9 +41,9 @@ export async function authenticatePlain(client: RawClient, user: string, passwor
 }
 
 /** A user with a SCRAM-SHA-256 credential. */
-export function userWith(password: string): UserImage {
+export function scramUserWithPassword(password: string): UserImage {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   const mechanism = 'SCRAM-SHA-256'
   const salted = saltPassword(mechanism, password, options)
-  return new Map([[mechanism, credentialOf(mechanism, salted, options)]])
+  return new Map([[mechanism, deriveScramCredential(mechanism, salted, options)]])
 }

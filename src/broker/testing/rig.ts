@@ -64,7 +64,7 @@ export function groupsDouble(
 }
 
 /** Disables auto-commit and gives the log followers, so that request timeouts apply. */
-export function awaitFollowers(log: ReplicatedLogDouble): void {
+export function simulateStalledFollowers(log: ReplicatedLogDouble): void {
   log.autoCommit = false
   log.voters = [1, 2, 3].map(asNodeId)
 }

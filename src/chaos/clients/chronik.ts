@@ -5,9 +5,9 @@ import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { addressesOf } from './addresses.ts'
-import { LoadGenerator, loadArguments, NotAcknowledged } from './load.ts'
+import { LoadGenerator, parseLoadArguments, NotAcknowledged } from './load.ts'
 
-const given = loadArguments()
+const given = parseLoadArguments()
 const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(given.bootstrap) })
 const producer = new Producer(cluster, {
   acks: given.acks,

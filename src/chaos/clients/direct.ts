@@ -9,7 +9,7 @@ import { errorName } from '../../protocol/error-codes.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { buildBatch } from '../../records/build.ts'
-import type { OperationBody, Recorder } from '../history/recorder.ts'
+import type { OperationBody, HistoryRecorder } from '../history/recorder.ts'
 import { crcOf } from '../history/tokens.ts'
 import { fetchFromNode } from './reading.ts'
 import { nowMs } from './load.ts'
@@ -29,12 +29,12 @@ const LATEST = -1
 
 export class SingleNodeClient {
   readonly #connection: BrokerConnection
-  readonly #recorder: Recorder
+  readonly #recorder: HistoryRecorder
   readonly #topic: string
   readonly #name: string
   #sent = 0
 
-  private constructor(connection: BrokerConnection, recorder: Recorder, topic: string, name: string) {
+  private constructor(connection: BrokerConnection, recorder: HistoryRecorder, topic: string, name: string) {
     this.#connection = connection
     this.#recorder = recorder
     this.#topic = topic
@@ -45,7 +45,7 @@ export class SingleNodeClient {
   static async open(
     env: ClientEnv,
     address: NetAddress,
-    recorder: Recorder,
+    recorder: HistoryRecorder,
     topic: string,
     name: string,
   ): Promise<SingleNodeClient> {

@@ -1,15 +1,15 @@
 // Controls a load driver, a child process that produces numbered records on command and reports each outcome. Every report is added
 // to the history. clients/load.ts describes the protocol.
 
-import { LineProgram } from '../processes/line-program.ts'
-import type { OperationInvocation, OperationBody, Recorder } from '../history/recorder.ts'
+import { LineProtocolProcess } from '../processes/line-program.ts'
+import type { OperationInvocation, OperationBody, HistoryRecorder } from '../history/recorder.ts'
 import type { CallOutcome } from '../history/history.ts'
 import { crcOf } from '../history/tokens.ts'
 import type { LoadArguments } from './load.ts'
-import type { ClientKind } from './load-clients.ts'
+import type { LoadClientTraits } from './load-clients.ts'
 
 export interface LoadDriverOptions extends Omit<LoadArguments, 'acks'> {
-  readonly client: ClientKind
+  readonly client: LoadClientTraits
   /** The producer's `linger.ms`, or undefined for the client's default. librdkafka and Java only. */
   readonly lingerMs?: number
   /**
@@ -19,7 +19,7 @@ export interface LoadDriverOptions extends Omit<LoadArguments, 'acks'> {
   readonly accessFiles?: string
 }
 
-export interface Delivery {
+export interface ProduceAttempt {
   readonly n: number
   readonly partition: number
   readonly sentMs: number
@@ -31,7 +31,7 @@ export interface Delivery {
 }
 
 interface Open {
-  readonly delivery: Delivery
+  readonly delivery: ProduceAttempt
   readonly begun: OperationInvocation
 }
 
@@ -39,19 +39,19 @@ const encoder = new TextEncoder()
 
 export class LoadDriver {
   readonly name: string
-  readonly deliveries: Delivery[] = []
+  readonly deliveries: ProduceAttempt[] = []
   /** The number of completed deliveries, by outcome. */
   readonly settled: Record<CallOutcome, number> = { ok: 0, fail: 0, indeterminate: 0 }
   readonly #options: LoadDriverOptions
-  readonly #recorder: Recorder
-  readonly #program: LineProgram
+  readonly #recorder: HistoryRecorder
+  readonly #program: LineProtocolProcess
   readonly #open = new Map<number, Open>()
   readonly #ready: Promise<void>
   #saidReady: () => void = () => {}
   #saidDone: (() => void) | undefined
   #failed: ((error: Error) => void) | undefined
 
-  constructor(options: LoadDriverOptions, recorder: Recorder) {
+  constructor(options: LoadDriverOptions, recorder: HistoryRecorder) {
     this.name = options.name
     this.#options = options
     this.#recorder = recorder
@@ -62,7 +62,7 @@ export class LoadDriver {
       this.#saidReady = resolve
       this.#failed = reject
     })
-    this.#program = new LineProgram({
+    this.#program = new LineProtocolProcess({
       name: `the driver ${name}`,
       command: [...client.command(), ...given],
       ...(options.accessFiles === undefined ? {} : { environment: { LOAD_ACCESS: options.accessFiles } }),
@@ -81,7 +81,7 @@ export class LoadDriver {
   }
 
   /** Sends `count` records at `rate` per second. Resolves with their deliveries once each has an outcome. */
-  async send(count: number, rate: number): Promise<readonly Delivery[]> {
+  async send(count: number, rate: number): Promise<readonly ProduceAttempt[]> {
     const from = this.deliveries.length
     await this.#run(count, rate)
     return this.deliveries.slice(from)
@@ -138,7 +138,15 @@ export class LoadDriver {
   }
 
   #sent(n: number, partition: number, sentMs: number): void {
-    const delivery: Delivery = { n, partition, sentMs, settledMs: undefined, outcome: undefined, offset: -1, text: '' }
+    const delivery: ProduceAttempt = {
+      n,
+      partition,
+      sentMs,
+      settledMs: undefined,
+      outcome: undefined,
+      offset: -1,
+      text: '',
+    }
     this.deliveries.push(delivery)
     const begun = this.#recorder.begin(this.name, this.#body(delivery))
     this.#open.set(n, { delivery, begun })
@@ -153,7 +161,7 @@ export class LoadDriver {
     this.#recorder.end(open.begun, this.#body(open.delivery))
   }
 
-  #body({ n, partition, outcome, offset }: Delivery): OperationBody {
+  #body({ n, partition, outcome, offset }: ProduceAttempt): OperationBody {
     const { topic, recordBytes, client } = this.#options
     const { acks, idempotent, ordered } = client
     const token = `${this.name}/${n}`

@@ -3,13 +3,13 @@
 
 import { Limiter } from '../../env/limiter.ts'
 import { run } from '../processes/process.ts'
-import { LoadGenerator, loadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
+import { LoadGenerator, parseLoadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
 
 const AT_ONCE_MAX = 64
 /** kcat waits for its queue to drain slightly longer than the message timeout. */
 const END_GRACE_MS = 10_000
 
-const given = loadArguments()
+const given = parseLoadArguments()
 const turns = new Limiter(AT_ONCE_MAX)
 
 async function produce({ partition, key, value }: LoadRecord): Promise<number> {

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { packageRoot } from '../../env/node/package-files.ts'
 import { run } from '../processes/process.ts'
 
-export interface ClientKind {
+export interface LoadClientTraits {
   readonly acks: 'all' | 1
   readonly idempotent: boolean
   /** True if records for one partition are written in the order in which they were sent. */
@@ -23,7 +23,7 @@ export interface ClientKind {
 
 export type LoadClientName = 'chronik' | 'kcat' | 'librdkafka' | 'java'
 
-export interface LoadClient extends ClientKind {
+export interface LoadClient extends LoadClientTraits {
   /** Returns undefined if the client is installed, or else a message that says what is missing and how to install it. */
   missing(): Promise<string | undefined>
 }
@@ -36,13 +36,13 @@ const isBuilt = import.meta.filename.endsWith('.js')
  * The path of a client program. Programs are in this folder in the source tree, and in `load/` in the built package (see
  * tools/build/bundle.mjs).
  */
-export function clientProgram(file: string): string {
+export function loadClientProgramPath(file: string): string {
   return path.join(import.meta.dirname, isBuilt ? '../load' : '.', file)
 }
 
 /** The command that starts a driver written for Node.js. */
-export function nodeProgram(name: string): readonly [string, string] {
-  return [process.execPath, clientProgram(`${name}.${isBuilt ? 'js' : 'ts'}`)]
+export function nodeDriverCommand(name: string): readonly [string, string] {
+  return [process.execPath, loadClientProgramPath(`${name}.${isBuilt ? 'js' : 'ts'}`)]
 }
 
 /** The directory of Kafka's jars: under `KAFKA_HOME` if set, otherwise where the compatibility tests download them. */
@@ -52,7 +52,7 @@ function kafkaLibraries(): string {
   return path.join(packageRoot(), '.cache/compat/kafka')
 }
 
-export const idempotentClient = {
+export const idempotentClientTraits = {
   acks: 'all',
   idempotent: true,
   ordered: true,
@@ -62,13 +62,17 @@ export const idempotentClient = {
 } as const
 
 export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
-  chronik: { ...idempotentClient, command: () => nodeProgram('chronik'), missing: () => Promise.resolve(undefined) },
+  chronik: {
+    ...idempotentClientTraits,
+    command: () => nodeDriverCommand('chronik'),
+    missing: () => Promise.resolve(undefined),
+  },
   // kcat does not preserve order, because each record is sent by a separate process with its own producer id.
   kcat: {
-    ...idempotentClient,
+    ...idempotentClientTraits,
     ordered: false,
     rate: 10,
-    command: () => nodeProgram('kcat'),
+    command: () => nodeDriverCommand('kcat'),
     missing: () =>
       unless(
         () => works('kcat', ['-V']),
@@ -76,8 +80,8 @@ export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
       ),
   },
   librdkafka: {
-    ...idempotentClient,
-    command: () => [systemPython, clientProgram('librdkafka.py')],
+    ...idempotentClientTraits,
+    command: () => [systemPython, loadClientProgramPath('librdkafka.py')],
     missing: () =>
       unless(
         () => works(systemPython, ['-c', 'import confluent_kafka']),
@@ -86,7 +90,7 @@ export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
       ),
   },
   java: {
-    ...idempotentClient,
+    ...idempotentClientTraits,
     command: () => [
       'java',
       '-Dorg.apache.logging.log4j.level=OFF',
@@ -95,7 +99,7 @@ export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
       '-Xmx256m',
       '-cp',
       path.join(kafkaLibraries(), '*'),
-      clientProgram('Load.java'),
+      loadClientProgramPath('Load.java'),
     ],
     missing: () =>
       unless(

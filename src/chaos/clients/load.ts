@@ -39,7 +39,7 @@ export class NotAcknowledged extends Error {
   }
 }
 
-export function loadArguments(): LoadArguments {
+export function parseLoadArguments(): LoadArguments {
   const [bootstrap = '', topic = '', partitions, name = '', recordBytes, timeoutMs, acks] = process.argv.slice(2)
   return {
     bootstrap,

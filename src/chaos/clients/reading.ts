@@ -5,18 +5,24 @@ import { isTransient, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
-import { baseOffsetAt, isControlAt, lastOffsetAt, producerIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  isControlAt,
+  lastOffsetAt,
+  producerIdAt,
+  completeBatchSizeAt,
+} from '../../records/batch-header.ts'
 import { recordsOf, type LogRecord } from '../../records/read.ts'
-import type { BatchBytesRead, SeenRecord } from '../history/history.ts'
-import { crcOf, tokenOf } from '../history/tokens.ts'
+import type { BatchBytesRead, ObservedRecord } from '../history/history.ts'
+import { crcOf, recordIdOfValue } from '../history/tokens.ts'
 
 /** Later versions identify topics by id only. */
 const FETCH_VERSION_MAX = 12
 
-export interface Fetched {
+export interface RawFetchResult {
   readonly logStart: number
   readonly highWatermark: number
-  readonly records: readonly SeenRecord[]
+  readonly records: readonly ObservedRecord[]
   readonly batches: BatchBytesRead['batches']
   /** The offset after the last batch. */
   readonly next: number
@@ -29,12 +35,12 @@ export interface FetchLocation {
 }
 
 /** Sends one fetch to the leader. After a failure, the next call looks up the leader again. Throws `KafkaError` or `RequestError`. */
-export function fetchRaw(cluster: Cluster, at: FetchLocation, incarnation = at.topic): Promise<Fetched> {
-  return fromLeader(cluster, at, (connection) => fetchFromNode(connection, at, incarnation))
+export function fetchRaw(cluster: Cluster, at: FetchLocation, incarnation = at.topic): Promise<RawFetchResult> {
+  return withLeaderConnection(cluster, at, (connection) => fetchFromNode(connection, at, incarnation))
 }
 
 /** Runs `ask` on a connection to the partition's cached leader. A transient failure refreshes the metadata. */
-export async function fromLeader<T>(
+export async function withLeaderConnection<T>(
   cluster: Cluster,
   { topic, partition }: FetchLocation,
   ask: (connection: BrokerConnection) => Promise<T>,
@@ -56,7 +62,7 @@ export async function fetchFromNode(
   connection: BrokerConnection,
   at: FetchLocation,
   incarnation = at.topic,
-): Promise<Fetched> {
+): Promise<RawFetchResult> {
   const { bytes, ...ends } = await fetchBytes(connection, at)
   return { ...ends, ...parseFetchedBytes(bytes, incarnation, at.partition, at.offset) }
 }
@@ -65,7 +71,7 @@ export async function fetchFromNode(
 export async function fetchBytes(
   connection: BrokerConnection,
   { topic, partition, offset }: FetchLocation,
-): Promise<Pick<Fetched, 'logStart' | 'highWatermark'> & { readonly bytes: Uint8Array }> {
+): Promise<Pick<RawFetchResult, 'logStart' | 'highWatermark'> & { readonly bytes: Uint8Array }> {
   const answer = await connection.request(
     fetch,
     () => ({
@@ -91,15 +97,15 @@ export function parseFetchedBytes(
   topic: string,
   partition: number,
   from: number,
-): Pick<Fetched, 'records' | 'batches' | 'next'> {
-  const records: SeenRecord[] = []
+): Pick<RawFetchResult, 'records' | 'batches' | 'next'> {
+  const records: ObservedRecord[] = []
   const batches: BatchBytesRead['batches'][number][] = []
   let next = from
-  for (const batch of servedBatches(bytes, from)) {
+  for (const batch of parseFetchedBatches(bytes, from)) {
     const { offset, last, producerId } = batch
     for (const { offset: at, key, value } of batch.records) {
       const crc = crcOf(key, value)
-      records.push({ topic, partition, offset: at, value: tokenOf(value), crc, producerId })
+      records.push({ topic, partition, offset: at, value: recordIdOfValue(value), crc, producerId })
     }
     batches.push({ offset, last, crc: crc32c(batch.bytes) })
     next = last + 1
@@ -107,7 +113,7 @@ export function parseFetchedBytes(
   return { records, batches, next }
 }
 
-export interface ServedBatch {
+export interface ParsedFetchBatch {
   readonly offset: number
   readonly last: number
   readonly producerId: number
@@ -117,9 +123,9 @@ export interface ServedBatch {
 }
 
 /** Yields the complete batches of a fetch response, with their records from offset `from` on. */
-export function* servedBatches(bytes: Uint8Array, from: number): Generator<ServedBatch, void> {
+export function* parseFetchedBatches(bytes: Uint8Array, from: number): Generator<ParsedFetchBatch, void> {
   for (let at = 0; ;) {
-    const length = wholeBatchBytesAt(bytes, at)
+    const length = completeBatchSizeAt(bytes, at)
     if (length === undefined) return
     const records = isControlAt(bytes, at) ? [] : [...recordsOf(bytes, at)]
     yield {

@@ -1,7 +1,7 @@
 // Reads the whole topic with Chronik's client or with librdkafka, and adds the result to the history.
 
 import type { ClientEnv } from '../../client/client-env.ts'
-import type { Recorder } from '../history/recorder.ts'
+import type { HistoryRecorder } from '../history/recorder.ts'
 import {
   readEntireTopic,
   readWithLibrdkafka,
@@ -11,7 +11,11 @@ import {
 } from './whole-log.ts'
 
 /** Reads the topic while producers are still writing, and records the result as an ordinary consumer's poll. */
-export async function recordConcurrentRead(env: ClientEnv, recorder: Recorder, where: TopicLocation): Promise<void> {
+export async function recordConcurrentRead(
+  env: ClientEnv,
+  recorder: HistoryRecorder,
+  where: TopicLocation,
+): Promise<void> {
   const { topic } = where
   const begun = recorder.begin('passing-reader')
   const whole = await readEntireTopic(env, where)
@@ -25,7 +29,7 @@ export async function recordConcurrentRead(env: ClientEnv, recorder: Recorder, w
 
 export async function recordFinalRead(
   env: ClientEnv,
-  recorder: Recorder,
+  recorder: HistoryRecorder,
   where: TopicLocation,
 ): Promise<PartitionContents[]> {
   const { topic } = where
@@ -47,8 +51,8 @@ export async function recordFinalRead(
 }
 
 /** Reads the topic with librdkafka up to the end offsets of `whole`, and records the result in the history. */
-export async function recordLibrdkafka(
-  recorder: Recorder,
+export async function recordLibrdkafkaRead(
+  recorder: HistoryRecorder,
   where: TopicLocation,
   whole: readonly PartitionContents[],
 ): Promise<RecordDigest[][]> {

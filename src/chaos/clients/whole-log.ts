@@ -5,13 +5,13 @@ import { crc32 } from 'node:zlib'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import type { LogRecord } from '../../records/read.ts'
-import { runOk } from '../processes/process.ts'
-import { crcOf, tokenOf } from '../history/tokens.ts'
-import { fetchBytes, fromLeader, servedBatches } from './reading.ts'
+import { runOrThrow } from '../processes/process.ts'
+import { crcOf, recordIdOfValue } from '../history/tokens.ts'
+import { fetchBytes, withLeaderConnection, parseFetchedBatches } from './reading.ts'
 import { withClusterAt } from './addresses.ts'
-import { clientProgram, systemPython } from './load-clients.ts'
+import { loadClientProgramPath, systemPython } from './load-clients.ts'
 
 const READ_MS_MAX = 30_000
 
@@ -62,8 +62,8 @@ async function readPartition(
   let [logStart, highWatermark] = [0, 0]
   for (let offset = 0; offset < end;) {
     const at = { topic, partition, offset }
-    const found = await retrying(cluster, { timeoutMs: READ_MS_MAX }, () =>
-      fromLeader(cluster, at, (connection) => fetchBytes(connection, at)),
+    const found = await retryKafkaRequest(cluster, { timeoutMs: READ_MS_MAX }, () =>
+      withLeaderConnection(cluster, at, (connection) => fetchBytes(connection, at)),
     )
     ;({ logStart, highWatermark } = found)
     const next = take(found.bytes, offset, records)
@@ -78,11 +78,11 @@ async function readPartition(
 /** Appends the fetched records to `records`, and returns the offset after the last complete batch. */
 function take(bytes: Uint8Array, from: number, records: PartitionContents['records'][number][]): number {
   let next = from
-  for (const { last, producerId, records: found } of servedBatches(bytes, from)) {
+  for (const { last, producerId, records: found } of parseFetchedBatches(bytes, from)) {
     for (const record of found) {
       const { offset, key, value } = record
       const crc = crcOf(key, value)
-      records.push({ offset, token: tokenOf(value), crc, producerId, digest: digestOf(record) })
+      records.push({ offset, token: recordIdOfValue(value), crc, producerId, digest: digestOf(record) })
     }
     next = last + 1
   }
@@ -109,8 +109,8 @@ export async function readWithLibrdkafka(
   { bootstrap, topic }: TopicLocation,
   ends: readonly number[],
 ): Promise<RecordDigest[][]> {
-  const args = [clientProgram('reader.py'), bootstrap, topic, ...ends.map(String)]
-  const { stdout } = await runOk(systemPython, args, { timeoutMs: 90_000 })
+  const args = [loadClientProgramPath('reader.py'), bootstrap, topic, ...ends.map(String)]
+  const { stdout } = await runOrThrow(systemPython, args, { timeoutMs: 90_000 })
   const partitions: RecordDigest[][] = ends.map(() => [])
   for (const line of stdout.toString().split('\n')) {
     if (line === '') continue

@@ -11,23 +11,23 @@ import { withClusterAt } from '../clients/addresses.ts'
 import type { LoadDriver } from '../clients/driver.ts'
 import { nowMs } from '../clients/load.ts'
 import { fetchRaw } from '../clients/reading.ts'
-import type { Recorder } from '../history/recorder.ts'
+import type { HistoryRecorder } from '../history/recorder.ts'
 import type { InjectedFault } from '../journal.ts'
 import type { RunResources } from '../run-resources.ts'
 import type { ChaosOptions } from '../options.ts'
 import { CommandProcess } from '../processes/command-process.ts'
 import { waitUntilSettled } from '../processes/settled.ts'
 import { PORTS_PER_CLUSTER } from '../processes/nodes.ts'
-import { NotRecovered, type ScenarioStage, type ScenarioStageParts } from '../stage.ts'
+import { NotRecovered, type ScenarioContext, type ScenarioDependencies } from '../stage.ts'
 import { kafkaAddresses } from '../chaos-cluster.ts'
-import type { LossFacts } from './permitted-loss.ts'
+import type { BackupRecoveryPoint } from './permitted-loss.ts'
 import { objectStoreDirectory } from './store.ts'
 import { realTime } from '../processes/process.ts'
 import { Deadline } from '../../env/retry.ts'
 import { GroupReader } from './group-reader.ts'
 
 /** One cluster loss and its recovery. Times are Unix times in milliseconds. */
-export interface ClusterLoss extends LossFacts {
+export interface ClusterLoss extends BackupRecoveryPoint {
   /** The injected fault that destroyed the cluster's first node. */
   readonly fault: InjectedFault
   readonly struckMs: number
@@ -38,12 +38,12 @@ export interface ClusterLoss extends LossFacts {
   nextDriver: LoadDriver | undefined
 }
 
-export interface DisasterOptions {
+export interface DisasterRecoveryDrillOptions {
   readonly env: Env
-  readonly recorder: Recorder
+  readonly recorder: HistoryRecorder
   readonly options: ChaosOptions
   readonly opening: RunResources
-  readonly parts: ScenarioStageParts
+  readonly parts: ScenarioDependencies
   /** Called after switching to the replacement cluster, so that the caller can restart its readers. */
   readonly moved: () => Promise<void>
 }
@@ -58,14 +58,14 @@ const RESTORE_MS_MAX = 120_000
 const DRAIN_MS = 200
 const POLL_MS = 20
 
-export class Disaster {
+export class DisasterRecoveryDrill {
   readonly losses: ClusterLoss[] = []
-  readonly #options: DisasterOptions
+  readonly #options: DisasterRecoveryDrillOptions
   #backup: CommandProcess | undefined
   #restore: CommandProcess | undefined
   #reader: GroupReader
 
-  constructor(options: DisasterOptions) {
+  constructor(options: DisasterRecoveryDrillOptions) {
     this.#options = options
     this.#reader = this.#readAsGroup()
   }
@@ -100,7 +100,7 @@ export class Disaster {
   }
 
   /** Destroys all nodes and their disks, and kills the backup process. Returns how many milliseconds the backup is behind. */
-  async destroyCluster(stage: ScenarioStage): Promise<number> {
+  async destroyCluster(stage: ScenarioContext): Promise<number> {
     const { parts } = this.#options
     const { driver, journal } = parts
     const backup = this.#backup
@@ -124,7 +124,7 @@ export class Disaster {
   }
 
   /** Starts a cluster of a different size, restores the backup into it and resumes the load there. */
-  async restore(stage: ScenarioStage): Promise<void> {
+  async restore(stage: ScenarioContext): Promise<void> {
     const { parts, opening, options } = this.#options
     const loss = this.losses.at(-1)
     if (loss === undefined) throw new Error('nothing was lost')

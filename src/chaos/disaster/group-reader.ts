@@ -10,8 +10,8 @@ import type { RetryLimits } from '../../client/retrying.ts'
 import { addressesOf } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
 import type { TopicLocation } from '../clients/whole-log.ts'
-import type { Recorder } from '../history/recorder.ts'
-import { crcOf, tokenOf } from '../history/tokens.ts'
+import type { HistoryRecorder } from '../history/recorder.ts'
+import { crcOf, recordIdOfValue } from '../history/tokens.ts'
 import { sleep } from '../processes/process.ts'
 
 const GROUP = 'readers'
@@ -42,11 +42,11 @@ export class GroupReader {
   readonly #cluster: Cluster
   readonly #consumer: Consumer
   readonly #coordinator: CountingCoordinator
-  readonly #recorder: Recorder
+  readonly #recorder: HistoryRecorder
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: Recorder, where: TopicLocation) {
+  constructor(env: ClientEnv, recorder: HistoryRecorder, where: TopicLocation) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(where.bootstrap), clientId: GROUP })
     this.#consumer = new Consumer(this.#cluster)
     this.#coordinator = new CountingCoordinator(this.#cluster, GROUP)
@@ -63,7 +63,7 @@ export class GroupReader {
       const begun = this.#recorder.begin(GROUP)
       const found = await this.#consumer.poll(POLL_MS)
       const records = found.map(({ topic: name, partition, offset, key, value }) => {
-        return { topic: name, partition, offset, value: tokenOf(value), crc: crcOf(key, value) }
+        return { topic: name, partition, offset, value: recordIdOfValue(value), crc: crcOf(key, value) }
       })
       if (records.length === 0) {
         this.#recorder.end(begun, undefined)

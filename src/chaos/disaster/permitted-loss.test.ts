@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Delivery } from '../clients/driver.ts'
+import type { ProduceAttempt } from '../clients/driver.ts'
 import type { PartitionContents } from '../clients/whole-log.ts'
 import { checkHistory } from '../history/check.ts'
-import { Recorder } from '../history/recorder.ts'
+import { HistoryRecorder } from '../history/recorder.ts'
 import { adjustForLosses } from './permitted-loss.ts'
 
 const TOPIC = { topic: 'orders', partition: 0 }
@@ -22,13 +22,13 @@ interface Told {
 
 /** Returns the anomalies found after a disaster, and the number of records that were acceptably lost. */
 function judged({ isSilent = false, restored, upToMs, commits, committed }: Told): readonly (string | number)[] {
-  const recorder = new Recorder(() => 0)
+  const recorder = new HistoryRecorder(() => 0)
   const write = (value: string, offset: number): void => {
     const record = { ...TOPIC, value, outcome: 'ok' as const, offset }
     const body = { acks: 'all', idempotent: true, ordered: true, records: [record] } as const
     recorder.note(value.split('/')[0] ?? '', { kind: 'produce', ...body })
   }
-  const deliveries = Array.from({ length: 10 }, (_, n): Delivery => {
+  const deliveries = Array.from({ length: 10 }, (_, n): ProduceAttempt => {
     const offset = isSilent ? -1 : n
     write(`old/${n}`, offset)
     const settled = { settledMs: n * 10, outcome: 'ok', offset, text: '' } as const

@@ -5,10 +5,10 @@
 import type { LoadDriver } from '../clients/driver.ts'
 import type { PartitionContents } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
-import { type History, type HistoryOperation, historyPartitionName, type SeenRecord } from '../history/history.ts'
+import { type History, type HistoryOperation, historyPartitionName, type ObservedRecord } from '../history/history.ts'
 import type { AcknowledgedCommit } from './group-reader.ts'
 
-export interface LossFacts {
+export interface BackupRecoveryPoint {
   /** The recovery point: every record acknowledged before this time must be in the replacement cluster. */
   readonly upToMs: number
   /** The recovery point for committed offsets. Offsets are backed up less often, because a stale offset only causes re-reading. */
@@ -27,7 +27,7 @@ export interface LossAdjustedHistory {
 
 /** Adjusts `history` for what the disasters were allowed to lose. `whole` is the final log, indexed by partition. */
 export function adjustForLosses(
-  losses: readonly LossFacts[],
+  losses: readonly BackupRecoveryPoint[],
   history: History,
   whole: readonly PartitionContents[],
 ): LossAdjustedHistory {
@@ -65,7 +65,11 @@ interface NextCluster {
   readonly asked: HistoryOperation | undefined
 }
 
-function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: NextCluster): LossAdjustedHistory {
+function afterLoss(
+  loss: BackupRecoveryPoint,
+  history: History,
+  { ends, values, asked }: NextCluster,
+): LossAdjustedHistory {
   const { driver, upToMs } = loss
   const beyond = driver.deliveries.filter(({ n, partition, offset, outcome, settledMs = Infinity }) => {
     if (outcome !== 'ok') return true
@@ -75,7 +79,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
   })
   const mayBeGone = new Set(beyond.map(({ n }) => `${driver.name}/${n}`))
   const forgone = new Set(beyond.filter(({ outcome }) => outcome === 'ok').map(({ n }) => `${driver.name}/${n}`))
-  const isThere = ({ partition, offset, value }: SeenRecord): boolean =>
+  const isThere = ({ partition, offset, value }: ObservedRecord): boolean =>
     offset < (ends[partition] ?? 0) || !mayBeGone.has(value)
   const late = new Set(loss.commits.filter(({ atMs }) => atMs >= loss.committedUpToMs).map(({ invoked }) => invoked))
   const isBehindEnd = ({ partition, offset }: { partition: number; offset: number }): boolean =>

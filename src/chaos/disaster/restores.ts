@@ -1,11 +1,11 @@
 // Computes the report's figures for each disaster: how far the backup lagged, and how long recovery took.
 
 import type { InjectedFault } from '../journal.ts'
-import type { Failover, FailoverKind } from '../report-data.ts'
+import type { FailoverTiming, FailoverKind } from '../report-data.ts'
 import type { ClusterLoss } from './disaster.ts'
 
 /** Returns the timings of each cluster loss. `breaks` must be in the same order as the report's faults. */
-export function restoreTimings(losses: readonly ClusterLoss[], breaks: readonly InjectedFault[]): Failover[] {
+export function restoreTimings(losses: readonly ClusterLoss[], breaks: readonly InjectedFault[]): FailoverTiming[] {
   return losses.flatMap((loss) => {
     const { struckMs, upToMs, firstReadMs, restoredMs } = loss
     const first = loss.nextDriver?.deliveries

@@ -17,7 +17,7 @@ export function objectStoreDirectory({ directory }: Pick<ChaosOptions, 'director
 }
 
 /** Creates the store's directory and returns the node flags that select it. */
-export function storeSettings(options: Pick<ChaosOptions, 'directory'>): string[] {
+export function prepareObjectStoreFlags(options: Pick<ChaosOptions, 'directory'>): string[] {
   const store = objectStoreDirectory(options)
   mkdirSync(store, { recursive: true })
   return ['--set', `chronik.object.store=file://${store}`]

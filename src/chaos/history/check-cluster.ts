@@ -2,10 +2,10 @@
 // change, a deleted topic that reappears, and a producer id that is assigned twice.
 
 import { operationText, type Anomaly } from './anomaly.ts'
-import type { HistoryFacts } from './facts.ts'
+import type { IndexedHistory } from './facts.ts'
 import { historyPartitionName, type BatchBytesRead, type History } from './history.ts'
 
-export function checkCluster(facts: HistoryFacts): Anomaly[] {
+export function checkCluster(facts: IndexedHistory): Anomaly[] {
   const { history } = facts
   return [
     ...groupSkips(facts),
@@ -17,7 +17,7 @@ export function checkCluster(facts: HistoryFacts): Anomaly[] {
 }
 
 /** Finds commits that skip records: every record below a committed offset must have been delivered to a group member before the commit. */
-function groupSkips(facts: HistoryFacts): Anomaly[] {
+function groupSkips(facts: IndexedHistory): Anomaly[] {
   const found: Anomaly[] = []
   const seen = new Map<string, Set<number>>()
   const checkedTo = new Map<string, number>()
@@ -61,7 +61,7 @@ function setOf(sets: Map<string, Set<number>>, key: string): Set<number> {
   return set
 }
 
-function highWatermarks(facts: HistoryFacts): Anomaly[] {
+function highWatermarks(facts: IndexedHistory): Anomaly[] {
   const found: Anomaly[] = []
   for (const partition of facts.partitions.values()) {
     const told = [...partition.ends, ...(partition.final === undefined ? [] : [partition.final])]
@@ -121,7 +121,7 @@ function resurrectedTopics(history: History): Anomaly[] {
 }
 
 /** Finds producer ids that were assigned twice, or that appear in the batches of two producers. */
-function reusedIdentities(facts: HistoryFacts): Anomaly[] {
+function reusedIdentities(facts: IndexedHistory): Anomaly[] {
   const found: Anomaly[] = []
   const owners = new Map<number, string>()
   const note = (producerId: number, owner: string): void => {

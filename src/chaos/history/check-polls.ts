@@ -1,10 +1,16 @@
 // Checks read order: a consumer must receive every record of a partition from its position on, once and in order.
 
 import { operationText, type Anomaly } from './anomaly.ts'
-import type { HistoryFacts, PartitionFacts } from './facts.ts'
-import { historyPartitionName, type Assign, type FinalRead, type Poll, type SeenRecord } from './history.ts'
+import type { IndexedHistory, IndexedPartitionHistory } from './facts.ts'
+import {
+  historyPartitionName,
+  type AssignOperation,
+  type FinalRead,
+  type Poll,
+  type ObservedRecord,
+} from './history.ts'
 
-export function checkPolls(facts: HistoryFacts): Anomaly[] {
+export function checkPolls(facts: IndexedHistory): Anomaly[] {
   const found: Anomaly[] = []
   const byProcess = Map.groupBy(
     facts.history.filter((op) => op.kind === 'poll' || op.kind === 'assign'),
@@ -20,10 +26,10 @@ export function checkPolls(facts: HistoryFacts): Anomaly[] {
 /** A consumer's position: the next offset that it must receive, and the operation that set it. */
 interface Place {
   readonly next: number
-  readonly poll: Poll | Assign
+  readonly poll: Poll | AssignOperation
 }
 
-function checkProcess(facts: HistoryFacts, ops: readonly (Poll | Assign)[]): Anomaly[] {
+function checkProcess(facts: IndexedHistory, ops: readonly (Poll | AssignOperation)[]): Anomaly[] {
   const found: Anomaly[] = []
   let places = new Map<string, Place>()
   for (const op of ops.toSorted((a, b) => a.invoked - b.invoked)) {
@@ -49,7 +55,11 @@ function checkProcess(facts: HistoryFacts, ops: readonly (Poll | Assign)[]): Ano
   return found
 }
 
-function inside(partition: PartitionFacts, op: Poll | FinalRead, records: readonly SeenRecord[]): Anomaly[] {
+function inside(
+  partition: IndexedPartitionHistory,
+  op: Poll | FinalRead,
+  records: readonly ObservedRecord[],
+): Anomaly[] {
   const found: Anomaly[] = []
   const where = partition.name
   const trimmed = partition.mayBeTrimmedBelow(op.completed)
@@ -68,7 +78,7 @@ function inside(partition: PartitionFacts, op: Poll | FinalRead, records: readon
   return found
 }
 
-function across(partition: PartitionFacts, op: Poll, first: number, place: Place): Anomaly[] {
+function across(partition: IndexedPartitionHistory, op: Poll, first: number, place: Place): Anomaly[] {
   const where = partition.name
   if (first < place.next) {
     const text =
@@ -85,7 +95,11 @@ function across(partition: PartitionFacts, op: Poll, first: number, place: Place
 }
 
 /** Finds deleted records in the final read. Polls are exempt, because they may return records fetched before the deletion. */
-function untrimmed(partition: PartitionFacts, op: Poll | FinalRead, records: readonly SeenRecord[]): Anomaly[] {
+function untrimmed(
+  partition: IndexedPartitionHistory,
+  op: Poll | FinalRead,
+  records: readonly ObservedRecord[],
+): Anomaly[] {
   if (op.kind === 'poll') return []
   const gone = partition.mustBeTrimmedBelow(op.invoked)
   const back = records.find(({ offset }) => offset < gone)
@@ -94,7 +108,7 @@ function untrimmed(partition: PartitionFacts, op: Poll | FinalRead, records: rea
   return [{ name: 'untrimmed', where: partition.name, text }]
 }
 
-function checkFinal(facts: HistoryFacts, op: FinalRead): Anomaly[] {
+function checkFinal(facts: IndexedHistory, op: FinalRead): Anomaly[] {
   const partition = facts.partitions.get(historyPartitionName(op))
   if (partition === undefined) return []
   const where = partition.name

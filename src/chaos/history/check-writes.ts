@@ -1,9 +1,9 @@
 // Checks writes against reads: each acknowledged record must be present exactly once, at one offset and unchanged.
 
 import { operationText, type Anomaly, type AnomalyRecord } from './anomaly.ts'
-import type { HistoryFacts, PartitionFacts, ReadEntry, ProducedEntry } from './facts.ts'
+import type { IndexedHistory, IndexedPartitionHistory, ReadEntry, ProducedEntry } from './facts.ts'
 
-export function checkWrites(facts: HistoryFacts): Anomaly[] {
+export function checkWrites(facts: IndexedHistory): Anomaly[] {
   return [...facts.partitions.values()].flatMap((partition) => [
     ...absent(partition, facts.hasFinals),
     ...vanished(partition),
@@ -18,7 +18,7 @@ function isAcknowledged({ op, record }: ProducedEntry): boolean {
 }
 
 /** Finds `lost-write` and `unseen` anomalies, using the final read if there is one, and otherwise all reads. */
-function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
+function absent(partition: IndexedPartitionHistory, hasFinals: boolean): Anomaly[] {
   if (partition.deleted) return []
   const basis = hasFinals ? (partition.final?.records ?? []) : partition.reads.map((r) => r.record)
   const read = new Set(basis.map((record) => record.value))
@@ -41,7 +41,7 @@ function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
 }
 
 /** Finds records that a consumer read but the final read lacks. A consumed record was committed, even if never acknowledged. */
-function vanished(partition: PartitionFacts): Anomaly[] {
+function vanished(partition: IndexedPartitionHistory): Anomaly[] {
   const { final } = partition
   if (final === undefined || partition.deleted) return []
   const there = new Map(final.records.map((record) => [record.offset, record.value]))
@@ -61,7 +61,7 @@ function vanished(partition: PartitionFacts): Anomaly[] {
 }
 
 /** Finds `duplicate` and `inconsistent-offsets` anomalies. */
-function places(partition: PartitionFacts): Anomaly[] {
+function places(partition: IndexedPartitionHistory): Anomaly[] {
   const offsetsOf = new Map<string, Set<number>>()
   const valuesAt = new Map<number, Set<string>>()
   const note = (value: string, offset: number): void => {
@@ -91,7 +91,7 @@ function places(partition: PartitionFacts): Anomaly[] {
 }
 
 /** Finds `aborted-read`, `phantom` and `corrupted` anomalies. */
-function contents(partition: PartitionFacts): Anomaly[] {
+function contents(partition: IndexedPartitionHistory): Anomaly[] {
   const found: Anomaly[] = []
   const reported = new Set<string>()
   for (const read of partition.reads) {
@@ -103,7 +103,7 @@ function contents(partition: PartitionFacts): Anomaly[] {
   return found
 }
 
-function wrongContent(partition: PartitionFacts, { op, record }: ReadEntry): Anomaly | undefined {
+function wrongContent(partition: IndexedPartitionHistory, { op, record }: ReadEntry): Anomaly | undefined {
   const where = partition.name
   const what = `${record.value} at offset ${record.offset} (${operationText(op)})`
   const sent = partition.sent.get(record.value)
@@ -122,7 +122,7 @@ function wrongContent(partition: PartitionFacts, { op, record }: ReadEntry): Ano
   return undefined
 }
 
-function recordAt({ partition }: PartitionFacts, offset: number, value: string): AnomalyRecord {
+function recordAt({ partition }: IndexedPartitionHistory, offset: number, value: string): AnomalyRecord {
   return { partition, offset: offset < 0 ? null : offset, value }
 }
 

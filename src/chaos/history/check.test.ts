@@ -7,7 +7,7 @@ import { Prng } from '../../env/sim/prng.ts'
 import type { Anomaly, AnomalyName } from './anomaly.ts'
 import { checkHistory } from './check.ts'
 import type { HistoryOperation } from './history.ts'
-import { Model } from './testing/model.ts'
+import { HistoryGenerator } from './testing/model.ts'
 import { anomalyInjectors, type AnomalyInjector } from './testing/plant.ts'
 
 const SEEDS = 300
@@ -15,7 +15,7 @@ const names = (anomalies: readonly Anomaly[]): AnomalyName[] => anomalies.map(({
 
 test('correct histories are clean', () => {
   for (let seed = 0; seed < SEEDS; seed++) {
-    assert.deepEqual(checkHistory(Model.history(seed)), [], `seed ${seed}`)
+    assert.deepEqual(checkHistory(HistoryGenerator.history(seed)), [], `seed ${seed}`)
   }
 })
 
@@ -23,7 +23,7 @@ for (const [name, plant] of Object.entries(anomalyInjectors) as [AnomalyName, An
   test(`finds ${name} wherever it is planted`, () => {
     let planted = 0
     for (let seed = 0; seed < SEEDS / 3; seed++) {
-      const wrong = plant(Model.history(seed), new Prng(`plant ${seed}`))
+      const wrong = plant(HistoryGenerator.history(seed), new Prng(`plant ${seed}`))
       if (wrong === undefined) continue
       planted += 1
       const found = checkHistory(wrong)

@@ -7,12 +7,12 @@ import { checkPolls } from './check-polls.ts'
 import { checkRegisters } from './check-registers.ts'
 import { checkSends } from './check-sends.ts'
 import { checkWrites } from './check-writes.ts'
-import { gatherFacts } from './facts.ts'
+import { indexHistory } from './facts.ts'
 import type { History } from './history.ts'
 
 /** Returns the anomalies, if any. It is deterministic: the same history gives the same anomalies in the same order. */
 export function checkHistory(history: History): Anomaly[] {
-  const facts = gatherFacts(history)
+  const facts = indexHistory(history)
   return [
     ...checkWrites(facts),
     ...checkSends(history),

@@ -8,9 +8,9 @@ import {
   type History,
   type Poll,
   type Produce,
-  type SeenRecord,
+  type ObservedRecord,
   type SentRecord,
-  type Trim,
+  type DeleteRecordsOperation,
   historyPartitionName,
 } from './history.ts'
 
@@ -21,17 +21,17 @@ export interface ProducedEntry {
 
 export interface ReadEntry {
   readonly op: Poll | FinalRead
-  readonly record: SeenRecord
+  readonly record: ObservedRecord
 }
 
-export class PartitionFacts {
+export class IndexedPartitionHistory {
   readonly name: string
   readonly topic: string
   readonly partition: number
   /** The produced records, keyed by value. */
   readonly sent = new Map<string, ProducedEntry>()
   readonly reads: ReadEntry[] = []
-  readonly trims: Trim[] = []
+  readonly trims: DeleteRecordsOperation[] = []
   readonly ends: HighWatermarkRead[] = []
   final: FinalRead | undefined
   /** True if the topic was or may have been deleted, so its records may be missing. */
@@ -100,19 +100,19 @@ export class PartitionFacts {
   }
 }
 
-export interface HistoryFacts {
+export interface IndexedHistory {
   readonly history: History
-  readonly partitions: ReadonlyMap<string, PartitionFacts>
+  readonly partitions: ReadonlyMap<string, IndexedPartitionHistory>
   /** True if the history has a final read. In that case every partition that was not deleted must have one. */
   readonly hasFinals: boolean
 }
 
-export function gatherFacts(history: History): HistoryFacts {
-  const partitions = new Map<string, PartitionFacts>()
-  const of = (name: TopicPartition): PartitionFacts => {
+export function indexHistory(history: History): IndexedHistory {
+  const partitions = new Map<string, IndexedPartitionHistory>()
+  const of = (name: TopicPartition): IndexedPartitionHistory => {
     const key = historyPartitionName(name)
     let facts = partitions.get(key)
-    if (facts === undefined) partitions.set(key, (facts = new PartitionFacts(name)))
+    if (facts === undefined) partitions.set(key, (facts = new IndexedPartitionHistory(name)))
     return facts
   }
   let hasFinals = false
@@ -143,7 +143,7 @@ export function gatherFacts(history: History): HistoryFacts {
   return { history, partitions, hasFinals }
 }
 
-function markTopics(history: History, partitions: ReadonlyMap<string, PartitionFacts>): void {
+function markTopics(history: History, partitions: ReadonlyMap<string, IndexedPartitionHistory>): void {
   const deleted = new Set<string>()
   const expiring = new Map<string, number>()
   for (const op of history) {

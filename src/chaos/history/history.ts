@@ -29,7 +29,7 @@ export interface SentRecord extends TopicPartition {
   readonly offset: number
 }
 
-export interface SeenRecord extends TopicPartition {
+export interface ObservedRecord extends TopicPartition {
   readonly offset: number
   readonly value: string
   readonly crc?: number
@@ -50,11 +50,11 @@ export interface Poll extends OperationSpan {
   readonly kind: 'poll'
   /** The consumer's group, if any. A member's assignment may change between polls. */
   readonly group?: string
-  readonly records: readonly SeenRecord[]
+  readonly records: readonly ObservedRecord[]
 }
 
 /** A consumer seeks to these positions. The order checks do not compare reads before the seek with reads after it. */
-export interface Assign extends OperationSpan {
+export interface AssignOperation extends OperationSpan {
   readonly kind: 'assign'
   readonly positions: readonly (TopicPartition & {
     /** Undefined if the broker chooses the position. */
@@ -80,7 +80,7 @@ export interface CommittedOffsetsRead extends OperationSpan {
 }
 
 /** A DeleteRecords request for the records below `offset`. An offset of Infinity means all committed records. */
-export interface Trim extends OperationSpan, TopicPartition {
+export interface DeleteRecordsOperation extends OperationSpan, TopicPartition {
   readonly kind: 'trim'
   readonly offset: number
   readonly outcome: CallOutcome
@@ -154,16 +154,16 @@ export interface FinalRead extends OperationSpan, TopicPartition {
   readonly kind: 'final'
   readonly logStart: number
   readonly highWatermark: number
-  readonly records: readonly SeenRecord[]
+  readonly records: readonly ObservedRecord[]
 }
 
 export type HistoryOperation =
   | Produce
   | Poll
-  | Assign
+  | AssignOperation
   | Commit
   | CommittedOffsetsRead
-  | Trim
+  | DeleteRecordsOperation
   | RetentionEnabled
   | RegisterWrite
   | RegisterRead

@@ -18,7 +18,7 @@ interface Entry {
   completed: number
 }
 
-export class Recorder {
+export class HistoryRecorder {
   readonly #nowMs: () => number
   readonly #onResult: (body: OperationBody) => void
   readonly #entries: Entry[] = []

@@ -12,7 +12,7 @@ export function crcOf(key: Uint8Array | null, value: Uint8Array | null): number 
 }
 
 /** Extracts the token that identifies a record from its value. */
-export function tokenOf(value: Uint8Array | null): string {
+export function recordIdOfValue(value: Uint8Array | null): string {
   assert(value !== null, 'no client that is watched sends a record without a value')
   const end = value.indexOf(SEPARATOR)
   return decoder.decode(end < 0 ? value.subarray(0, 64) : value.subarray(0, end))

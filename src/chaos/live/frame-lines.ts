@@ -2,7 +2,7 @@
 
 import type { RunProgress } from '../report-data.ts'
 import { sparkline } from '../report/distribution.ts'
-import { truncateToWidth, printable, type Paint } from '../report/terminal-text.ts'
+import { truncateToWidth, printable, type TextStyler } from '../report/terminal-text.ts'
 import { formatThousands } from '../report/words.ts'
 
 export interface LiveViewState {
@@ -14,11 +14,11 @@ export interface LiveViewState {
 }
 
 /** A piece of text and its style. The style is applied after truncation, so that colour codes do not count as width. */
-type Part = readonly [text: string, style?: Parameters<Paint>[0]]
+type Part = readonly [text: string, style?: Parameters<TextStyler>[0]]
 
 const labelWidth = 14
 
-export function frameLines(shown: LiveViewState, columns: number, paint: Paint): string[] {
+export function frameLines(shown: LiveViewState, columns: number, paint: TextStyler): string[] {
   // Leave the last column empty, because some terminals wrap a line that fills it.
   const width = Math.max(1, columns - 1)
   const { title, phase, now, rates } = shown
@@ -79,7 +79,7 @@ function faultPart({ faults }: RunProgress): Part {
   return faults.length === 0 ? ['none active', 'dim'] : [faults.join(', '), 'red']
 }
 
-function painted(parts: readonly Part[], width: number, paint: Paint): string {
+function painted(parts: readonly Part[], width: number, paint: TextStyler): string {
   let room = width
   return parts
     .map(([text, style]) => {

@@ -2,7 +2,7 @@
 // takes the time from the progress reports, so it needs no clock.
 
 import type { LiveView, RunProgress } from '../report-data.ts'
-import { printable, paintWith, type Paint } from '../report/terminal-text.ts'
+import { printable, createTextStyler, type TextStyler } from '../report/terminal-text.ts'
 import { formatThousands, formatRoughDuration } from '../report/words.ts'
 import { frameLines, type LiveViewState } from './frame-lines.ts'
 import { ScreenFrame, type Terminal } from './terminal.ts'
@@ -18,7 +18,7 @@ export function liveView(terminal: Terminal, title: string): LiveView {
 class RedrawnView implements LiveView {
   readonly #terminal: Terminal
   readonly #title: string
-  readonly #paint: Paint
+  readonly #paint: TextStyler
   readonly #frame: ScreenFrame
   #phase = 'starting'
   #now: RunProgress | undefined
@@ -31,7 +31,7 @@ class RedrawnView implements LiveView {
   constructor(terminal: Terminal, title: string) {
     this.#terminal = terminal
     this.#title = title
-    this.#paint = paintWith(terminal.colour)
+    this.#paint = createTextStyler(terminal.colour)
     this.#frame = new ScreenFrame(terminal)
   }
 

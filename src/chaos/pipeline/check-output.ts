@@ -11,7 +11,7 @@ export interface OutputRecord {
   readonly value: string
 }
 
-export interface OutputReading {
+export interface PipelineOutputRead {
   readonly topic: string
   /** A description of the reader for messages, such as `the consumer that followed the run`. */
   readonly reader: string
@@ -27,7 +27,7 @@ export type PipelineInput = readonly {
 
 const RECORDS_NAMED_MAX = 100
 
-export function checkOutput(input: PipelineInput, reading: OutputReading): Anomaly[] {
+export function checkOutput(input: PipelineInput, reading: PipelineOutputRead): Anomaly[] {
   const sources = input.flatMap(({ records }, partition) =>
     records.map(({ offset, token }) => ({ partition, offset, token })),
   )

@@ -14,7 +14,7 @@ import type { PartitionContents } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
 import type { ChaosOptions } from '../options.ts'
 import { sleep, realTime } from '../processes/process.ts'
-import type { LiveView, PipelineFigures } from '../report-data.ts'
+import type { LiveView, PipelineStats } from '../report-data.ts'
 import type { RunCancellation } from '../cancellation.ts'
 import { poll } from '../../env/retry.ts'
 import { checkOutput, type OutputRecord } from './check-output.ts'
@@ -23,7 +23,7 @@ import { PipelineWorkers } from './workers.ts'
 /** The pipeline does not make progress although a majority of the nodes is up. */
 export class PipelineStalled extends Error {}
 
-export interface PipelineParts {
+export interface PipelineDependencies {
   readonly env: ClientEnv
   readonly options: ChaosOptions
   readonly bootstrap: string
@@ -40,7 +40,7 @@ const POLL_MS = 50
 const ZOMBIE_MS = 1_000
 
 export class Pipeline {
-  readonly #parts: PipelineParts
+  readonly #parts: PipelineDependencies
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #output: string
@@ -51,7 +51,7 @@ export class Pipeline {
   #checked: { readonly inputs: number; readonly outputs: number } | undefined
   anomalies: readonly Anomaly[] = []
 
-  constructor(parts: PipelineParts) {
+  constructor(parts: PipelineDependencies) {
     const { env, options, bootstrap } = parts
     this.#parts = parts
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: 'pipeline' })
@@ -63,7 +63,7 @@ export class Pipeline {
     return PROTOCOLS.length
   }
 
-  get figures(): PipelineFigures {
+  get figures(): PipelineStats {
     return {
       topic: this.#output,
       committed: this.#workers?.committed ?? 0,
@@ -93,7 +93,7 @@ export class Pipeline {
     )
   }
 
-  /** Resolves when all workers are ready and another transaction has committed. Throws `PipelineStalled` or `Stopped`. */
+  /** Resolves when all workers are ready and another transaction has committed. Throws `PipelineStalled` or `RunCancelled`. */
   async progress(): Promise<void> {
     const workers = this.#workers!
     const holds = async (what: string, condition: () => boolean): Promise<void> =>

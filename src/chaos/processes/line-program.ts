@@ -6,7 +6,7 @@ import { waitForProcessExit } from './process.ts'
 
 const SAID_LENGTH_MAX = 2_000
 
-export interface LineProgramOptions {
+export interface LineProtocolProcessOptions {
   readonly name: string
   /** The program and its arguments. */
   readonly command: readonly string[]
@@ -17,12 +17,12 @@ export interface LineProgramOptions {
   readonly onFailure: (why: Error) => void
 }
 
-export class LineProgram {
+export class LineProtocolProcess {
   readonly #child: ChildProcess
   #said = ''
   #closing = false
 
-  constructor({ name, command, environment, onLine, onFailure }: LineProgramOptions) {
+  constructor({ name, command, environment, onLine, onFailure }: LineProtocolProcessOptions) {
     const [program = '', ...args] = command
     const child = spawn(program, args, {
       env: { ...process.env, ...environment },

@@ -8,7 +8,7 @@ import { ChronikServer, type ServerOptions } from './server.ts'
 import { waitUntilSettled } from './settled.ts'
 import { RaftLinkProxies } from './links.ts'
 
-export interface ProcessesOptions {
+export interface ClusterProcessesOptions {
   readonly directory: string
   readonly nodes: number
   /** The id of the first node. The others are consecutive. Default: 1. */
@@ -44,7 +44,7 @@ export class ClusterProcesses {
   readonly #founders: readonly number[]
   /** Maps each node id, including removed ones, to the index (from 1) that selects its ports. New nodes reuse freed indexes. */
   readonly #slots = new Map<number, number>()
-  readonly #options: ProcessesOptions
+  readonly #options: ClusterProcessesOptions
   readonly #servers = new Map<number, ChronikServer>()
   readonly #starting = new Map<number, Promise<number>>()
   readonly #paused = new Set<number>()
@@ -56,7 +56,7 @@ export class ClusterProcesses {
   readonly http = new Map<number, NetAddress>()
   readonly #taps: ClientProxies | undefined
 
-  constructor(options: ProcessesOptions) {
+  constructor(options: ClusterProcessesOptions) {
     if (options.nodes < 1) throw new Error('a cluster needs a node')
     this.#options = options
     this.#founders = Array.from({ length: options.nodes }, () => this.#add())

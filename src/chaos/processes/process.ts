@@ -59,7 +59,7 @@ export function run(command: string, args: readonly string[], options: CommandOp
 }
 
 /** Like `run`, but rejects unless the exit code is 0. The error includes the command's output. */
-export async function runOk(
+export async function runOrThrow(
   command: string,
   args: readonly string[],
   options: CommandOptions = {},

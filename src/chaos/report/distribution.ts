@@ -18,7 +18,7 @@ export function distributionOf(values: readonly number[]): Distribution | undefi
 }
 
 /** Counts the values in each of `count` equal bins from 0 to `to`. Larger values go into the last bin. */
-export function binned(values: readonly number[], count: number, to: number): number[] {
+export function histogramCounts(values: readonly number[], count: number, to: number): number[] {
   const bins = Array.from({ length: count }, () => 0)
   for (const value of values) {
     const i = to > 0 ? Math.min(count - 1, Math.floor((value / to) * count)) : 0

@@ -1,7 +1,7 @@
 // Summarizes the injected faults as a clause, such as "node 2 was killed 20 times".
 
 import type { Fault, FaultKind } from '../report-data.ts'
-import { joinWithAnd, times } from './words.ts'
+import { joinWithAnd, formatOccurrences } from './words.ts'
 
 type NodeFault = Exclude<FaultKind, 'command'>
 
@@ -18,7 +18,10 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
 /** Returns undefined if there were no faults. */
 export function describeInjectedFaults(faults: readonly Fault[]): string | undefined {
   const commands = faults.filter(({ kind }) => kind === 'command').length
-  const clauses = [...nodeClause(faults), ...(commands > 0 ? [`the fault command ran ${times(commands)}`] : [])]
+  const clauses = [
+    ...nodeClause(faults),
+    ...(commands > 0 ? [`the fault command ran ${formatOccurrences(commands)}`] : []),
+  ]
   return clauses.length === 0 ? undefined : clauses.join(' and ')
 }
 
@@ -33,7 +36,7 @@ function nodeClause(faults: readonly Fault[]): string[] {
   const [first] = kinds
   if (kinds.length === 1 && first !== undefined && verb === 'many') return [ofOneKind(first)]
   const subject = typeof only === 'number' ? `node ${only}` : 'nodes'
-  const parts = kinds.map(({ kind, of }) => `${done[kind][verb]} ${times(of.length)}`)
+  const parts = kinds.map(({ kind, of }) => `${done[kind][verb]} ${formatOccurrences(of.length)}`)
   // Only the first verb keeps its auxiliary: "were killed twice, paused once and had a full disk once".
   return [`${subject} ${joinWithAnd(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`]
 }
@@ -45,8 +48,8 @@ function ofOneKind({ kind, of }: { kind: NodeFault; of: readonly Fault[] }): str
   const counts = new Set(byNode.values())
   const [each] = counts
   if (byNode.has(null) || counts.size !== 1 || each === undefined) {
-    return `nodes ${done[kind].many} ${times(of.length)}`
+    return `nodes ${done[kind].many} ${formatOccurrences(of.length)}`
   }
   const names = [...byNode.keys()].toSorted((a, b) => Number(a) - Number(b)).map(String)
-  return `nodes ${joinWithAnd(names)} ${done[kind].many} ${times(each)} each`
+  return `nodes ${joinWithAnd(names)} ${done[kind].many} ${formatOccurrences(each)} each`
 }

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Findings } from '../report-data.ts'
+import type { ChaosFindings } from '../report-data.ts'
 import { longFindings } from '../testing/long-findings.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
 import { renderHtml } from './html.ts'
 import { chaosVerdict } from './verdict.ts'
 
-function page(findings: Findings): string {
+function page(findings: ChaosFindings): string {
   return renderHtml({ ...findings, verdict: chaosVerdict(findings) })
 }
 
 const hostile = `</title><script>alert("1")</script><img src=x onerror='alert(2)'>`
 
-const anomalies: Findings['anomalies'] = Array.from({ length: 3_000 }, (_, i) => ({
+const anomalies: ChaosFindings['anomalies'] = Array.from({ length: 3_000 }, (_, i) => ({
   name: 'lost-write',
   where: `chaos-${i % 8}`,
   text: `${hostile} was acknowledged at offset ${i}`,

@@ -10,7 +10,7 @@ import { failoversSection, faultList, metricsSection, phasesSection } from './pa
 import { pageStyle } from './page-style.ts'
 import { timelineSvg } from './timeline.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, formatThousands, formatSpan, formatRoughDuration, times } from './words.ts'
+import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatOccurrences } from './words.ts'
 
 export function renderHtml(report: ChaosReport): string {
   const { verdict, scenario, startedMs, durationMs, what } = report
@@ -105,14 +105,14 @@ function keyFigures({ totals, faults, failovers, phases, readBack }: ChaosReport
       failover !== undefined &&
       html`<div>
         <dt>Writes resumed after</dt>
-        <dd>${formatSpan(failover.median)}<small>at most ${formatSpan(failover.max)}</small></dd>
+        <dd>${formatPreciseDuration(failover.median)}<small>at most ${formatPreciseDuration(failover.max)}</small></dd>
       </div>`
     }
     ${
       phases.length > 0 &&
       html`<div>
         <dt>Longest gap</dt>
-        <dd>${formatSpan(gap)}<small>without any acknowledgement</small></dd>
+        <dd>${formatPreciseDuration(gap)}<small>without any acknowledgement</small></dd>
       </div>`
     }
   </dl>`
@@ -137,7 +137,7 @@ function anomalyBlock({ name, meaning, all, first, places }: AnomalyGroup): Mark
   const records = all.flatMap((anomaly) => anomaly.records)
   const more = all.length > findingsMax && html`<li>and ${formatThousands(all.length - findingsMax)} more</li>`
   return html`<div class="anomaly">
-    <h3><code>${name}</code> ${times(all.length)}, in ${summarizeLocations(places, 8)}</h3>
+    <h3><code>${name}</code> ${formatOccurrences(all.length)}, in ${summarizeLocations(places, 8)}</h3>
     <p>${meaning}</p>
     <ul>
       ${all.slice(0, findingsMax).map(({ where, text }) => html`<li>${where}: ${text}</li>`)}${more}
@@ -197,7 +197,7 @@ function proofSection({ readBack }: ChaosReport): Markup {
 function readerLine(reader: ReadBack): string {
   const { client, text } = reader
   if (!('records' in reader)) return `${client} did not read the log: ${text}`
-  const read = `${client} read ${count(reader.records, 'record')} in ${formatSpan(reader.seconds * 1000)}`
+  const read = `${client} read ${count(reader.records, 'record')} in ${formatPreciseDuration(reader.seconds * 1000)}`
   return reader.result === 'equal' ? `${read}.` : `${read}, and they differ: ${text}`
 }
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Fault, Findings } from '../report-data.ts'
+import type { Fault, ChaosFindings } from '../report-data.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
 import { describeRunLimits, lossProbabilityBound } from './limits.ts'
 
 const [kill] = sampleFindings().faults
 assert.ok(kill)
 const kills = (often: number): Fault[] => Array.from({ length: often }, () => kill)
-const first = (changes: Partial<Findings>): string | undefined => describeRunLimits(sampleFindings(changes))[0]
+const first = (changes: Partial<ChaosFindings>): string | undefined => describeRunLimits(sampleFindings(changes))[0]
 
 test('the limits state what the kills prove, what the load was, and that no power was cut', () => {
   const [shown, ...others] = describeRunLimits(sampleFindings())

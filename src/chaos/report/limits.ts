@@ -1,14 +1,14 @@
 // Writes the report's sentences about what a run does not prove, so that readers can judge a "nothing was lost" verdict.
 
-import type { Findings } from '../report-data.ts'
-import { isProven } from './verdict.ts'
+import type { ChaosFindings } from '../report-data.ts'
+import { isConclusive } from './verdict.ts'
 import { count, formatThousands } from './words.ts'
 
 /** The significance level of the loss probability bound: 0.05 gives 95% confidence. */
 const CHANCE_UNSEEN = 0.05
 const RARE = 0.01
 
-export function describeRunLimits(findings: Findings): string[] {
+export function describeRunLimits(findings: ChaosFindings): string[] {
   return [...ofFaults(findings), ...ofLoad(findings), ...ofMachine(findings)]
 }
 
@@ -20,10 +20,10 @@ export function lossProbabilityBound(faults: number): number {
   return 1 - CHANCE_UNSEEN ** (1 / faults)
 }
 
-function ofFaults(findings: Findings): string[] {
+function ofFaults(findings: ChaosFindings): string[] {
   const { faults, anomalies } = findings
   if (faults.length === 0) return ['No faults were injected, so this run says nothing about fault tolerance.']
-  if (!isProven(findings) || anomalies.length > 0) return []
+  if (!isConclusive(findings) || anomalies.length > 0) return []
   // Nodes that are destroyed together count as one disaster.
   const disasters = findings.failovers.filter(({ what }) => what === 'not in the backup').length
   const often = disasters > 0 ? disasters : faults.length
@@ -42,7 +42,7 @@ function percent(part: number): string {
   return `${Math.ceil(Number((part * 100 * digits).toFixed(6))) / digits}%`
 }
 
-function ofLoad({ phases, partitions, totals }: Findings): string[] {
+function ofLoad({ phases, partitions, totals }: ChaosFindings): string[] {
   const spans = phases.flatMap((phase) => phase.spans)
   const ms = spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
   if (ms === 0 || totals.attempted === 0) return []
@@ -52,7 +52,7 @@ function ofLoad({ phases, partitions, totals }: Findings): string[] {
   ]
 }
 
-function ofMachine({ givenCluster, nodes, faults }: Findings): string[] {
+function ofMachine({ givenCluster, nodes, faults }: ChaosFindings): string[] {
   const survives = 'the writes of a killed process survive in the page cache'
   if (givenCluster !== null) {
     return [`Unless power was cut, a missing fsync would go undetected: ${survives}.`]

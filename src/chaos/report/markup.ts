@@ -26,7 +26,7 @@ function written(part: MarkupValue): string {
   if (part === undefined || part === false) return ''
   if (part instanceof Markup) return part.text
   if (typeof part === 'object') return part.map(({ text }) => text).join('')
-  return escaped(String(part))
+  return escapeMarkup(String(part))
 }
 
 const entities: Readonly<Record<string, string>> = {
@@ -37,6 +37,6 @@ const entities: Readonly<Record<string, string>> = {
   "'": '&#39;',
 }
 
-export function escaped(text: string): string {
+export function escapeMarkup(text: string): string {
   return text.replace(/[&<>"']/g, (character) => entities[character] ?? character)
 }

@@ -1,12 +1,12 @@
 // The sections of `report.html` that show phases, failovers, metrics and faults.
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
-import { binned, distributionOf, niceCeiling, type Distribution } from './distribution.ts'
+import { histogramCounts, distributionOf, niceCeiling, type Distribution } from './distribution.ts'
 import { html, type Markup } from './markup.ts'
 import { metricRows } from './metrics.ts'
 import { smallTable, tableOf, type PageCell } from './page-table.ts'
 import { rectanglesPath, formatElapsed, roundCoordinate, label, line } from './plot.ts'
-import { count, formatThousands, formatSpan } from './words.ts'
+import { count, formatThousands, formatPreciseDuration } from './words.ts'
 
 export function phasesSection({ phases }: ChaosReport): Markup | undefined {
   if (phases.length === 0) return undefined
@@ -39,8 +39,8 @@ function phaseCells(phase: Phase): PageCell[] {
     { said: formatThousands(acknowledged) },
     doubtful(failed),
     doubtful(indeterminate),
-    ...(latencyMs === null ? ['–', '–', '–'] : times.map(formatSpan)).map((said) => ({ said })),
-    { said: formatSpan(unavailableMs) },
+    ...(latencyMs === null ? ['–', '–', '–'] : times.map(formatPreciseDuration)).map((said) => ({ said })),
+    { said: formatPreciseDuration(unavailableMs) },
   ]
 }
 
@@ -74,7 +74,7 @@ const spreadHeight = 64
 function spread(kind: FailoverKind, values: readonly number[], of: Distribution): Markup {
   const [title, meaning] = spreads[kind]
   const top = niceCeiling(of.max)
-  const bins = binned(values, 40, top)
+  const bins = histogramCounts(values, 40, top)
   const most = Math.max(...bins)
   const step = spreadWidth / bins.length
   const bars = bins.flatMap((often, i) => {
@@ -91,16 +91,16 @@ function spread(kind: FailoverKind, values: readonly number[], of: Distribution)
       <path class="bars" d="${rectanglesPath(bars)}" />
       ${line('grid', 0, spreadHeight, spreadWidth, spreadHeight)}
       ${line('median', roundCoordinate(median), 0, roundCoordinate(median), spreadHeight)}
-      ${label('0', { x: 0, y: spreadHeight + 15 })}${label(formatSpan(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
+      ${label('0', { x: 0, y: spreadHeight + 15 })}${label(formatPreciseDuration(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
     </svg>
     <p>${said}</p>
   </figure>`
 }
 
 function spreadText({ count: often, median, p90, max }: Distribution): string {
-  if (often === 1) return `Measured once: ${formatSpan(max)}`
+  if (often === 1) return `Measured once: ${formatPreciseDuration(max)}`
   // A non-breaking space keeps each number and its unit on one line.
-  const [typical, most, longest] = [median, p90, max].map((ms) => formatSpan(ms).replace(' ', '\u00a0'))
+  const [typical, most, longest] = [median, p90, max].map((ms) => formatPreciseDuration(ms).replace(' ', '\u00a0'))
   return `${formatThousands(often)} measurements: median ${typical}, p90 ${most}, max ${longest}`
 }
 
@@ -133,7 +133,7 @@ export function faultList({ faults, failovers }: ChaosReport): Markup | undefine
   const measured = new Map(failovers.map(({ fault, what, ms }) => [`${fault} ${what}`, ms]))
   const after = (fault: number, what: FailoverKind): string => {
     const ms = measured.get(`${fault} ${what}`)
-    return ms === undefined ? '–' : formatSpan(ms)
+    return ms === undefined ? '–' : formatPreciseDuration(ms)
   }
   const rows = faults.slice(0, faultsMax).map(({ text, fromMs, toMs }, i) => {
     const times = [formatElapsed(fromMs), toMs === null ? '–' : formatElapsed(toMs)]

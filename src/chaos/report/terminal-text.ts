@@ -3,9 +3,9 @@
 import { styleText } from 'node:util'
 
 export type Style = Parameters<typeof styleText>[0]
-export type Paint = (style: Style, text: string) => string
+export type TextStyler = (style: Style, text: string) => string
 
-export function paintWith(colour: boolean): Paint {
+export function createTextStyler(colour: boolean): TextStyler {
   return colour ? (style, text) => styleText(style, text, { validateStream: false }) : (_, text) => text
 }
 
@@ -15,7 +15,7 @@ export function printable(text: string): string {
 }
 
 /** Re-wraps text to at most `width` columns, ignoring existing line breaks. Longer words, such as commands, are not split. */
-export function wrapped(text: string, width: number, indent = ''): string[] {
+export function wrapToWidth(text: string, width: number, indent = ''): string[] {
   const lines: string[] = []
   let line = ''
   for (const word of printable(text.replaceAll(/\s*\n\s*/g, ' ')).split(' ')) {
@@ -32,7 +32,7 @@ export function truncateToWidth(text: string, width: number): string {
 }
 
 /** Aligns rows as a table, two spaces apart. The first column is left-aligned and the others are right-aligned. */
-export function aligned(rows: readonly (readonly string[])[]): string[] {
+export function alignTableRows(rows: readonly (readonly string[])[]): string[] {
   const widths = (rows[0] ?? []).map((_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)))
   return rows.map((row) =>
     row

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Findings } from '../report-data.ts'
+import type { ChaosFindings } from '../report-data.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
 import { renderText } from './text.ts'
 import { chaosVerdict } from './verdict.ts'
 
-function drawn(changes: Partial<Findings>, width: number, colour = false): string {
+function drawn(changes: Partial<ChaosFindings>, width: number, colour = false): string {
   const findings = sampleFindings(changes)
   return renderText({ ...findings, verdict: chaosVerdict(findings) }, { colour, width })
 }
 
-const anomalies: Findings['anomalies'] = Array.from({ length: 40 }, (_, i) => ({
+const anomalies: ChaosFindings['anomalies'] = Array.from({ length: 40 }, (_, i) => ({
   name: 'lost-write',
   where: `chaos-${i % 5}`,
   text: `v${i} was acknowledged at offset ${i}, and it was not there \x1b[2J`,

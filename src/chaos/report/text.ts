@@ -1,10 +1,17 @@
 // Renders the report as text for a terminal or a log: the figures, the anomalies and finally the verdict.
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
-import { binned, distributionOf, sparkline } from './distribution.ts'
-import { aligned, truncateToWidth, paintWith, printable, wrapped, type Paint } from './terminal-text.ts'
+import { histogramCounts, distributionOf, sparkline } from './distribution.ts'
+import {
+  alignTableRows,
+  truncateToWidth,
+  createTextStyler,
+  printable,
+  wrapToWidth,
+  type TextStyler,
+} from './terminal-text.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, formatThousands, formatSpan, formatRoughDuration, formatCompactNumber } from './words.ts'
+import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatCompactNumber } from './words.ts'
 
 export interface TextOptions {
   readonly colour: boolean
@@ -14,7 +21,7 @@ export interface TextOptions {
 
 export function renderText(report: ChaosReport, options: TextOptions): string {
   const width = Math.max(60, options.width)
-  const paint = paintWith(options.colour)
+  const paint = createTextStyler(options.colour)
   const sections = [
     ofRun(report, width, paint),
     ofPhases(report.phases, width, paint),
@@ -35,15 +42,15 @@ const marks = {
 } as const
 
 /** The verdict is printed last, because that is where users look when a command ends. */
-function ofVerdict({ verdict }: ChaosReport, width: number, paint: Paint): string[] {
+function ofVerdict({ verdict }: ChaosReport, width: number, paint: TextStyler): string[] {
   const { sign, style } = marks[verdict.outcome]
   return [
     paint(['bold', style], `${sign} ${verdict.headline}`),
-    ...verdict.sentences.flatMap((sentence) => wrapped(sentence, width, '  ')),
+    ...verdict.sentences.flatMap((sentence) => wrapToWidth(sentence, width, '  ')),
   ]
 }
 
-function ofRun(report: ChaosReport, width: number, paint: Paint): string[] {
+function ofRun(report: ChaosReport, width: number, paint: TextStyler): string[] {
   const { scenario, what, nodes, partitions, replicas, acks, client, rounds, durationMs } = report
   const setting = [
     count(nodes, 'node'),
@@ -54,17 +61,17 @@ function ofRun(report: ChaosReport, width: number, paint: Paint): string[] {
   ]
   return [
     paint('bold', printable(scenario)),
-    ...wrapped(what, width),
-    ...wrapped(setting.join(', '), width).map((line) => paint('dim', line)),
+    ...wrapToWidth(what, width),
+    ...wrapToWidth(setting.join(', '), width).map((line) => paint('dim', line)),
   ]
 }
 
 const phaseHead = ['Phase', 'sent', 'acked', 'rejected', 'unknown', 'p50', 'p99', 'max', 'max gap']
 
-function ofPhases(phases: readonly Phase[], width: number, paint: Paint): string[] {
+function ofPhases(phases: readonly Phase[], width: number, paint: TextStyler): string[] {
   if (phases.length === 0) return []
   const rows = (say: (value: number) => string) => [phaseHead, ...phases.map((phase) => phaseRow(phase, say))]
-  const exact = aligned(rows(formatThousands))
+  const exact = alignTableRows(rows(formatThousands))
   const fits = exact.every((line) => line.length <= width)
   const [head = '', ...lines] = fits ? exact : narrow(rows(formatCompactNumber), width)
   const errors = phases.flatMap((phase) => errorsOf(phase, width))
@@ -77,26 +84,26 @@ function phaseRow(phase: Phase, say: (value: number) => string): string[] {
   return [
     printable(name),
     ...[attempted, acknowledged, failed, indeterminate].map(say),
-    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatSpan)),
-    formatSpan(unavailableMs),
+    ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatPreciseDuration)),
+    formatPreciseDuration(unavailableMs),
   ]
 }
 
 /** Truncates the phase names so that the table fits. */
 function narrow(rows: readonly (readonly string[])[], width: number): string[] {
-  const longest = Math.max(...aligned(rows).map((line) => line.length))
+  const longest = Math.max(...alignTableRows(rows).map((line) => line.length))
   const names = Math.max(...rows.map(([name = '']) => name.length))
   const room = Math.max(8, names - Math.max(0, longest - width))
-  return aligned(rows.map(([name = '', ...figures]) => [truncateToWidth(name, room), ...figures]))
+  return alignTableRows(rows.map(([name = '', ...figures]) => [truncateToWidth(name, room), ...figures]))
 }
 
 function errorsOf({ name, errors }: Phase, width: number): string[] {
   const said = Object.entries(errors).map(([error, often]) => `${formatThousands(often)} × ${error}`)
-  return said.length === 0 ? [] : wrapped(`${name}: ${said.join(', ')}`, width, '  ')
+  return said.length === 0 ? [] : wrapToWidth(`${name}: ${said.join(', ')}`, width, '  ')
 }
 
 /** The label of each failover kind, in the order in which they occur after a fault. */
-export const failoverKinds: { readonly [K in FailoverKind]: string } = {
+export const failoverKindLabels: { readonly [K in FailoverKind]: string } = {
   'new leader': 'fault to new leaders',
   'next acknowledgement': 'fault to next acknowledgement',
   recovery: 'restart to ready',
@@ -106,19 +113,19 @@ export const failoverKinds: { readonly [K in FailoverKind]: string } = {
   'all restored': 'disaster to all restored',
 }
 
-function ofFailovers({ failovers }: ChaosReport, width: number, paint: Paint): string[] {
-  const measured = (Object.keys(failoverKinds) as FailoverKind[]).flatMap((kind) => {
+function ofFailovers({ failovers }: ChaosReport, width: number, paint: TextStyler): string[] {
+  const measured = (Object.keys(failoverKindLabels) as FailoverKind[]).flatMap((kind) => {
     const values = failovers.filter(({ what }) => what === kind).map(({ ms }) => ms)
     const distribution = distributionOf(values)
     return distribution === undefined ? [] : [{ kind, values, distribution }]
   })
   if (measured.length === 0) return []
-  const rows = aligned([
+  const rows = alignTableRows([
     ['Failover and recovery', 'count', 'median', 'p90', 'max'],
     ...measured.map(({ kind, distribution: { count: often, median, p90, max } }) => [
-      failoverKinds[kind],
+      failoverKindLabels[kind],
       formatThousands(often),
-      ...[median, p90, max].map(formatSpan),
+      ...[median, p90, max].map(formatPreciseDuration),
     ]),
   ])
   const [head = '', ...lines] = rows
@@ -127,7 +134,7 @@ function ofFailovers({ failovers }: ChaosReport, width: number, paint: Paint): s
   const drawn = lines.map((line, i) => {
     const { values = [], distribution } = measured[i] ?? {}
     if (room < 8 || distribution === undefined) return line
-    const bars = sparkline(binned(values, room, distribution.max))
+    const bars = sparkline(histogramCounts(values, room, distribution.max))
     return `${line.padEnd(widest)}  ${paint('dim', '│')}${paint('cyan', bars)}${paint('dim', '│')}`
   })
   const scale = room < 8 ? '' : paint('dim', `   0${'max'.padStart(room - 1)}`)
@@ -137,7 +144,7 @@ function ofFailovers({ failovers }: ChaosReport, width: number, paint: Paint): s
 const findingsMax = 5
 const recordsMax = 10
 
-function ofAnomaly(group: AnomalyGroup, width: number, paint: Paint): string[] {
+function ofAnomaly(group: AnomalyGroup, width: number, paint: TextStyler): string[] {
   const { name, meaning, all, first, places } = group
   const title = `${name} (${formatThousands(all.length)}) in ${summarizeLocations(places)}`
   const records = all.flatMap((anomaly) => anomaly.records)
@@ -148,12 +155,12 @@ function ofAnomaly(group: AnomalyGroup, width: number, paint: Paint): string[] {
     total > shown ? [`and ${formatThousands(total - shown)} more`] : []
   return [
     paint(['bold', 'red'], truncateToWidth(printable(title), width)),
-    ...wrapped(meaning, width, '  '),
-    ...all.slice(0, findingsMax).flatMap(({ text }) => wrapped(`– ${text}`, width, '  ')),
+    ...wrapToWidth(meaning, width, '  '),
+    ...all.slice(0, findingsMax).flatMap(({ text }) => wrapToWidth(`– ${text}`, width, '  ')),
     ...more(all.length, findingsMax).map((text) => `  ${text}`),
     ...(named.length === 0
       ? []
-      : wrapped(
+      : wrapToWidth(
           `Records (partition@offset value): ${[...named, ...more(records.length, recordsMax)].join(', ')}`,
           width,
           '  ',

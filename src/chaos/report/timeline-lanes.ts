@@ -1,6 +1,6 @@
 // One lane for each node: how many partitions it led, and when it was down.
 
-import type { ChaosReport, DownSpan } from '../report-data.ts'
+import type { ChaosReport, NodeDowntime } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
 import { rectanglesPath, roundCoordinate, label, xOf, type PlotArea, type Panel, type PanelInput } from './plot.ts'
 
@@ -10,7 +10,7 @@ const laneGap = 4
 /** The horizontal resolution in pixels. Shorter changes are not drawn. */
 const pixel = 2
 
-export function lanes({ report, area, y }: PanelInput): Panel {
+export function nodeLanesPanel({ report, area, y }: PanelInput): Panel {
   const nodes = [...new Set([...report.leaders, ...report.nodesDown].map(({ node }) => node))]
   if (nodes.length === 0) return { height: 0, drawn: [] }
   const drawn = nodes
@@ -48,7 +48,7 @@ function lane(report: ChaosReport, node: number, area: PlotArea, y: number): Mar
   return html`${label(name, { x: area.left - 8, y: y + 14, anchor: 'end' })}${down}${filled}${numbers}`
 }
 
-function downBar({ fromMs, toMs, how }: DownSpan, area: PlotArea, y: number): Markup {
+function downBar({ fromMs, toMs, how }: NodeDowntime, area: PlotArea, y: number): Markup {
   const x = xOf(area, fromMs)
   const width = Math.max(pixel, xOf(area, toMs ?? area.durationMs) - x)
   const box = rectanglesPath([{ x, y, width, height: laneHeight }])

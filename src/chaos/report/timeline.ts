@@ -17,8 +17,8 @@ import {
   type PanelInput,
 } from './plot.ts'
 import { faultBands, faultLabels } from './timeline-faults.ts'
-import { lanes } from './timeline-lanes.ts'
-import { formatSpan, formatCompactNumber } from './words.ts'
+import { nodeLanesPanel } from './timeline-lanes.ts'
+import { formatPreciseDuration, formatCompactNumber } from './words.ts'
 
 const titleHeight = 22
 const gap = 16
@@ -32,7 +32,7 @@ export function timelineSvg(report: ChaosReport, width: number, className: strin
   const top = labels.height
   let y = top + 4
   const drawn: Markup[] = []
-  for (const panel of [throughput, failures, latency, lanes]) {
+  for (const panel of [throughput, failures, latency, nodeLanesPanel]) {
     const { height, drawn: parts } = panel({ report, slices, area, y })
     drawn.push(...parts)
     if (height > 0) y += height + gap
@@ -61,7 +61,7 @@ function described({ durationMs, faults, phases }: ChaosReport): string {
   const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${formatElapsed(fromMs)}`)
   const more = faults.length > 12 ? ` and ${faults.length - 12} more` : ''
   const during = faults.length === 0 ? 'No faults.' : `Faults: ${told.join(', ')}${more}.`
-  return `Timeline of ${formatSpan(durationMs)}. ${during} Longest time without an acknowledgement: ${formatSpan(longest)}.`
+  return `Timeline of ${formatPreciseDuration(durationMs)}. ${during} Longest time without an acknowledgement: ${formatPreciseDuration(longest)}.`
 }
 
 /** The average number of records to aim for in each time slice. With fewer, the curves are too noisy. */

@@ -1,9 +1,9 @@
 // The verdict's sentences about anomalies: what was lost, where, and what else went wrong.
 
 import type { AnomalyName } from '../history/anomaly.ts'
-import type { Findings, ReportedAnomaly } from '../report-data.ts'
+import type { ChaosFindings, ReportedAnomaly } from '../report-data.ts'
 import { anomalyMeanings } from './anomaly-meanings.ts'
-import { count, formatThousands, joinWithAnd, times } from './words.ts'
+import { count, formatThousands, joinWithAnd, formatOccurrences } from './words.ts'
 
 /** All anomalies with the same name, in the order in which they were found. */
 export interface AnomalyGroup {
@@ -35,7 +35,7 @@ function rank(name: AnomalyName): number {
 }
 
 /** The verdict's headline when anomalies were found. It says that nothing was lost only if the whole log was read (`wasRead`). */
-export function headlineOfAnomalies(findings: Findings, wasRead: boolean): string {
+export function headlineOfAnomalies(findings: ChaosFindings, wasRead: boolean): string {
   const { anomalies, totals } = findings
   if (totals.lost > 0) {
     return `${count(totals.lost, 'acknowledged record')} ${totals.lost === 1 ? 'was' : 'were'} lost.`
@@ -50,7 +50,7 @@ export function headlineOfAnomalies(findings: Findings, wasRead: boolean): strin
 const namesMax = 3
 
 /** One sentence per anomaly name: its meaning, how often and where it occurred, and its first occurrence in full. */
-export function anomalySentences({ anomalies }: Findings): string[] {
+export function anomalySentences({ anomalies }: ChaosFindings): string[] {
   const groups = groupAnomalies(anomalies)
   const rest = groups.slice(namesMax).map(({ name }) => name)
   return [
@@ -58,7 +58,7 @@ export function anomalySentences({ anomalies }: Findings): string[] {
       .slice(0, namesMax)
       .map(
         ({ name, meaning, first, all, places }) =>
-          `${name}, ${times(all.length)}, in ${summarizeLocations(places)}: ${meaning} ` +
+          `${name}, ${formatOccurrences(all.length)}, in ${summarizeLocations(places)}: ${meaning} ` +
           `${all.length === 1 ? 'Found' : 'First occurrence'}: ${first.text}.`,
       ),
     ...(rest.length > 0 ? [`Also found: ${joinWithAnd(rest)}.`] : []),

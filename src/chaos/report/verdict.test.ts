@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Fault, Findings, ReportedAnomaly } from '../report-data.ts'
+import type { Fault, ChaosFindings, ReportedAnomaly } from '../report-data.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
 import { chaosVerdict } from './verdict.ts'
 
@@ -26,7 +26,7 @@ const lost: ReportedAnomaly = {
 }
 
 /** Each expected text has the outcome, the headline and the sentences, one per line. An indented line continues the previous one. */
-const cases: readonly (readonly [string, Partial<Findings>, string])[] = [
+const cases: readonly (readonly [string, Partial<ChaosFindings>, string])[] = [
   [
     'all is well',
     {},

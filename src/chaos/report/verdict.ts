@@ -1,12 +1,12 @@
 // The verdict of a run in plain words. It claims only what was checked: "nothing was lost" requires acknowledged records and a
 // complete read of the log.
 
-import type { Findings, Totals, ChaosVerdict } from '../report-data.ts'
+import type { ChaosFindings, ChaosRecordTotals, ChaosVerdict } from '../report-data.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
 import { describeInjectedFaults } from './fault-words.ts'
-import { count, formatThousands, joinWithAnd, formatSpan } from './words.ts'
+import { count, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
 
-export function chaosVerdict(findings: Findings): ChaosVerdict {
+export function chaosVerdict(findings: ChaosFindings): ChaosVerdict {
   const failure = failureOf(findings)
   if (failure !== undefined) {
     const again = `To reproduce: ${findings.command}`
@@ -23,11 +23,11 @@ export function chaosVerdict(findings: Findings): ChaosVerdict {
 }
 
 /** The headline of a passed run. After a disaster, the headline states how far the backup lagged. */
-function goodHeadline({ failovers, pipeline }: Findings): string {
+function goodHeadline({ failovers, pipeline }: ChaosFindings): string {
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
   if (behind.length === 0) return 'Nothing was lost.'
-  const most = formatSpan(Math.max(...behind.map(({ ms }) => ms)))
+  const most = formatPreciseDuration(Math.max(...behind.map(({ ms }) => ms)))
   return `Everything was restored except the records of the last ${most}.`
 }
 
@@ -36,10 +36,10 @@ interface Reason {
   readonly sentences: readonly string[]
 }
 
-function failureOf(findings: Findings): Reason | undefined {
+function failureOf(findings: ChaosFindings): Reason | undefined {
   const { anomalies, totals, end, readBack, phases } = findings
   if (anomalies.length > 0 || totals.lost > 0) {
-    const headline = headlineOfAnomalies(findings, isProven(findings))
+    const headline = headlineOfAnomalies(findings, isConclusive(findings))
     return { headline, sentences: anomalySentences(findings) }
   }
   const different = readBack.filter(({ result }) => result === 'different')
@@ -47,7 +47,7 @@ function failureOf(findings: Findings): Reason | undefined {
     const sentences = different.map(({ client, text }) => `${client} read a different log: ${text}`)
     return { headline: 'Two clients read different logs.', sentences }
   }
-  const safe = isProven(findings) ? 'Nothing was lost, but the' : 'The'
+  const safe = isConclusive(findings) ? 'Nothing was lost, but the' : 'The'
   if (end.how === 'not-recovered') {
     return { headline: `${safe} cluster did not recover.`, sentences: [end.text] }
   }
@@ -57,7 +57,7 @@ function failureOf(findings: Findings): Reason | undefined {
   return { headline: `${safe} cluster did not behave as expected.`, sentences: [...unmet.slice(0, 3), ...more] }
 }
 
-function doubtOf(findings: Findings): Reason | undefined {
+function doubtOf(findings: ChaosFindings): Reason | undefined {
   const { end, totals } = findings
   if (end.how === 'broken') {
     return { headline: 'The run could not be finished.', sentences: [end.text] }
@@ -67,32 +67,32 @@ function doubtOf(findings: Findings): Reason | undefined {
     return { headline, sentences: end.how === 'interrupted' ? interruption(findings, end.text) : [] }
   }
   if (end.how === 'interrupted') {
-    const headline = isProven(findings)
+    const headline = isConclusive(findings)
       ? 'Interrupted; nothing was lost up to that point.'
       : 'Interrupted before the log was read back.'
     return { headline, sentences: interruption(findings, end.text) }
   }
-  if (!isProven(findings)) return { headline: 'Not proven: the log was not read back.', sentences: [] }
+  if (!isConclusive(findings)) return { headline: 'Not proven: the log was not read back.', sentences: [] }
   if (findings.pipeline?.checked !== null) return undefined
   return { headline: 'Not proven: the output was not checked.', sentences: [] }
 }
 
-function interruption({ rounds, repeat }: Findings, text: string): string[] {
+function interruption({ rounds, repeat }: ChaosFindings, text: string): string[] {
   return [`${text} ${formatThousands(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
 }
 
 /** True if there is enough evidence to pass: some records were acknowledged, and the final read covered the entire log. */
-export function isProven({ totals, readBack }: Findings): boolean {
+export function isConclusive({ totals, readBack }: ChaosFindings): boolean {
   const wasRead = readBack[0]?.result === 'equal'
   const owed = totals.acknowledged - totals.forgone
   return wasRead && totals.acknowledged > 0 && totals.read >= owed
 }
 
-function whatIsKnown(findings: Findings): string[] {
+function whatIsKnown(findings: ChaosFindings): string[] {
   return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings)]
 }
 
-function ofPipeline({ pipeline, anomalies }: Findings): string[] {
+function ofPipeline({ pipeline, anomalies }: ChaosFindings): string[] {
   if (pipeline === undefined) return []
   const { committed, aborted, workersKilled, zombies, checked } = pipeline
   const work =
@@ -106,7 +106,7 @@ function ofPipeline({ pipeline, anomalies }: Findings): string[] {
   ]
 }
 
-function ofAcknowledged(findings: Findings): string {
+function ofAcknowledged(findings: ChaosFindings): string {
   const { totals, faults, anomalies } = findings
   if (totals.attempted === 0) return 'No record was sent.'
   const during = describeInjectedFaults(faults)
@@ -115,7 +115,7 @@ function ofAcknowledged(findings: Findings): string {
       ? `None of ${count(totals.attempted, 'record')} was acknowledged`
       : `${count(totals.acknowledged, 'record')} ${be(totals.acknowledged)} acknowledged`) +
     (during === undefined ? ' without any fault' : ` while ${during}`)
-  if (!isProven(findings) || anomalies.length > 0) return `${acknowledged}.`
+  if (!isConclusive(findings) || anomalies.length > 0) return `${acknowledged}.`
   const { forgone } = totals
   if (forgone > 0) {
     const others = `${count(forgone, 'record')} ${be(forgone)} newer than the recovery point of the backup`
@@ -126,7 +126,7 @@ function ofAcknowledged(findings: Findings): string {
 }
 
 /** Describes duplicates and reordering, if any. Both are allowed when a non-idempotent producer retries. */
-function howOften({ duplicated, reordered }: Totals): string {
+function howOften({ duplicated, reordered }: ChaosRecordTotals): string {
   if (duplicated + reordered === 0) return ', once and in order'
   const said = [
     ...(duplicated > 0 ? [count(duplicated, 'duplicate')] : []),
@@ -136,10 +136,10 @@ function howOften({ duplicated, reordered }: Totals): string {
 }
 
 /** The sentences about unacknowledged records: those with an unknown outcome and the rejected ones. */
-function ofOthers(findings: Findings): string[] {
+function ofOthers(findings: ChaosFindings): string[] {
   const { totals, anomalies } = findings
   const { failed, indeterminate } = totals
-  const read = isProven(findings)
+  const read = isConclusive(findings)
   const sentences: string[] = []
   if (indeterminate > 0) {
     const whose = indeterminate === 1 ? 'one more record' : `${formatThousands(indeterminate)} more records`
@@ -153,12 +153,12 @@ function ofOthers(findings: Findings): string[] {
   return sentences
 }
 
-function foundOf({ indeterminate, indeterminateFound: found }: Totals): string {
+function foundOf({ indeterminate, indeterminateFound: found }: ChaosRecordTotals): string {
   if (indeterminate === 1) return found === 1 ? 'it was written' : 'it was not written'
   return found === 0 ? 'none of them was written' : `${formatThousands(found)} of them ${be(found)} written`
 }
 
-function ofReaders({ readBack }: Findings): string[] {
+function ofReaders({ readBack }: ChaosFindings): string[] {
   const [first, ...others] = readBack
   const same = others.filter(({ result }) => result === 'equal').map(({ client }) => client)
   const without = readBack.filter(({ result }) => result === 'skipped' || result === 'failed')

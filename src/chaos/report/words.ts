@@ -11,7 +11,7 @@ export function count(value: number, one: string, many = `${one}s`): string {
 }
 
 /** Formats a number of occurrences: `once`, `twice`, `20 times`. */
-export function times(value: number): string {
+export function formatOccurrences(value: number): string {
   return value === 1 ? 'once' : value === 2 ? 'twice' : `${formatThousands(value)} times`
 }
 
@@ -22,7 +22,7 @@ export function joinWithAnd(items: readonly string[]): string {
 }
 
 /** Formats a duration with two or three significant digits: `0.4 ms`, `23 ms`, `1.35 s`, `12.4 s`, `3 min 20 s`. */
-export function formatSpan(ms: number): string {
+export function formatPreciseDuration(ms: number): string {
   if (ms < 9.95) return `${Number(ms.toFixed(1))} ms`
   if (ms < 999.5) return `${Math.round(ms)} ms`
   const seconds = ms / 1000
@@ -36,7 +36,7 @@ export function formatSpan(ms: number): string {
 
 /** Formats a run's duration with less precision: `8.4 s`, `32 s`, `3 min 20 s`. */
 export function formatRoughDuration(ms: number): string {
-  if (ms < 1_000 || ms >= 99_500) return formatSpan(ms)
+  if (ms < 1_000 || ms >= 99_500) return formatPreciseDuration(ms)
   return `${Number((ms / 1000).toFixed(ms < 9_950 ? 1 : 0))} s`
 }
 

@@ -11,23 +11,26 @@ import type { ChaosOptions } from '../options.ts'
 import type { LocalChaosCluster } from '../local-cluster.ts'
 import { CommandProcess } from '../processes/command-process.ts'
 import { count } from '../report/words.ts'
-import { NotRecovered, type ScenarioStageParts } from '../stage.ts'
+import { NotRecovered, type ScenarioDependencies } from '../stage.ts'
 import { kafkaAddresses } from '../chaos-cluster.ts'
 
 const WAIT = ['--wait-seconds', '120']
 
-export interface OperatorParts extends Pick<ScenarioStageParts, 'monitor' | 'journal' | 'view' | 'stopping'> {
+export interface ClusterScalerDependencies extends Pick<
+  ScenarioDependencies,
+  'monitor' | 'journal' | 'view' | 'stopping'
+> {
   readonly env: ClientEnv
   readonly options: ChaosOptions
   readonly subject: LocalChaosCluster
 }
 
-export class Operator {
+export class ClusterScaler {
   readonly options: ChaosOptions
-  readonly #parts: OperatorParts
+  readonly #parts: ClusterScalerDependencies
   #leaving: number | undefined
 
-  constructor(parts: OperatorParts) {
+  constructor(parts: ClusterScalerDependencies) {
     this.options = parts.options
     this.#parts = parts
   }

@@ -5,7 +5,7 @@ import type { Scenario } from '../scenario.ts'
 
 const SEND_MS = 1_000
 
-export const cascade: Scenario = {
+export const cascadeScenario: Scenario = {
   name: 'cascade',
   what: 'Kills the nodes one by one until none is left, produces after each kill, then restarts them all.',
   stepwise: true,

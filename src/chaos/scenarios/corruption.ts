@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const corruption: Scenario = {
+export const corruptionScenario: Scenario = {
   name: 'corruption',
   what: 'Corrupts the files of a node, while it runs and while it is down; it must repair them from the other replicas.',
   // Use large records, so that there are segment files to corrupt early in the run.

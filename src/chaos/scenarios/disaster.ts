@@ -3,10 +3,10 @@
 import { BACKUP_LAG_MS_MAX } from '../disaster/disaster.ts'
 import type { Expectation } from '../expectations.ts'
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
-import { formatSpan } from '../report/words.ts'
+import { formatPreciseDuration } from '../report/words.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const disaster: Scenario = {
+export const disasterScenario: Scenario = {
   name: 'disaster',
   what: 'Destroys all nodes and their disks, restores a backup into a cluster of a different size, and resumes the load there.',
   backedUp: true,
@@ -33,6 +33,8 @@ function closeBehind(behindMs: () => number): Expectation {
   return {
     text: `The backup contains everything except the last ${BACKUP_LAG_MS_MAX / 1000} s.`,
     judge: () =>
-      behindMs() <= BACKUP_LAG_MS_MAX ? undefined : `The backup was missing the last ${formatSpan(behindMs())}.`,
+      behindMs() <= BACKUP_LAG_MS_MAX
+        ? undefined
+        : `The backup was missing the last ${formatPreciseDuration(behindMs())}.`,
   }
 }

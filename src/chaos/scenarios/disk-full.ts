@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const diskFull: Scenario = {
+export const diskFullScenario: Scenario = {
   name: 'disk-full',
   what: 'Fills the disk (a small dedicated file system) of the node that leads the most partitions, then frees the space.',
   smallDisks: true,

@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const exactlyOnce: Scenario = {
+export const exactlyOnceScenario: Scenario = {
   name: 'exactly-once',
   what: 'Kills nodes and workers of a transactional read-process-write pipeline, and checks that each input has exactly one output.',
   transactional: true,

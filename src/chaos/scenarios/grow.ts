@@ -1,11 +1,11 @@
 // A single node grows to `--nodes` nodes and then by two more, with a kill during each change.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
-import { finishDespiteKill } from '../scaling/faults.ts'
+import { killAndAwaitReassignment } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
-import type { ScenarioStage } from '../stage.ts'
+import type { ScenarioContext } from '../stage.ts'
 
-export const grow: Scenario = {
+export const growScenario: Scenario = {
   name: 'grow',
   what: 'Grows a single node into a cluster, adds two more nodes and balances, with kills while replicas move.',
   founders: () => 1,
@@ -19,17 +19,17 @@ export const grow: Scenario = {
     await stage.phase(`growing to ${nodes} nodes`, everythingAcknowledged, async () => {
       await operator.growTo(nodes)
       await operator.beginReplicationFactor(replicas)
-      await finishDespiteKill(stage)
+      await killAndAwaitReassignment(stage)
     })
     await stage.phase(`growing to ${nodes + EXTRA_NODES} nodes`, writesContinue, async () => {
       await operator.growTo(nodes + EXTRA_NODES)
       await operator.beginBalance()
-      await finishDespiteKill(stage)
+      await killAndAwaitReassignment(stage)
     })
   },
 }
 
-async function shrinkToOne(stage: ScenarioStage): Promise<void> {
+async function shrinkToOne(stage: ScenarioContext): Promise<void> {
   await stage.operator.beginReplicationFactor(1)
   await stage.operator.finishMoves()
   for (const node of stage.shuffled().slice(1)) await stage.operator.remove(node)

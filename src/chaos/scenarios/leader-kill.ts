@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const leaderKill: Scenario = {
+export const leaderKillScenario: Scenario = {
   name: 'leader-kill',
   what: 'Kills the node that leads the most partitions while records are produced, then restarts it.',
   roundMs: 7_000,

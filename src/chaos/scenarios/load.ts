@@ -3,7 +3,7 @@
 import { writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const load: Scenario = {
+export const loadOnlyScenario: Scenario = {
   name: 'load',
   what: 'Produces records without injecting faults.',
   lasts: true,

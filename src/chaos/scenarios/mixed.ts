@@ -5,13 +5,13 @@ import type { Prng } from '../../env/sim/prng.ts'
 import type { NodeFaultName } from '../node-faults.ts'
 import { everythingAcknowledged, writesContinue, writesMayStall } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
-import type { ScenarioStage } from '../stage.ts'
+import type { ScenarioContext } from '../stage.ts'
 
 /** The length of one period of faults. Between periods, all faults are repaired and the cluster must work. */
 const SPELL_MS = 15_000
 const usual = ['kill', 'kill', 'kill', 'stop', 'pause', 'cut-off', 'mute', 'deafen'] as const
 
-export const mixed: Scenario = {
+export const mixedScenario: Scenario = {
   name: 'mixed',
   what: 'Injects random faults of every kind, into one node or several at once, and removes them again.',
   lasts: true,
@@ -37,7 +37,7 @@ export const mixed: Scenario = {
 }
 
 /** Injects or repairs one fault. */
-async function oneStep(stage: ScenarioStage): Promise<void> {
+async function oneStep(stage: ScenarioContext): Promise<void> {
   const { chance, ids, broken } = stage
   const intact = ids.filter((id) => !broken.includes(id))
   const minority = ids.length - stage.majority
@@ -55,7 +55,7 @@ async function oneStep(stage: ScenarioStage): Promise<void> {
   await stage.rest(chance.between(50, 1_800))
 }
 
-function breakageFor(stage: ScenarioStage, node: number, chance: Prng): NodeFaultName {
+function breakageFor(stage: ScenarioContext, node: number, chance: Prng): NodeFaultName {
   const damaged: readonly NodeFaultName[] = stage.corruptibleNodes.includes(node) ? ['corrupt', 'rot'] : []
   const full: readonly NodeFaultName[] = stage.hasSmallDisks ? ['fill-disk'] : []
   return chance.pick([...usual, ...damaged, ...full])

@@ -5,7 +5,7 @@ import type { Scenario } from '../scenario.ts'
 
 const cuts = { 'cut-off': 'leader isolated', mute: 'outbound blocked', deafen: 'inbound blocked' } as const
 
-export const networkSplit: Scenario = {
+export const leaderIsolationScenario: Scenario = {
   name: 'partition',
   what: 'Isolates the node that leads the most partitions from the other nodes: in both directions, outbound only, then inbound only.',
   proxied: true,

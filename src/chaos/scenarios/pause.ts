@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const pause: Scenario = {
+export const pauseScenario: Scenario = {
   name: 'pause',
   what: 'Pauses the node that leads the most partitions (SIGSTOP), and resumes it after other nodes have taken over.',
   roundMs: 8_000,

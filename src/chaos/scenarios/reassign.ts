@@ -1,9 +1,9 @@
 // Reassigns every partition to random nodes and kills a node meanwhile. Then does so again, changing the targets midway.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
-import { finishDespiteKill } from '../scaling/faults.ts'
+import { killAndAwaitReassignment } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
-import type { ScenarioStage } from '../stage.ts'
+import type { ScenarioContext } from '../stage.ts'
 
 export const reassignScenario: Scenario = {
   name: 'reassign',
@@ -14,18 +14,18 @@ export const reassignScenario: Scenario = {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))
     await stage.phase('partitions moved', writesContinue, async () => {
       await beginRandomMoves(stage)
-      await finishDespiteKill(stage)
+      await killAndAwaitReassignment(stage)
     })
     await stage.phase('targets changed', writesContinue, async () => {
       await beginRandomMoves(stage)
       await stage.rest(stage.chance.between(0, 100))
       await beginRandomMoves(stage)
-      await finishDespiteKill(stage)
+      await killAndAwaitReassignment(stage)
     })
   },
 }
 
-function beginRandomMoves(stage: ScenarioStage): Promise<void> {
+function beginRandomMoves(stage: ScenarioContext): Promise<void> {
   const { partitions, replicas } = stage.operator.options
   const targets = Array.from({ length: partitions }, () => stage.shuffled().slice(0, replicas))
   return stage.operator.beginReassignment(targets)

@@ -5,7 +5,7 @@ import type { Scenario } from '../scenario.ts'
 
 const KILLS = 14
 
-export const restartStorm: Scenario = {
+export const restartStormScenario: Scenario = {
   name: 'restart-storm',
   what: 'Kills nodes repeatedly at short intervals, including while they start or catch up.',
   roundMs: 14_000,

@@ -5,7 +5,7 @@ import type { Scenario } from '../scenario.ts'
 
 const AWAY_MS = 700
 
-export const rolling: Scenario = {
+export const rollingScenario: Scenario = {
   name: 'rolling',
   what: 'Performs a rolling restart, first with controlled shutdowns, then with SIGKILL.',
   roundMs: 16_000,

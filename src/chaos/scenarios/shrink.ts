@@ -2,10 +2,10 @@
 // eventually replaced.
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
-import { killDuringMoves } from '../scaling/faults.ts'
+import { killDuringReassignment } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
 
-export const shrink: Scenario = {
+export const shrinkScenario: Scenario = {
   name: 'shrink',
   what: 'Removes a running node while another one is killed, then removes a dead node.',
   founders: (nodes) => nodes + EXTRA_NODES,
@@ -18,7 +18,7 @@ export const shrink: Scenario = {
     })
     await stage.phase('running node removed', writesContinue, async () => {
       const [oldest, ...others] = stage.ids
-      await operator.remove(oldest!, () => killDuringMoves(stage, others))
+      await operator.remove(oldest!, () => killDuringReassignment(stage, others))
       await stage.waitForFullIsr()
     })
     await stage.phase('dead node removed', writesContinue, async () => {

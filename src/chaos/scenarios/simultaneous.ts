@@ -3,7 +3,7 @@
 import { writesContinue, writesMayStall, nothingAcknowledged } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-export const simultaneous: Scenario = {
+export const simultaneousKillScenario: Scenario = {
   name: 'simultaneous',
   what: 'Kills a majority of the nodes at once, and later all of them; restarts them each time.',
   roundMs: 11_000,

@@ -1,12 +1,12 @@
 // Test findings as large as those of a twenty-minute run: five nodes, 240 faults and thousands of leader changes.
 
-import type { Fault, FaultKind, Findings } from '../report-data.ts'
+import type { Fault, FaultKind, ChaosFindings } from '../report-data.ts'
 import { sampleFindings } from './sample-findings.ts'
 
 const durationMs = 1_200_000
 const kinds: readonly FaultKind[] = ['kill', 'pause', 'partition', 'stop', 'disk-full', 'corruption']
 
-export function longFindings(changes: Partial<Findings> = {}): Findings {
+export function longFindings(changes: Partial<ChaosFindings> = {}): ChaosFindings {
   const faults = Array.from({ length: 240 }, (_, i): Fault => {
     const kind = kinds[i % kinds.length] ?? 'kill'
     const node = (i % 5) + 1

@@ -1,12 +1,12 @@
 // Made-up findings for tests of the report renderers: a run in which a leader is killed three times.
 
-import type { DownSpan, Failover, Fault, Findings, LeaderSpan, Phase } from '../report-data.ts'
+import type { NodeDowntime, FailoverTiming, Fault, ChaosFindings, LeaderSpan, Phase } from '../report-data.ts'
 
 const roundMs = 10_000
 const rounds = 3
 
 /** A passing run: 18,000 records acknowledged and 18 indeterminate, 2 of which were found. `changes` overrides top-level fields. */
-export function sampleFindings(changes: Partial<Findings> = {}): Findings {
+export function sampleFindings(changes: Partial<ChaosFindings> = {}): ChaosFindings {
   return {
     version: 1,
     id: '2026-12-18T03-20-11-leader-kill',
@@ -49,7 +49,7 @@ export function sampleFindings(changes: Partial<Findings> = {}): Findings {
     ],
     timeline: sampleTimeline(),
     leaders: each((round) => round).flatMap((round) => sampleLeaders(round)),
-    nodesDown: each((round): DownSpan => {
+    nodesDown: each((round): NodeDowntime => {
       const { node, fromMs, toMs } = sampleFault(round)
       return { node: node ?? 0, fromMs, toMs, how: 'killed' }
     }),
@@ -87,7 +87,7 @@ function sampleFault(round: number): Fault {
   return { kind: 'kill', text: `node ${node} killed`, node, fromMs, toMs: fromMs + 4_000 }
 }
 
-function sampleFailovers(round: number): Failover[] {
+function sampleFailovers(round: number): FailoverTiming[] {
   return [
     { what: 'new leader', ms: 180 + 40 * round, fault: round },
     { what: 'next acknowledgement', ms: 230 + 45 * round, fault: round },
@@ -146,7 +146,7 @@ function sampleLeaders(round: number): LeaderSpan[] {
   ])
 }
 
-function sampleTimeline(): Findings['timeline'] {
+function sampleTimeline(): ChaosFindings['timeline'] {
   const everyMs = 200
   const slices = Array.from({ length: (rounds * roundMs) / everyMs }, (_, i) => {
     const since = ((i * everyMs) % roundMs) - 2_000

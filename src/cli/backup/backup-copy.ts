@@ -1,14 +1,14 @@
 // Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged.
 
 import type { Command } from 'commander'
-import { idOfBase, listBases } from '../../backup/bases.ts'
+import { backupBaseIdOf, listBackupBases } from '../../backup/bases.ts'
 import { MissingChunk } from '../../backup/chain.ts'
 import { backupFolderOf } from '../../backup/names.ts'
 import { isBackupDamage } from '../../backup/object-footer.ts'
 import { OpenBackup } from '../../backup/open-backup.ts'
 import { Failure } from '../../base/failure.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
-import type { CheckedStore } from '../../objects/checked-store.ts'
+import type { SelfTestingObjectStore } from '../../objects/checked-store.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import type { NamedBackupOptions, BackupCliContext } from './backup-options.ts'
 import { parseTimeOptionMs } from '../connect/cluster-access.ts'
@@ -33,9 +33,9 @@ export function addBackupCopyOptions(command: Command): Command {
 export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
 
 /** Opens the selected backup copy and runs `action` on it. If the copy is damaged, throws a Failure that suggests an older one. */
-export async function withOpenCopy(
+export async function withBackupCopy(
   world: BackupCliContext,
-  { store, given }: { readonly store: CheckedStore; readonly given: BackupCopyOptions },
+  { store, given }: { readonly store: SelfTestingObjectStore; readonly given: BackupCopyOptions },
   action: (backup: OpenBackup) => Promise<void>,
 ): Promise<void> {
   const { name, copy } = given
@@ -92,7 +92,7 @@ async function olderCopy(
   which: { readonly name: string; readonly atMs: number | undefined; readonly before: string | undefined },
 ): Promise<OpenBackup | undefined> {
   const { name: backup, atMs, before } = which
-  for (const copy of (await listBases(store, backup)).map(idOfBase).toReversed()) {
+  for (const copy of (await listBackupBases(store, backup)).map(backupBaseIdOf).toReversed()) {
     if (before !== undefined && copy >= before) continue
     try {
       const opened = await OpenBackup.open(store, { backup, atMs, copy })

@@ -33,7 +33,7 @@ export function realBackupCliContext(): BackupCliContext {
   return { ...realCliContext(), workingDirectory: process.cwd(), callHttp, storeEnv: nodeEnv() }
 }
 
-export async function loadBackupSealer(
+export async function loadBackupEncryptionKey(
   world: BackupCliContext,
   { keyFile }: Pick<NamedBackupOptions, 'keyFile'>,
 ): Promise<SecretSealer | undefined> {

@@ -1,15 +1,15 @@
 // Opens the object store that holds backups: the one in a node's configs, or the one given by `--store`.
 
 import type { Command } from 'commander'
-import { objectStoreConfigs, objectStoreProblem, parseObjectStore } from '../../base/config/object-store-configs.ts'
+import { objectStoreConfigs, objectStoreProblem, parseObjectStoreUrl } from '../../base/config/object-store-configs.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import type { Env } from '../../env/env.ts'
-import type { CheckedStore } from '../../objects/checked-store.ts'
+import type { SelfTestingObjectStore } from '../../objects/checked-store.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { openObjectStore } from '../../objects/open-object-store.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'
-import { CONFIG_ENVIRONMENT } from '../options/options.ts'
+import { CONFIG_FILE_ENV_VAR } from '../options/options.ts'
 import { readConfigFile } from '../options/file.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
 import { absolutePath } from '../paths.ts'
@@ -33,7 +33,7 @@ export function addStoreOptions(command: Command): Command {
     .option('--store <address>', `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`)
     .option(
       '--config <file>',
-      `a node's config file, from which only the object store configs are read ($${CONFIG_ENVIRONMENT})`,
+      `a node's config file, from which only the object store configs are read ($${CONFIG_FILE_ENV_VAR})`,
     )
     .option(
       '--set <name=value>',
@@ -43,10 +43,10 @@ export function addStoreOptions(command: Command): Command {
 }
 
 /** Opens the store and runs `action` with it. Object store errors become a `Failure`. */
-export async function withOpenStore<T>(
+export async function withBackupStore<T>(
   world: StoreCliContext,
   given: BackupStoreOptions,
-  action: (store: CheckedStore) => Promise<T>,
+  action: (store: SelfTestingObjectStore) => Promise<T>,
   probePrefix?: string,
 ): Promise<T> {
   try {
@@ -65,9 +65,9 @@ async function configsOf(world: StoreCliContext, given: BackupStoreOptions) {
   const { storeEnv } = world
   const address = given.store === undefined ? undefined : addressOf(given.store, world)
   // A node's bucket configs do not apply when --store names a directory.
-  const isDirectory = address !== undefined && parseObjectStore(address)?.kind === 'directory'
+  const isDirectory = address !== undefined && parseObjectStoreUrl(address)?.kind === 'directory'
   const environment = isDirectory ? {} : world.environment
-  const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_ENVIRONMENT])
+  const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_FILE_ENV_VAR])
   const file = path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
   const own = address === undefined ? [] : [`${STORE}=${address}`]
   const gathered = mergeSettings({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })

@@ -2,8 +2,8 @@
 
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { TopicToRestore } from '../../restore/chosen-topics.ts'
-import type { AbortedAtRestore } from '../../restore/finish-topic.ts'
-import type { PlanWarning } from '../../restore/plan-warnings.ts'
+import type { TransactionAbortedByRestore } from '../../restore/finish-topic.ts'
+import type { RestorePlanWarning } from '../../restore/plan-warnings.ts'
 import { nameConflictAdvice, type RestorePlan } from '../../restore/restore-plan.ts'
 import type { RestoredCluster } from '../../restore/restore-run.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -75,7 +75,7 @@ export function restoreSummaryText(restored: RestoredCluster, plan: RestorePlan,
   ])
 }
 
-export function abortedTransactionLines(aborted: readonly AbortedAtRestore[]): string[] {
+export function abortedTransactionLines(aborted: readonly TransactionAbortedByRestore[]): string[] {
   if (aborted.length === 0) return []
   const more = aborted.length - ABORTED_SHOWN
   return [
@@ -91,7 +91,7 @@ export function abortedTransactionLines(aborted: readonly AbortedAtRestore[]): s
 }
 
 function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'skipped'>): string[] {
-  const named = (kind: PlanWarning['kind']): string[] =>
+  const named = (kind: RestorePlanWarning['kind']): string[] =>
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
   const lines = [
@@ -112,7 +112,7 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
   return lines.map((line) => `warning: ${line}`)
 }
 
-function linesOf(warning: PlanWarning): string[] {
+function linesOf(warning: RestorePlanWarning): string[] {
   if (warning.kind === 'expired') {
     return [
       `at least ${bytesText(warning.bytes)} of ${warning.topic} are past its retention.ms and will be deleted after the restore ` +

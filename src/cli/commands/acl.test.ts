@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type RunCommand } from '../testing/run-command.ts'
+import { createCommandRunner, type RunCommand } from '../testing/run-command.ts'
 
 let node: Chronik
 let run: RunCommand
@@ -15,7 +15,7 @@ before(async () => {
       'allow.everyone.if.no.acl.found': 'true',
     },
   })
-  run = commandsFor(node.bootstrap)
+  run = createCommandRunner(node.bootstrap)
 })
 after(() => node.stop())
 

@@ -9,11 +9,11 @@ import {
   aclOperationName,
   PatternType,
   Permission,
-  resourceName,
+  aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
-import { ANY_ACL } from '../../security/acl-index.ts'
+import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
 import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -26,15 +26,15 @@ import {
   checkNewAcls,
   resourcePatternOf,
   resourcePatternsOf,
-  type PermissionOptions,
+  type AclPermissionOptions,
   permissionsOf,
   principalOf,
-  type ResourceOptions,
+  type AclResourceOptions,
 } from '../acl-options.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
-interface AclCommandOptions extends KafkaConnectionOptions, ResourceOptions, PermissionOptions {
+interface AclCommandOptions extends KafkaConnectionOptions, AclResourceOptions, AclPermissionOptions {
   readonly user?: string
   readonly token?: boolean
   readonly host?: string
@@ -145,7 +145,7 @@ function list(world: () => CliContext): Command {
         const isExact = given.prefix === true || resourcePatternOf(given) === undefined
         const [first, ...filters] = filtersOf(given)
         const found: AclBinding[] = []
-        for (const filter of [first ?? ANY_ACL, ...filters]) {
+        for (const filter of [first ?? MATCH_ALL_ACL_FILTER, ...filters]) {
           found.push(...(await findAcls(cluster, isExact ? filter : { ...filter, patternType })))
         }
         return found.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
@@ -201,7 +201,7 @@ function principalFromOptions({ user, token }: AclCommandOptions): string | null
 /** Returns one filter per given operation, or a single filter for all operations if none is given. */
 function filtersOf(given: AclCommandOptions): AclBindingFilter[] {
   const filter = {
-    ...ANY_ACL,
+    ...MATCH_ALL_ACL_FILTER,
     ...resourcePatternOf(given),
     principal: principalFromOptions(given),
     host: given.host ?? null,
@@ -218,7 +218,7 @@ const shown = (rule: AclBinding) => ({
   host: rule.host,
   permission: rule.permission === Permission.allow ? 'allow' : 'deny',
   operation: aclOperationName(rule.operation),
-  resource: resourceName(rule.resourceType),
+  resource: aclResourceTypeName(rule.resourceType),
   name: rule.resourceName,
   prefix: rule.patternType === PatternType.prefixed,
 })

@@ -1,10 +1,10 @@
 // `chronik backup delete`: deletes one copy of a backup, for example a copy that `--keep` does not remove automatically.
 
 import { Command } from 'commander'
-import { deleteBase, idOfBase, listBases } from '../../backup/bases.ts'
+import { deleteBackupBase, backupBaseIdOf, listBackupBases } from '../../backup/bases.ts'
 import { Failure } from '../../base/failure.ts'
 import { type NamedBackupOptions, type BackupCliContext, addBackupNameOption } from '../backup/backup-options.ts'
-import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { suggestedBackupList } from '../terminal/suggestion.ts'
 
 interface Given extends NamedBackupOptions {
@@ -22,9 +22,9 @@ export function backupDeleteCommand(world: () => BackupCliContext): Command {
       const given = own.optsWithGlobals<Given>()
       const { name, copy } = given
       const here = world()
-      await withOpenStore(here, given, async (store) => {
-        const folders = await listBases(store, name)
-        const folder = folders.find((one) => idOfBase(one) === copy)
+      await withBackupStore(here, given, async (store) => {
+        const folders = await listBackupBases(store, name)
+        const folder = folders.find((one) => backupBaseIdOf(one) === copy)
         if (folder === undefined) {
           throw new Failure(`backup ${name} has no copy ${copy} (see ${suggestedBackupList(given)})`)
         }
@@ -34,7 +34,7 @@ export function backupDeleteCommand(world: () => BackupCliContext): Command {
             `this would permanently delete copy ${copy} of backup ${name}${which}: add --yes to confirm`,
           )
         }
-        await deleteBase(store, folder)
+        await deleteBackupBase(store, folder)
         here.say(`deleted copy ${copy} of backup ${name}`)
       })
     })

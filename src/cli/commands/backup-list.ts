@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { type BackupBaseInfo, describeBackupBases } from '../../backup/bases.ts'
 import { bytesText } from '../terminal/amounts.ts'
 import { formatTimeToSecond } from '../backup/backup-copy.ts'
-import { type BackupStoreOptions, withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { type BackupStoreOptions, withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { textTable } from '../terminal/text-table.ts'
 import type { BackupCliContext } from '../backup/backup-options.ts'
 
@@ -20,7 +20,7 @@ export function backupListCommand(world: () => BackupCliContext): Command {
       // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
       const given = own.optsWithGlobals<Given>()
       const here = world()
-      await withOpenStore(here, given, async (store) => {
+      await withBackupStore(here, given, async (store) => {
         const all = await describeBackupBases(store)
         if (given.json === true) {
           await here.output.write(all.map((facts) => `${JSON.stringify(facts)}\n`).join(''))

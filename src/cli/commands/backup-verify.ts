@@ -10,10 +10,10 @@ import {
   type BackupCopyOptions,
   formatTimeToSecond,
   addBackupCopyOptions,
-  withOpenCopy,
+  withBackupCopy,
 } from '../backup/backup-copy.ts'
-import { type BackupCliContext, loadBackupSealer, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
-import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { type BackupCliContext, loadBackupEncryptionKey, addBackupNameAndKeyOptions } from '../backup/backup-options.ts'
+import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 
 interface Given extends BackupCopyOptions {
   readonly json?: boolean
@@ -30,9 +30,9 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
       // Commander assigns options shared with the parent command `backup` to the parent, so read the options of both.
       const given = own.optsWithGlobals<Given>()
       const here = world()
-      const sealer = await loadBackupSealer(here, given)
-      await withOpenStore(here, given, (store) =>
-        withOpenCopy(here, { store, given }, async (backup) => {
+      const sealer = await loadBackupEncryptionKey(here, given)
+      await withBackupStore(here, given, (store) =>
+        withBackupCopy(here, { store, given }, async (backup) => {
           const onProgress = (bytes: number): void => here.progress?.(`${bytesText(bytes)} read`)
           const verified = await verifyBackup(store, backup, { sealer, onProgress })
           if (here.progress !== undefined) here.progress('')

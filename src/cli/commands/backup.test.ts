@@ -9,7 +9,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
 import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunResult, type CommandRunSetup } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunResult, type CommandRunSetup } from '../testing/run-command.ts'
 
 const TOKEN = 'the-token-of-the-nodes'
 
@@ -29,7 +29,7 @@ before(async () => {
     CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
     CHRONIK_HTTP_TOKEN_FILE: tokenFile,
   }
-  const runCommand = commandsFor(node.bootstrap)
+  const runCommand = createCommandRunner(node.bootstrap)
   run = (args, setting) =>
     runCommand(args.replace('KEY', keyFile).replace('STORE', join(directory.path, 'store')), {
       environment,

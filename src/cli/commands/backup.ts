@@ -1,7 +1,7 @@
 // `chronik backup`: copies a cluster into an object store, and keeps the copy up to date.
 
 import { Command } from 'commander'
-import { BACKUP_NAME, probePrefixOf } from '../../backup/names.ts'
+import { BACKUP_NAME, storeCheckObjectPrefix } from '../../backup/names.ts'
 import { BackupIncomplete, problemLines } from '../../backup/backup-problems.ts'
 import type { BackupRun } from '../../backup/backup-run.ts'
 import { WrittenByOther } from '../../backup/chain-writer.ts'
@@ -15,10 +15,10 @@ import {
   type NamedBackupOptions,
   type BackupCliContext,
   realBackupCliContext,
-  loadBackupSealer,
+  loadBackupEncryptionKey,
   addBackupNameAndKeyOptions,
 } from '../backup/backup-options.ts'
-import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
@@ -80,11 +80,11 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
     renewMs: parsePositiveNumber(newBaseDays, '--new-base-days') * DAY_MS,
     keep: keep === undefined ? undefined : parseWholeNumber(keep, '--keep', 1),
   }
-  const sealer = await loadBackupSealer(world, given)
+  const sealer = await loadBackupEncryptionKey(world, given)
   const metadata = metadataOf(world, await AdminClient.open(world, given))
   const metrics = new Metrics()
   if (sealer === undefined) world.say("without --key-file, users' credentials are not backed up")
-  await withOpenStore(
+  await withBackupStore(
     world,
     given,
     (store) =>
@@ -117,7 +117,7 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
           throw new Failure('the backup was interrupted: run the same command again to finish it')
         }
       }),
-    probePrefixOf(name),
+    storeCheckObjectPrefix(name),
   )
 }
 

@@ -2,7 +2,7 @@
 // them back online with that data.
 
 import { Command } from 'commander'
-import type { LeaderlessPartition, Losses, PartitionName } from '../../admin/loss-admin.ts'
+import type { LeaderlessPartition, DataLossReport, PartitionName } from '../../admin/loss-admin.ts'
 import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import {
   type AdminConnectionOptions,
@@ -49,11 +49,11 @@ export function acceptLossSubcommand(world: () => AdminCliContext): Command {
 
 /** Filters the losses by topic and partition. `overview` is the command line that shows all losses. */
 function selectLosses(
-  found: Losses,
+  found: DataLossReport,
   topic: string | undefined,
   partition: number | undefined,
   overview: string,
-): Losses {
+): DataLossReport {
   // While replacement disks are waiting to join, list only the partitions that are leaderless because of data loss.
   if (topic === undefined && found.newDisks.length > 0) {
     return { ...found, partitions: found.partitions.filter(({ why }) => why === null) }
@@ -74,7 +74,7 @@ function selectLosses(
 async function accept(
   { output, say }: AdminCliContext,
   client: AdminClient,
-  { newDisks, partitions }: Losses,
+  { newDisks, partitions }: DataLossReport,
   json: boolean,
   overview: string,
 ): Promise<void> {
@@ -109,7 +109,7 @@ function reasonsText(refused: readonly (PartitionName & { readonly why: string |
   return [...byWhy].map(([why, partitions]) => `${partitionNamesText(partitions)}: ${why}`).join('\n')
 }
 
-function textOf({ newDisks, partitions }: Losses): string {
+function textOf({ newDisks, partitions }: DataLossReport): string {
   const lost = partitions.filter(({ why }) => why === null)
   const others = partitions.filter(({ why }) => why !== null)
   const parts: string[] = []

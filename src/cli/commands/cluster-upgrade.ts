@@ -1,7 +1,7 @@
 // `chronik cluster upgrade`: finalizes a rolling upgrade, after which nodes cannot be downgraded.
 
 import { Command } from 'commander'
-import type { UpgradeDone } from '../../admin/cluster-admin.ts'
+import type { FeatureUpgradeResult } from '../../admin/cluster-admin.ts'
 import {
   type AdminConnectionOptions,
   AdminClient,
@@ -34,7 +34,7 @@ export function clusterUpgradeCommand(world: () => AdminCliContext): Command {
     })
 }
 
-function textOf({ before, level }: UpgradeDone, dryRun: boolean): string {
+function textOf({ before, level }: FeatureUpgradeResult, dryRun: boolean): string {
   if (level === before) return `nothing to do: feature level ${level} is the latest`
   if (dryRun) return `every node supports feature level ${level}; the active level is ${before}`
   return `feature level ${level} is active; versions of Chronik that do not support it refuse this data`

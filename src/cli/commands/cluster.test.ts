@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { beforeEach, describe, test } from 'node:test'
 import { httpApi } from '../../admin/http-api.ts'
-import type { LossAdmin, Losses, LossRequest } from '../../admin/loss-admin.ts'
+import type { LossAdmin, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
 import { testAuthenticator } from '../../admin/testing/test-authenticator.ts'
 import { FakeCluster } from '../../admin/testing/fake-cluster.ts'
 import { testApiContext } from '../../admin/testing/test-api-context.ts'
@@ -13,7 +13,7 @@ import { NetError } from '../../env/network.ts'
 import { createLogger } from '../../env/node/logger.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
-import { TOKEN_ENVIRONMENT } from '../connect/access-variables.ts'
+import { TOKEN_FILE_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
 import { settingByKey } from '../options/options.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
@@ -38,8 +38,8 @@ beforeEach(() => {
   nodes.set('127.0.0.1:6093', two)
 })
 
-let lost: Losses
-const accepted: LossRequest[] = []
+let lost: DataLossReport
+const accepted: AcceptDataLossRequest[] = []
 const losses: LossAdmin = {
   losses: () => Promise.resolve(lost),
   acceptLoss: (request) => {
@@ -349,9 +349,9 @@ test('the token is read from its file and sent; without one, the error says how 
   assert.equal(refused.code, 1)
   assert.match(refused.said, /requires authentication; .*--token-file/)
   assert.equal((await run('status --token-file t')).code, 0)
-  assert.equal((await run('status', { [TOKEN_ENVIRONMENT]: 't' })).code, 0)
+  assert.equal((await run('status', { [TOKEN_FILE_ENV_VAR]: 't' })).code, 0)
   assert.equal((await run('status --token-file other')).code, 1)
-  assert.equal(settingByKey.get('http.token.file')?.environment, TOKEN_ENVIRONMENT)
+  assert.equal(settingByKey.get('http.token.file')?.environment, TOKEN_FILE_ENV_VAR)
   token = undefined
 })
 

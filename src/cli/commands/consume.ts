@@ -16,7 +16,7 @@ import {
   resolveStartPositions,
 } from '../consume/consume-plan.ts'
 import { WhereFilterWarnings } from '../consume/filter-notes.ts'
-import { PendingOffsetsWait } from '../consume/pending-offsets.ts'
+import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -151,7 +151,7 @@ export function command(world: () => CliContext = realCliContext): Command {
       }
       const decoding =
         given.decode === true
-          ? await (await import('../consume/decoding.ts')).ConsumeDecoding.open(here, given)
+          ? await (await import('../consume/decoding.ts')).ConsumeSchemaDecoder.open(here, given)
           : undefined
       try {
         await run(here, { ...plan, decoding }, given)
@@ -370,7 +370,7 @@ function groupSource(
 ): Source {
   const { plan, given, partitions, groupId } = about
   const listCommand = suggestedCommand(world, given, 'transaction list')
-  const pending = new PendingOffsetsWait(world, plan, groupId, listCommand)
+  const pending = new PendingOffsetsMonitor(world, plan, groupId, listCommand)
   const consumer = new GroupConsumer(cluster, {
     groupId,
     topics: topicsOf(partitions),

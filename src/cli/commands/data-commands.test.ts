@@ -7,14 +7,14 @@ import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunResult, type RunCommand } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunResult, type RunCommand } from '../testing/run-command.ts'
 
 let node: Chronik
 let run: RunCommand
 
 before(async () => {
   node = await Chronik.start({ config: { 'group.initial.rebalance.delay.ms': '0' } })
-  run = commandsFor(node.bootstrap)
+  run = createCommandRunner(node.bootstrap)
 })
 after(() => node.stop())
 

@@ -6,7 +6,7 @@ import type { OperationResponse } from '../../admin/api/operation.ts'
 import type { recordOperations } from '../../admin/api/operations/records.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunResult } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunResult } from '../testing/run-command.ts'
 
 type RecordPage = OperationResponse<(typeof recordOperations)['records']>
 
@@ -40,7 +40,7 @@ after(() => node.stop())
 
 function chronik(args: string, input = ''): Promise<CommandRunResult> {
   const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: hostPort(node.http!) }
-  return commandsFor(node.bootstrap)(args, { environment, input: [input] })
+  return createCommandRunner(node.bootstrap)(args, { environment, input: [input] })
 }
 
 test('CSV and JSON are encoded, and an error names the line and the field', async () => {

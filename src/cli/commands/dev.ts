@@ -1,15 +1,15 @@
 // `chronik dev`: runs a local cluster, one process per node, for development and failure testing.
 
 import { Command } from 'commander'
-import { shellWord } from '../terminal/shell-words.ts'
-import { suggestedDev } from '../terminal/suggestion.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
+import { suggestedDevCommand } from '../terminal/suggestion.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { callSupervisor, type SupervisorEndpoint, type ControlRequest } from '../dev/control.ts'
 import { DEFAULT_DEV_DIRECTORY, DEV_SEARCH_DIRECTORIES } from '../dev/dev-banner.ts'
 import { DEV_ACTIONS, type DevAction, type DevNodeReport } from '../dev/dev-cluster.ts'
 import type { DevCliContext } from '../dev/dev-context.ts'
 import { DevDirectory } from '../dev/directory.ts'
-import { layoutOf } from '../dev/layout.ts'
+import { devClusterLayout } from '../dev/layout.ts'
 import { realDevCliContext } from '../dev/real-dev-context.ts'
 import { runDev } from '../dev/run-dev.ts'
 import { DiskError } from '../../env/disk.ts'
@@ -100,7 +100,7 @@ async function runCluster(given: Given, world: DevCliContext): Promise<void> {
   const env = await world.makeEnv()
   const directory = directoryOf(given, world, env.disk)
   const layout = (nodes: number) =>
-    layoutOf({
+    devClusterLayout({
       nodes,
       directory: directory.path,
       kafkaPort: parseWholeNumber(given.kafkaPort, '--kafka-port', 1),
@@ -186,7 +186,7 @@ function actionCommand(action: DevAction, world: World): Command {
         const hint =
           undo === undefined
             ? ''
-            : `; to ${undo} it, run ${suggestedDev(here.selfText, `${undo} ${nodeId}`, dataDir ?? dir)}`
+            : `; to ${undo} it, run ${suggestedDevCommand(here.selfText, `${undo} ${nodeId}`, dataDir ?? dir)}`
         here.say(`node ${nodeId} ${DONE[action]}${process}${hint}`)
       }
     })
@@ -209,7 +209,7 @@ async function control(world: DevCliContext, self: Command, request: ControlRequ
   const answer = only && (await callSupervisor(world.callHttp, only.note, request))
   if (answer !== undefined) return answer
   const shown = directories.map(({ path }) => displayPath(path, world)).join(' or ')
-  const flag = given === undefined || shown === DEFAULT_DEV_DIRECTORY ? '' : ` --data-dir ${shellWord(shown)}`
+  const flag = given === undefined || shown === DEFAULT_DEV_DIRECTORY ? '' : ` --data-dir ${quoteShellWord(shown)}`
   const where = given === undefined ? ', or select another with --data-dir' : ''
   throw new Failure(`no development cluster runs in ${shown}; "${world.selfText} dev${flag}" starts one${where}`)
 }

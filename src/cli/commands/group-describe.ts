@@ -6,8 +6,8 @@ import { escapeControlCharacters } from '../../base/visible-text.ts'
 import {
   compareTopicPartitions,
   describeGroup,
-  type GroupProgress,
-  groupProgress,
+  type GroupPartitionLag,
+  fetchGroupLag,
   uncommittedPartitions,
   emptyShareProgress,
 } from '../../client/admin/groups.ts'
@@ -22,14 +22,14 @@ import type { CliContext } from '../cli-context.ts'
 import { openTransactionNote } from '../notes/open-transaction-note.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
-import { type Cell, textTable } from '../terminal/text-table.ts'
+import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 
 interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
   readonly members?: boolean
 }
 
-type QueueRow = SharePartitionProgress & Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
+type QueueRow = SharePartitionProgress & Pick<GroupPartitionLag, 'retained'> & { readonly waiting: number | null }
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
@@ -49,7 +49,10 @@ export function describeGroupCommand(world: () => CliContext): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const group = await describeGroup(cluster, groupId)
-        const show = async (progress: readonly (GroupProgress | QueueRow)[], tables: () => string[]): Promise<void> => {
+        const show = async (
+          progress: readonly (GroupPartitionLag | QueueRow)[],
+          tables: () => string[],
+        ): Promise<void> => {
           const heldBack = await findLsoBlockedPartitions(
             cluster,
             progress.filter(({ lag }) => (lag ?? 0) > 0),
@@ -64,7 +67,7 @@ export function describeGroupCommand(world: () => CliContext): Command {
           // In a share group a partition can have any number of members, so members get their own table.
           return show(rows, () => [queue(rows), ...(group.members.length > 0 ? [members(group)] : [])])
         }
-        const progress = await groupProgress(cluster, group)
+        const progress = await fetchGroupLag(cluster, group)
         if (group.state === 'Dead' && progress.length === 0) {
           throw new Failure(
             `there is no group ${escapeControlCharacters(groupId)} (${suggestedCommand(here, given, 'group list')} lists the groups)`,
@@ -94,12 +97,12 @@ function headOf(group: DescribedGroup): string {
 
 const hostOf = (clientHost: string): string => clientHost.replace(/^\//, '')
 
-function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): string {
+function offsets(group: DescribedGroup, progress: readonly GroupPartitionLag[]): string {
   if (progress.length === 0) return 'the group has no committed offsets\n'
   const owners = new Map(
     group.members.flatMap((member) => member.assignment.map((at) => [clientPartitionKey(at), member] as const)),
   )
-  const rows = progress.map((at): Cell[] => {
+  const rows = progress.map((at): TextTableCell[] => {
     const { memberId = '', clientHost = '' } = owners.get(clientPartitionKey(at)) ?? {}
     const figures = [at.committed ?? '-', at.end ?? '-', at.lag ?? '-']
     return [at.topic, at.partition, ...figures, memberId, hostOf(clientHost)]
@@ -108,7 +111,7 @@ function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): str
 }
 
 /** Returns a one-line note about partitions without a committed offset, or no line if there are none. */
-function uncommittedNote({ type }: DescribedGroup, progress: readonly Pick<GroupProgress, 'retained'>[]): string[] {
+function uncommittedNote({ type }: DescribedGroup, progress: readonly Pick<GroupPartitionLag, 'retained'>[]): string[] {
   const counts = progress.flatMap(({ retained }) => (retained === undefined ? [] : [retained]))
   if (counts.length === 0) return []
   const [offset, config] =
@@ -165,7 +168,7 @@ function queue(rows: readonly QueueRow[]): string {
 
 function members(group: DescribedGroup): string {
   if (group.members.length === 0) return 'the group has no members\n'
-  const rows = group.members.map((member): Cell[] => {
+  const rows = group.members.map((member): TextTableCell[] => {
     const now = assignmentText(member.assignment)
     const target = assignmentText(member.targetAssignment ?? member.assignment)
     const assignment = target === now ? now : `${now} (moving to ${target})`

@@ -9,7 +9,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { checkMayCommit } from '../../client/admin/commit-authorization.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, type CommittedOffset, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
-import { type PlannedOffset, planReset, type OffsetResetTarget } from '../../client/admin/offset-reset.ts'
+import { type PlannedOffsetReset, planOffsetReset, type OffsetResetTarget } from '../../client/admin/offset-reset.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
@@ -90,7 +90,7 @@ export function resetOffsetsCommand(world: () => CliContext): Command {
         const store = storeOf(cluster, groupId, await requireEmpty(), given)
         const current = await store.read()
         const partitions = await partitionsOf(cluster, groupId, topics, current)
-        const planned = await planReset(cluster, current, partitions, to)
+        const planned = await planOffsetReset(cluster, current, partitions, to)
         const offsets = planned.map((one) => ({ ...one, offset: offsetOf(one) }))
         if (given.execute === true) await commit(store, offsets, requireEmpty)
         await here.output.write(
@@ -245,7 +245,7 @@ async function partitionsOf(
 }
 
 /** Returns the planned offset. Throws if --shift-by was given and the partition has no committed offset to shift. */
-function offsetOf({ topic, partition, to }: PlannedOffset): number {
+function offsetOf({ topic, partition, to }: PlannedOffsetReset): number {
   if (to !== null) return to
   throw new Failure(
     `--shift-by needs a committed offset, and ${topic}-${partition} has none; use one of the --to-… options`,
@@ -266,7 +266,7 @@ async function commit(
   }
 }
 
-function tableOf(planned: readonly PlannedOffset[]): string {
+function tableOf(planned: readonly PlannedOffsetReset[]): string {
   return textTable(
     ['topic', 'partition', 'committed', 'new', 'end'],
     planned.map(({ topic, partition, from, to, end }) => [topic, partition, from ?? '-', to ?? '-', end]),

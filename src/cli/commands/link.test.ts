@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunSetup } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunSetup } from '../testing/run-command.ts'
 
 const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -18,7 +18,7 @@ async function side(t: TestContext, config: Readonly<Record<string, string>>) {
   const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: http }
   /** Runs the command and returns its output and messages. */
   const run = async (line: string, { exit = 0, ...setting }: CommandRunSetup & { exit?: number } = {}) => {
-    const { code, out, said } = await commandsFor(node.bootstrap)(line, { ...setting, environment })
+    const { code, out, said } = await createCommandRunner(node.bootstrap)(line, { ...setting, environment })
     assert.equal(code, exit, `${line}: ${out}${said}`)
     return line.includes('--json') ? out : out + said
   }

@@ -17,12 +17,16 @@ import {
   withCluster,
 } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
-import { formatOption, type FormatOptions, separatorOf } from '../format-options.ts'
+import { formatOption, type FormatOptions, unescapeSeparator } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
-import { produceInTransaction, TRANSACTIONAL_ID_PREFIX, type TransactionPlan } from '../produce/in-transaction.ts'
+import {
+  produceInTransaction,
+  TRANSACTIONAL_ID_PREFIX,
+  type ProduceTransactionOptions,
+} from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
@@ -131,7 +135,7 @@ export function command(world: () => CliContext = realCliContext): Command {
       const encoder =
         (given.schema ?? given.keySchema) === undefined
           ? undefined
-          : await (await import('../produce/encoding.ts')).ProduceEncoding.open(here, given, plain.kind)
+          : await (await import('../produce/encoding.ts')).ProduceSchemaEncoder.open(here, given, plain.kind)
       const format = encoder === undefined ? plain : { ...plain, encoder }
       try {
         if (here.inputFile !== undefined && !acceptsAnyInput(format)) {
@@ -184,7 +188,7 @@ function opened(path: string): RepeatableInput | undefined {
 function formatOf(topic: string, given: Given): InputFormat {
   const { json = false, csv = false, trim = false, encoding, partition, header = [] } = given
   const { keyColumn, headerLine, lastLine, keyFormat, valueFormat } = given
-  const [keySeparator, delimiter] = [separatorOf(given.keySeparator), separatorOf(given.delimiter)]
+  const [keySeparator, delimiter] = [unescapeSeparator(given.keySeparator), unescapeSeparator(given.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
   if (csv && hasBinaryValues) throw usageError('with --csv, each value is a JSON object; omit --value-format')
   if (json && csv) throw usageError('give either --json or --csv')
@@ -271,7 +275,7 @@ function onStop(world: CliContext, producer: Producer, sender: InputSender): () 
 }
 
 /** Returns undefined if no transaction was requested. */
-function transactionOf(world: CliContext, given: Given): TransactionPlan | undefined {
+function transactionOf(world: CliContext, given: Given): ProduceTransactionOptions | undefined {
   const { transactionalId, transactionTimeout: timeout } = given
   if (given.transaction !== true && transactionalId === undefined) {
     if (timeout !== undefined) throw usageError('--transaction-timeout needs --transaction')

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor } from '../testing/run-command.ts'
+import { createCommandRunner } from '../testing/run-command.ts'
 
 test('quotas are set, listed and removed, for a single entity and as the default', async (t) => {
   const node = await Chronik.start()
   t.after(() => node.stop())
-  const run = commandsFor(node.bootstrap)
+  const run = createCommandRunner(node.bootstrap)
   const saysOf = async (...call: Parameters<typeof run>): Promise<string> => {
     const { code, out, said } = await run(...call)
     return `${code} ${out}${said}`

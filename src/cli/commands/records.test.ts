@@ -9,7 +9,7 @@ import { Cluster } from '../../client/cluster.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type RunCommand } from '../testing/run-command.ts'
+import { createCommandRunner, type RunCommand } from '../testing/run-command.ts'
 
 let node: Chronik
 let run: RunCommand
@@ -17,7 +17,7 @@ let run: RunCommand
 before(async () => {
   const config = { 'group.initial.rebalance.delay.ms': '0', 'transaction.state.log.num.partitions': '1' }
   node = await Chronik.start({ config })
-  run = commandsFor(node.bootstrap)
+  run = createCommandRunner(node.bootstrap)
 })
 after(() => node.stop())
 

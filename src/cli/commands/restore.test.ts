@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test'
 import { hostPort } from '../../base/hosts.ts'
 import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunResult } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunResult } from '../testing/run-command.ts'
 
 const TOKEN = 'the-token-of-the-nodes'
 
@@ -31,7 +31,7 @@ before(async () => {
       CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
       CHRONIK_HTTP_TOKEN_FILE: path('token'),
     }
-    const run = commandsFor(node.bootstrap)
+    const run = createCommandRunner(node.bootstrap)
     return (args: string) =>
       run(args.replace('KEY', path('key')).replace('OTHER', path('other')).replace('STORE', path('store')), {
         environment,

@@ -6,7 +6,7 @@ import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { RESTORED_FROM, RESTORING, type RestoreTopicSelection } from '../../restore/chosen-topics.ts'
-import { isDamagedCopy, type RestoreFailure } from '../../restore/restore-failures.ts'
+import { isCorruptBackupData, type RestoreFailure } from '../../restore/restore-failures.ts'
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
@@ -16,15 +16,15 @@ import {
   type BackupCopyOptions,
   formatTimeToSecond,
   addBackupCopyOptions,
-  withOpenCopy,
+  withBackupCopy,
 } from '../backup/backup-copy.ts'
 import {
   type BackupCliContext,
   realBackupCliContext,
-  loadBackupSealer,
+  loadBackupEncryptionKey,
   addBackupNameAndKeyOptions,
 } from '../backup/backup-options.ts'
-import { withOpenStore, addStoreOptions } from '../backup/backup-store.ts'
+import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
 import {
   type KafkaConnectionOptions,
   parseNameValueOption,
@@ -74,9 +74,9 @@ export function command(world: () => BackupCliContext = realBackupCliContext): C
 
 async function run(world: BackupCliContext, given: Given): Promise<void> {
   const choice = choiceOf(given)
-  const sealer = await loadBackupSealer(world, given)
-  await withOpenStore(world, given, (store) =>
-    withOpenCopy(world, { store, given }, (backup) => {
+  const sealer = await loadBackupEncryptionKey(world, given)
+  await withBackupStore(world, given, (store) =>
+    withBackupCopy(world, { store, given }, (backup) => {
       world.say(introOf(backup))
       return withCluster(world, given, (cluster) => {
         const options = { env: world.storeEnv, cluster, store, backup, sealer, ...choice }
@@ -151,7 +151,7 @@ function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error 
     ? 'the restore would be incomplete:'
     : 'the restore is incomplete, and unfinished topics stay closed to producers and groups. Fix these errors and run it again:'
   const message = [heading, ...failures.map(({ what, error }) => `${what}: ${error.message}`)].join('\n')
-  return failures.some(({ error }) => isDamagedCopy(error)) ? new DamagedCopy(message) : new Failure(message)
+  return failures.some(({ error }) => isCorruptBackupData(error)) ? new DamagedCopy(message) : new Failure(message)
 }
 
 /** For each requested topic that the backup lacks, suggests an `--at` time at which it still existed. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { API_PATH } from '../../admin/api-path.ts'
 import { handlers } from '../../admin/api/handlers.ts'
-import { bodyOf, queryOf } from '../../admin/api/input.ts'
+import { parseRequestBody, parseRequestQuery } from '../../admin/api/input.ts'
 import type { Operation } from '../../admin/api/operation.ts'
 import { operations } from '../../admin/api/operations.ts'
 import { ApiError, errorResponse } from '../../admin/errors.ts'
@@ -17,7 +17,7 @@ import { NetError } from '../../env/network.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { SimReassignments } from '../../server/testing/moves.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
+import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
 import { parseThrottle } from '../scaling/reassignment-watcher.ts'
 import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
@@ -54,7 +54,7 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
   )!
   const headers = { 'content-type': 'application/json' }
   const request = { method, path: url, query, headers, remoteHost: '', body: JSON.stringify(body) ?? '' }
-  const input = { query: queryOf(operation.query, request), body: bodyOf(operation.body, request) }
+  const input = { query: parseRequestQuery(operation.query, request), body: parseRequestBody(operation.body, request) }
   const here = {
     admin: cluster.node(id).admin,
     controller: observed.metadataOf(id),
@@ -76,7 +76,7 @@ async function run(line: string, http = 'node-1:6092'): Promise<SimResult> {
   const world: AdminCliContext = {
     env,
     callHttp,
-    environment: { [HTTP_ENVIRONMENT]: http },
+    environment: { [CLUSTER_HTTP_ENV_VAR]: http },
     workingDirectory: '/',
     output: { isClosed: false, write: (text) => Promise.resolve(void out.push(text as string)) },
     say: (text) => said.push(text),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor, type CommandRunResult } from '../testing/run-command.ts'
+import { createCommandRunner, type CommandRunResult } from '../testing/run-command.ts'
 
 const record = (name: string, ...fields: object[]): string => JSON.stringify({ type: 'record', name, fields })
 const ITEM = { name: 'item', type: 'string' }
@@ -20,7 +20,7 @@ after(async () => {
 
 function schema(node: 0 | 1, args: string, input = ''): Promise<CommandRunResult> {
   const environment = { CHRONIK_CLUSTER_HTTP: `127.0.0.1:1,${hostPort(nodes[node].http!)}` }
-  return commandsFor(nodes[node].bootstrap)(`schema ${args}`, { environment, input: [input] })
+  return createCommandRunner(nodes[node].bootstrap)(`schema ${args}`, { environment, input: [input] })
 }
 
 const listed = async (node: 0 | 1, args = ''): Promise<string[]> => {

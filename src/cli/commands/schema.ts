@@ -14,11 +14,11 @@ import type { CliContext } from '../cli-context.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import {
-  type ForeignRegistry,
+  type SourceRegistryOptions,
   RegistryClient,
   RegistryRefusal,
   type SchemaJson,
-  subjectSegment,
+  urlEncodeSubject,
   type VersionJson,
 } from '../schema/registry-client.ts'
 import { readSchemaFile, type SchemaFileOptions, addSchemaFileArguments } from '../schema/schema-file.ts'
@@ -82,7 +82,7 @@ async function latestVersions(registry: RegistryClient, query: string): Promise<
   const limit = 50
   const all: VersionJson[] = []
   for (;;) {
-    const filter = `subjectPrefix=${subjectSegment(':*:')}&latestOnly=true&${query}`
+    const filter = `subjectPrefix=${urlEncodeSubject(':*:')}&latestOnly=true&${query}`
     const page = await registry.get<VersionJson[]>(`/schemas?${filter}&offset=${all.length}&limit=${limit}`)
     all.push(...page.map((one) => ({ ...one, schema: '' })))
     if (page.length < limit) return all
@@ -90,7 +90,7 @@ async function latestVersions(registry: RegistryClient, query: string): Promise<
 }
 
 async function versionsOf(registry: RegistryClient, subject: string, query: string): Promise<VersionJson[]> {
-  const numbers = await registry.get<number[]>(`/subjects/${subjectSegment(subject)}/versions?${query}`)
+  const numbers = await registry.get<number[]>(`/subjects/${urlEncodeSubject(subject)}/versions?${query}`)
   const versions: VersionJson[] = []
   for (const version of numbers) versions.push(await registry.version(subject, version, `?${query}`))
   return versions
@@ -135,7 +135,7 @@ function register(getWorld: () => SchemaWorld): Command {
       const world = getWorld()
       const registry = await RegistryClient.open(world, given)
       const schema = await readSchemaFile(world, registry, { ...given, file })
-      const path = `/subjects/${subjectSegment(subject)}/versions${given.normalize === true ? '?normalize=true' : ''}`
+      const path = `/subjects/${urlEncodeSubject(subject)}/versions${given.normalize === true ? '?normalize=true' : ''}`
       const { id, version, guid } = await registry.send<VersionJson>('POST', path, schema)
       if (given.json === true) return printJson(world, { subject, version, id, guid })
       await world.output.write(`${subject}: version ${version}, id ${id}\n`)
@@ -150,7 +150,7 @@ function check(getWorld: () => SchemaWorld): Command {
       const registry = await RegistryClient.open(world, given)
       const schema = await readSchemaFile(world, registry, { ...given, file })
       const query = `verbose=true${given.normalize === true ? '&normalize=true' : ''}`
-      const path = `/compatibility/subjects/${subjectSegment(subject)}/versions?${query}`
+      const path = `/compatibility/subjects/${urlEncodeSubject(subject)}/versions?${query}`
       const { messages } = await registry.send<{ messages: string[] }>('POST', path, schema)
       const compatible = messages.length === 0
       if (given.json === true) await printJson(world, { compatible, messages })
@@ -158,7 +158,7 @@ function check(getWorld: () => SchemaWorld): Command {
         throw new Failure([`${subject} would refuse the schema:`, ...messages].join('\n  '))
       }
       // A mistyped subject has no versions and accepts any schema, so tell the user if there was nothing to compare with.
-      const versions = await registry.find(`/subjects/${subjectSegment(subject)}/versions`)
+      const versions = await registry.find(`/subjects/${urlEncodeSubject(subject)}/versions`)
       world.say(
         versions === undefined
           ? `the schema is valid; ${subject} has no versions to compare it with`
@@ -190,7 +190,7 @@ function remove(getWorld: () => SchemaWorld): Command {
         const what = version === undefined ? `all versions of ${subject}` : `version ${version} of ${subject}`
         await confirm(world, { question: `${permanent ? 'Permanently delete' : 'Delete'} ${what}?`, command: running })
       }
-      const path = `/subjects/${subjectSegment(subject)}${version === undefined ? '' : `/versions/${version}`}`
+      const path = `/subjects/${urlEncodeSubject(subject)}${version === undefined ? '' : `/versions/${version}`}`
       const deleted = await (permanent
         ? deletePermanently(registry, path)
         : registry.send<number | number[]>('DELETE', path))
@@ -213,7 +213,7 @@ async function deletePermanently(registry: RegistryClient, path: string): Promis
   return registry.send('DELETE', `${path}?permanent=true`)
 }
 
-interface ImportGiven extends Given, ForeignRegistry {
+interface ImportGiven extends Given, SourceRegistryOptions {
   readonly context?: string
   readonly dryRun?: boolean
   readonly partial?: boolean

@@ -11,7 +11,7 @@ import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { runProgram } from '../program.ts'
-import { commandsFor } from '../testing/run-command.ts'
+import { createCommandRunner } from '../testing/run-command.ts'
 import { command } from './secure.ts'
 
 const folder = temporaryFolder('secure')
@@ -82,7 +82,7 @@ test('a client authenticates with its certificate, also after all certificates a
     },
   })
   const enter = (file: string) =>
-    commandsFor(node.bootstrap)(`topic list --command-config ${join(folder, 'secure', file)}`)
+    createCommandRunner(node.bootstrap)(`topic list --command-config ${join(folder, 'secure', file)}`)
   try {
     assert.match(await secure('client orders'), /orders\.pem/)
     assert.equal(await secure('client orders'), 'exit code 2')
@@ -97,7 +97,7 @@ test('a client authenticates with its certificate, also after all certificates a
     const relativeCa = textOf('orders.properties').replace(ca, relative(process.cwd(), ca))
     writeFileSync(join(folder, 'relative'), relativeCa)
     const add = `user add dave --client-files ${folder} --command-config ${folder}/relative`
-    assert.equal((await commandsFor(node.bootstrap)(add)).code, 0)
+    assert.equal((await createCommandRunner(node.bootstrap)(add)).code, 0)
     assert.ok(readFileSync(join(folder, 'dave.kcat'), 'utf8').includes(`ssl.ca.location=${ca}\n`))
     const foreign = new TestAuthority('another').identity('x').certificates
     writeFileSync(join(folder, 'secure', 'foreign.pem'), foreign)

@@ -1,6 +1,6 @@
 // `chronik secure`: the CA, certificates, secrets and configuration of a cluster with TLS, SASL and ACLs.
 
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 import { Command } from 'commander'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { randomText } from '../../env/node/random-text.ts'
@@ -8,9 +8,9 @@ import { hostPort } from '../../base/hosts.ts'
 import { usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { plural } from '../terminal/amounts.ts'
-import { clusterProblem, secretWeakness } from '../../server/cluster-options.ts'
+import { clusterOptionsProblem, weakSecretWarning } from '../../server/cluster-options.ts'
 import { addNode } from '../secure/added-node.ts'
-import { ADMIN_USER, CONFIG_FILE, nodeFiles, type SecuredNode } from '../secure/node-config.ts'
+import { ADMIN_USER, CONFIG_FILE, nodeFiles, type SecureNodeConfig } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { absolutePath, displayPath } from '../paths.ts'
 import { CLUSTER_SECRET, readSecret, type SecretFileContext } from '../options/secret.ts'
@@ -122,23 +122,23 @@ async function makeCluster(given: InitOptions, world: SecureCliContext): Promise
     given.secretFile === undefined
       ? randomText()
       : await readSecret(given.secretFile, CLUSTER_SECRET, secretWorld(world))
-  const problem = clusterProblem(1, { raft: peers[0]!, peers, secret })
+  const problem = clusterOptionsProblem(1, { raft: peers[0]!, peers, secret })
   if (problem !== undefined) throw usageError(problem.replace(/^peers: /, '--node: '))
-  const weakness = secretWeakness(secret)
+  const weakness = weakSecretWarning(secret)
   if (weakness !== undefined) world.print(`warning: ${weakness}`)
   const directory = await SecureDirectory.open(path)
   // The admin user's properties file is written last, so its presence means that an earlier `init` completed.
   if (await directory.has(`${ADMIN_USER}.properties`)) {
     throw usageError(
       `${path} already holds the files of a cluster; ` +
-        `renew its certificates with "chronik secure renew --dir ${shellWord(path)}", or choose another --dir`,
+        `renew its certificates with "chronik secure renew --dir ${quoteShellWord(path)}", or choose another --dir`,
     )
   }
   const shared = { secret, adminPassword: randomText(), httpToken: randomText() }
   for (const { nodeId, host } of peers) {
     const own = target ?? directory.nodePath(nodeId)
     const installed = target === undefined ? `${own}/data` : INSTALLED_DATA
-    const node: SecuredNode = {
+    const node: SecureNodeConfig = {
       nodeId,
       kafka: { host, port: ports.kafka },
       http: { host, port: ports.http },
@@ -169,10 +169,10 @@ function nextStepsText(directory: string, target: string | undefined, nodes: num
   return `${directory} holds the files for ${plural(nodes, 'node')} and for the administrator.
 
 ${copy}
-  chronik start --config ${shellWord(config)}
+  chronik start --config ${quoteShellWord(config)}
 
 Then, as the administrator:
-  export CHRONIK_COMMAND_CONFIG=${shellWord(directory)}/${ADMIN_USER}.properties
+  export CHRONIK_COMMAND_CONFIG=${quoteShellWord(directory)}/${ADMIN_USER}.properties
   chronik topic create orders
   chronik user add alice --allow read,write --topic orders --client-files .
 
@@ -203,7 +203,7 @@ async function makeNode(text: string, given: NodeOptions, world: SecureCliContex
   world.print(
     `${shown(number)} holds the files for the new node. Add the settings that you have added on the other nodes, such as\n` +
       `further listeners or an object store.\n\n${first}${start}\n` +
-      `  chronik start --config ${shellWord(`${target ?? shown(number)}/${CONFIG_FILE}`)}`,
+      `  chronik start --config ${quoteShellWord(`${target ?? shown(number)}/${CONFIG_FILE}`)}`,
   )
 }
 
@@ -213,7 +213,9 @@ async function makeClient(name: string, given: DirectoryOptions, world: SecureCl
   const path = absolutePath(given.dir, world)
   const directory = await SecureDirectory.open(path)
   if ((await directory.clients()).includes(name)) {
-    throw usageError(`${name} already has a certificate; "chronik secure renew --dir ${shellWord(path)}" renews it`)
+    throw usageError(
+      `${name} already has a certificate; "chronik secure renew --dir ${quoteShellWord(path)}" renews it`,
+    )
   }
   if (await directory.has(`${name}.properties`)) {
     throw usageError(`${name} authenticates with the password in ${name}.properties; give another name`)

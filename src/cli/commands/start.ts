@@ -3,17 +3,17 @@
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
-import { banner, type BannerInfo } from '../start/banner.ts'
+import { formatStartupBanner, type BannerInfo } from '../start/banner.ts'
 import { usageError } from '../../base/failure.ts'
 import { clusterOptions } from '../options/cluster-secret.ts'
-import { HTTP_TOKEN, readSecret, readUser, type SecretReader } from '../options/secret.ts'
+import { HTTP_TOKEN, readSecret, readFirstUserFile, type SecretReader } from '../options/secret.ts'
 import { securityWarnings } from '../options/security-warnings.ts'
 import { type ConfigFile, readConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptions } from '../options/start.ts'
-import { CONFIG_ENVIRONMENT, settings } from '../options/options.ts'
+import { CONFIG_FILE_ENV_VAR, settings } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '../../server/unauthenticated-listeners.ts'
 import { isSecurityPath } from '../../server/security-problems.ts'
@@ -92,7 +92,7 @@ export function command(): Command {
 export function startCommand(world: StartCliContext): Command {
   const command = new Command('start')
     .description('Runs a node until Ctrl-C or SIGTERM.')
-    .option('--config <file>', `configuration file, TOML or Kafka's server.properties (${CONFIG_ENVIRONMENT})`)
+    .option('--config <file>', `configuration file, TOML or Kafka's server.properties (${CONFIG_FILE_ENV_VAR})`)
   for (const { flag, definition, environment } of settings) {
     if (flag === undefined) continue
     const fallback = definition.defaultText === '' ? '' : `default ${definition.defaultText}; `
@@ -142,7 +142,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
     const { dataDir, cluster } = options
     const httpsOnly = options.httpEncryption === 'required'
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
-    world.print(banner({ ...facts, hints: given.hints === true }))
+    world.print(formatStartupBanner({ ...facts, hints: given.hints === true }))
     // Keep running after removal. If the process exited, a supervisor would restart it, and --join would add the node to the cluster again.
     void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
     return node
@@ -162,8 +162,8 @@ async function startNodes(
 ): Promise<RunningNode> {
   const names = await directoryEntryNames(options.dataDir, env.disk)
   if ((options.shards ?? 1) !== 1 || names.some((name) => SHARD_DIRECTORY.test(name))) {
-    const { planMachine, startMachine } = await import('../shards/start-machine.ts')
-    const plan = await planMachine(options, env, world)
+    const { planShardStartup, startMachine } = await import('../shards/start-machine.ts')
+    const plan = await planShardStartup(options, env, world)
     if (plan !== undefined) return startMachine(plan, env, signs)
   }
   return world.startNode(options, env, signs)
@@ -190,7 +190,7 @@ async function readOptions(given: Given, world: StartCliContext): Promise<NodeOp
     const values = flag === undefined ? undefined : given[camelCase(flag.name)]
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
   })
-  const path = given.config ?? world.environment[CONFIG_ENVIRONMENT]
+  const path = given.config ?? world.environment[CONFIG_FILE_ENV_VAR]
   const file = path === undefined ? undefined : await readFile(absolutePath(path, world), world)
   for (const note of file?.notes ?? []) world.say(`${file?.name}: ignored ${note}`)
   const { httpTokenFile, firstUserFile, ...options } = startOptions(
@@ -210,7 +210,7 @@ async function readOptions(given: Given, world: StartCliContext): Promise<NodeOp
     config: withAbsolutePaths(options.config, world),
     chaosReportsDir: chaosReportsDir === undefined ? undefined : absolutePath(chaosReportsDir, world),
     httpToken: httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN, secrets),
-    firstUser: firstUserFile === undefined ? undefined : await readUser(firstUserFile, secrets),
+    firstUser: firstUserFile === undefined ? undefined : await readFirstUserFile(firstUserFile, secrets),
     cluster: cluster === undefined ? undefined : await clusterOptions(nodeId, cluster, secrets, isSecured(options)),
   }
 }

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { openRig, type Rig } from '../../broker/testing/rig.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
-import { commandsFor, type RunCommand } from '../testing/run-command.ts'
+import { createCommandRunner, type RunCommand } from '../testing/run-command.ts'
 
 let rig: Rig
 let run: RunCommand
@@ -13,7 +13,7 @@ let run: RunCommand
 before(async () => {
   rig = await openRig({ configs: { 'chronik.object.store': 'file:///objects' }, advertisedHost: '127.0.0.1' })
   const port = rig.controller.image.brokers.get('1')!.listeners[0]!.port
-  run = commandsFor(`127.0.0.1:${port}`)
+  run = createCommandRunner(`127.0.0.1:${port}`)
   const configs = { 'remote.storage.enable': 'true' }
   await rig.createTopic('tiered', { partitions: 2, configs })
   await rig.createTopic('plain')

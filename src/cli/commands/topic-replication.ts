@@ -7,7 +7,7 @@ import { listReassignments, reassignPartitions } from '../../client/admin/reassi
 import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeMachines } from '../../client/admin/machines.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { planReplicationFactor, type ReplicaChange } from '../../controller/balance/replica-choice.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -53,7 +53,7 @@ async function plan(cluster: Cluster, { topic, factor }: ReplicationFactorChange
   // List reassignments before refreshing metadata. In the opposite order, a reassignment that finished between the two calls would
   // leave us with an outdated replica list.
   const moving = await listReassignments(cluster)
-  const { nodes, topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  const { nodes, topics } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   const partitions = topics.flatMap(({ name, partitions: all }) => {
     const targets = new Map(moving.get(name)?.map((one) => [one.partition, one.replicas]))
     return all.map(({ partition, replicas }) => ({

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import { alterConfig } from '../../client/admin/configs.ts'
-import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/admin/topics.ts'
+import { createTopic, deleteTopic, increasePartitionCount, listTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
@@ -159,7 +159,7 @@ function alter(world: () => CliContext): Command {
         if (factor !== undefined) {
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }
-        if (count !== undefined) await growTopic(cluster, name, count, { repeat: true })
+        if (count !== undefined) await increasePartitionCount(cluster, name, count, { repeat: true })
       })
       here.say(`altered ${name}`)
     })

@@ -27,7 +27,7 @@ import { confirm } from '../terminal/confirm.ts'
 import type { CliContext } from '../cli-context.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
-import { type Cell, textTable } from '../terminal/text-table.ts'
+import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 
 interface Given extends KafkaConnectionOptions {
   readonly json?: boolean
@@ -273,7 +273,7 @@ function openFor({ state, startTimeMs }: TransactionView, nowMs: number): string
 }
 
 function listTable(shown: readonly TransactionView[], nowMs: number): string {
-  const rows = shown.map((one): Cell[] => {
+  const rows = shown.map((one): TextTableCell[] => {
     const held = one.partitions.filter(({ holdsBack }) => holdsBack)
     const places = held
       .slice(0, PLACES_SHOWN_MAX)

@@ -6,12 +6,12 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
-import { commandsFor } from '../testing/run-command.ts'
+import { createCommandRunner } from '../testing/run-command.ts'
 
 test('users are added, listed, given another password, and deleted', async (t) => {
   const node = await Chronik.start()
   t.after(() => node.stop())
-  const run = commandsFor(node.bootstrap)
+  const run = createCommandRunner(node.bootstrap)
   const saysOf = async (...call: Parameters<typeof run>): Promise<string> => {
     const { code, out, said } = await run(...call)
     return `${code} ${out}${said}`
@@ -50,7 +50,7 @@ test('commands authenticate with the client config file, and say what to do if i
     firstUser: { name: 'admin', password: 'secret' },
   })
   t.after(() => node.stop())
-  const run = commandsFor(node.bootstrap)
+  const run = createCommandRunner(node.bootstrap)
   const folder = temporaryFolder('user', t)
   const fileWith = async (password: string): Promise<string> => {
     const path = join(folder, password)
@@ -80,7 +80,7 @@ test('a user is added with ACLs and with client config files', async (t) => {
   const admin = join(folder, 'admin')
   const login = 'security.protocol=SASL_PLAINTEXT\nsasl.username=admin\nsasl.password=secret\n'
   await writeFile(admin, login)
-  const run = commandsFor(node.bootstrap)
+  const run = createCommandRunner(node.bootstrap)
   const as = (user: string, line: string, input: readonly string[] = []) =>
     run(`${line} --command-config ${user}`, { input })
   assert.equal((await as(admin, 'topic create orders')).code, 0)

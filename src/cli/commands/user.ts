@@ -20,7 +20,13 @@ import { confirm } from '../terminal/confirm.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
-import { checkNewAcls, resourcePatternsOf, permissionsOf, principalOf, type ResourceOptions } from '../acl-options.ts'
+import {
+  checkNewAcls,
+  resourcePatternsOf,
+  permissionsOf,
+  principalOf,
+  type AclResourceOptions,
+} from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
 import { readSecret, USER_PASSWORD } from '../options/secret.ts'
 import { textTable } from '../terminal/text-table.ts'
@@ -42,7 +48,7 @@ export function command(world: () => CliContext = realCliContext): Command {
   return user
 }
 
-interface Add extends KafkaConnectionOptions, Pick<ResourceOptions, 'topic' | 'group' | 'prefix'> {
+interface Add extends KafkaConnectionOptions, Pick<AclResourceOptions, 'topic' | 'group' | 'prefix'> {
   readonly passwordFile?: string
   readonly clientFiles?: string
   readonly allow?: string

@@ -7,17 +7,17 @@ import type { OperationAt, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
-import type { AcceptedLosses, Losses, LossRequest } from '../../admin/loss-admin.ts'
+import type { AcceptedLosses, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
-import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
+import { COMMAND_CONFIG_ENV_VAR, CLUSTER_HTTP_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.ts'
 import {
-  DEFAULT_HTTP,
+  DEFAULT_HTTP_ADDRESSES,
   tlsErrorHint,
   type HttpRequestCredentials,
-  httpTarget,
+  resolveHttpTarget,
   LOGIN_HINT,
   TIMEOUT_DEFAULT_S,
 } from './admin-credentials.ts'
@@ -84,16 +84,16 @@ export function addHttpOptions(command: Command): Command {
   return command
     .option(
       '--http <host:port>',
-      `HTTP addresses of the nodes, comma-separated (default: $${HTTP_ENVIRONMENT} or ${DEFAULT_HTTP})`,
+      `HTTP addresses of the nodes, comma-separated (default: $${CLUSTER_HTTP_ENV_VAR} or ${DEFAULT_HTTP_ADDRESSES})`,
     )
-    .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_ENVIRONMENT})`)
+    .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_FILE_ENV_VAR})`)
 }
 
 export function addAdminConnectionOptions(command: Command): Command {
   return addHttpOptions(command)
     .option(
       '--command-config <file>',
-      `client properties with the CAs to trust and the user to authenticate as (default: $${COMMAND_CONFIG_ENVIRONMENT})`,
+      `client properties with the CAs to trust and the user to authenticate as (default: $${COMMAND_CONFIG_ENV_VAR})`,
     )
     .option('--profile <name>', 'use this named cluster (see chronik profile)')
     .option('--timeout <seconds>', `time to wait for a response (default: ${TIMEOUT_DEFAULT_S})`)
@@ -111,7 +111,7 @@ type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
 type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
 type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
 
-export type CopiedMetadata = OperationResponse<Get<'metadata'>>
+export type MetadataBackupResponse = OperationResponse<Get<'metadata'>>
 
 /** The result of a request to one address: a response, an API error or a network error. */
 type Outcome =
@@ -140,7 +140,7 @@ export class AdminClient {
 
   /** Resolves the addresses and credentials. Sends no request. */
   static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<AdminClient> {
-    const { timeoutMs, addresses, entry } = await httpTarget(world, access)
+    const { timeoutMs, addresses, entry } = await resolveHttpTarget(world, access)
     return new AdminClient(world, timeoutMs, { addresses, entry })
   }
 
@@ -175,18 +175,21 @@ export class AdminClient {
   }
 
   /** Fetches all metadata for a backup. The response omits the metadata if it has not changed since offset `after`. */
-  metadataCopy(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedMetadata> {
+  metadataCopy(options: {
+    readonly after: number | undefined
+    readonly secrets: boolean
+  }): Promise<MetadataBackupResponse> {
     const { after, secrets } = options
     const known = after === undefined ? '' : `&after=${after}`
-    return this.#request<CopiedMetadata>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
+    return this.#request<MetadataBackupResponse>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
   }
 
-  losses(): Promise<Losses> {
-    return this.#retrying(() => this.#request<Losses>('GET', '/losses'))
+  losses(): Promise<DataLossReport> {
+    return this.#retrying(() => this.#request<DataLossReport>('GET', '/losses'))
   }
 
   /** Accepts the given data loss, without retries. Call `losses` first, so that a responsive node is already selected. */
-  acceptLoss(request: LossRequest): Promise<AcceptedLosses> {
+  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptedLosses> {
     return this.#request<AcceptedLosses>('POST', '/accept-loss', request)
   }
 

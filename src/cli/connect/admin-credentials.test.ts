@@ -9,7 +9,7 @@ import {
   tlsErrorHint,
   type HttpRequestCredentials,
   resolveHttpCredentials,
-  httpAddresses,
+  parseHttpAddresses,
 } from './admin-credentials.ts'
 
 const authority = new TestAuthority('authority')
@@ -29,7 +29,7 @@ async function entry(access: AdminConnectionOptions, environment = {}): Promise<
     readFile: (path: string) => Promise.resolve(Buffer.from(files[path]!)),
     readSecret: () => Promise.resolve({ text: 'secret\n', worldReadable: false }),
   } as Partial<AdminCliContext> as AdminCliContext
-  const { scheme } = httpAddresses(access.http ?? '127.0.0.1:6092', '--http')
+  const { scheme } = parseHttpAddresses(access.http ?? '127.0.0.1:6092', '--http')
   const config = await commandConfigOf(world, access)
   return resolveHttpCredentials(world, access, { scheme, config })
 }
@@ -67,7 +67,7 @@ test('a password is not sent unencrypted to another machine unless that is expli
 
 test('addresses may be given as URLs', () => {
   const addresses = [there, { host: '::1', port: 1 }]
-  assert.deepEqual(httpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { addresses, scheme: 'https' })
-  assert.throws(() => httpAddresses('https://a:1,b:1', 'x'), /the same scheme/)
+  assert.deepEqual(parseHttpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { addresses, scheme: 'https' })
+  assert.throws(() => parseHttpAddresses('https://a:1,b:1', 'x'), /the same scheme/)
   assert.match(tlsErrorHint('EPROTO wrong version number'), /does that port use TLS/)
 })

@@ -6,7 +6,7 @@ import { Failure, usageError } from '../../base/failure.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { PasswordLogin } from '../../client/login.ts'
 import type { HttpCall } from '../../env/node/http-client.ts'
-import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
+import { COMMAND_CONFIG_ENV_VAR, CLUSTER_HTTP_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.ts'
 import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
 import { truststoreHint } from './cluster-errors.ts'
@@ -15,7 +15,7 @@ import { absolutePath } from '../paths.ts'
 import { HTTP_TOKEN, readSecret } from '../options/secret.ts'
 
 /** The HTTP addresses of a default three-node development cluster. */
-export const DEFAULT_HTTP = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
+export const DEFAULT_HTTP_ADDRESSES = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
 export const TIMEOUT_DEFAULT_S = 10
 
 export interface HttpTarget {
@@ -25,13 +25,13 @@ export interface HttpTarget {
 }
 
 /** Resolves the HTTP addresses, credentials and timeout from the options, the environment and the --command-config file. */
-export async function httpTarget(world: AdminCliContext, access: AdminConnectionOptions): Promise<HttpTarget> {
+export async function resolveHttpTarget(world: AdminCliContext, access: AdminConnectionOptions): Promise<HttpTarget> {
   const timeoutMs = parsePositiveNumber(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
   const config = await commandConfigOf(world, access)
-  const fromEnvironment = world.environment[HTTP_ENVIRONMENT]
-  const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : HTTP_ENVIRONMENT
-  const { addresses, scheme } = httpAddresses(
-    access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP,
+  const fromEnvironment = world.environment[CLUSTER_HTTP_ENV_VAR]
+  const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : CLUSTER_HTTP_ENV_VAR
+  const { addresses, scheme } = parseHttpAddresses(
+    access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP_ADDRESSES,
     access.http === undefined ? elsewhere : '--http',
   )
   const entry = await resolveHttpCredentials(world, access, { scheme, config })
@@ -47,7 +47,7 @@ interface HttpAddresses {
 }
 
 /** Parses comma-separated addresses, each either `host:port` or an http(s) URL. `place` names the option in errors. */
-export function httpAddresses(text: string, place: string): HttpAddresses {
+export function parseHttpAddresses(text: string, place: string): HttpAddresses {
   const schemes = new Set<Scheme | undefined>()
   const bare = text.split(',').map((part) => {
     const [, scheme, address = ''] = /^\s*(?:(https?):\/\/)?(.*?)\/?\s*$/i.exec(part) ?? []
@@ -90,7 +90,7 @@ export async function resolveHttpCredentials(
   const open = { ...tls, check: () => undefined, checkSecrets: guard('user credentials') }
   // Credentials from an explicit --command-config take precedence over a token file named in the environment.
   const isToldLogin = login !== undefined && access.commandConfig !== undefined
-  const path = access.tokenFile ?? (isToldLogin ? '' : world.environment[TOKEN_ENVIRONMENT])
+  const path = access.tokenFile ?? (isToldLogin ? '' : world.environment[TOKEN_FILE_ENV_VAR])
   if (path !== undefined && path !== '') {
     const absolute = (one: string): string => absolutePath(one, world)
     const token = await readSecret(path, HTTP_TOKEN, { ...world, absolute })
@@ -105,7 +105,7 @@ const basic = ({ user, password }: PasswordLogin): string =>
 
 export const LOGIN_HINT =
   'the HTTP API requires authentication; give a token with --token-file, or sasl.username and ' +
-  `sasl.password with --command-config ($${COMMAND_CONFIG_ENVIRONMENT})`
+  `sasl.password with --command-config ($${COMMAND_CONFIG_ENV_VAR})`
 
 /** Returns a hint at the likely TLS cause of a connection error, or an empty string. */
 export function tlsErrorHint(message: string, truststore = truststoreHint()): string {

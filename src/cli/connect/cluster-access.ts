@@ -8,7 +8,7 @@ import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import { parsePointInTime } from '../../base/point-in-time.ts'
 import { localOffsetMs } from '../../env/node/dates.ts'
-import { BOOTSTRAP_ENVIRONMENT, COMMAND_CONFIG_ENVIRONMENT } from './access-variables.ts'
+import { BOOTSTRAP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from './access-variables.ts'
 import { type CommandConfig, readCommandConfig } from './command-config.ts'
 import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
@@ -33,12 +33,12 @@ export function addKafkaConnectionOptions(command: Command): Command {
   return command
     .option(
       '-b, --bootstrap <host:port>',
-      `bootstrap servers, comma-separated; also --bootstrap-server (default: $${BOOTSTRAP_ENVIRONMENT} or ${DEFAULT_BOOTSTRAP})`,
+      `bootstrap servers, comma-separated; also --bootstrap-server (default: $${BOOTSTRAP_ENV_VAR} or ${DEFAULT_BOOTSTRAP})`,
     )
     .addOption(bootstrapServerAlias())
     .option(
       '--command-config <file>',
-      `client properties for TLS and SASL, as for Kafka's tools (default: $${COMMAND_CONFIG_ENVIRONMENT})`,
+      `client properties for TLS and SASL, as for Kafka's tools (default: $${COMMAND_CONFIG_ENV_VAR})`,
     )
     .option('--profile <name>', 'use this named cluster (see chronik profile)')
     .option('--timeout <seconds>', `time to wait for the cluster (default: ${TIMEOUT_DEFAULT_S})`)
@@ -91,7 +91,7 @@ export async function commandConfigOf(
   world: Pick<CliContext, 'environment' | 'readFile'>,
   { commandConfig }: Pick<KafkaConnectionOptions, 'commandConfig'>,
 ): Promise<CommandConfig | undefined> {
-  const path = commandConfig ?? world.environment[COMMAND_CONFIG_ENVIRONMENT] ?? ''
+  const path = commandConfig ?? world.environment[COMMAND_CONFIG_ENV_VAR] ?? ''
   if (path === '') return undefined
   return readCommandConfig(path, world.readFile)
 }
@@ -101,8 +101,8 @@ export function resolveBootstrapServers(
   { bootstrap }: KafkaConnectionOptions,
   config: CommandConfig | undefined,
 ): Address[] {
-  const fromEnvironment = world.environment[BOOTSTRAP_ENVIRONMENT]
-  const elsewhere = fromEnvironment === undefined ? 'bootstrap.servers' : BOOTSTRAP_ENVIRONMENT
+  const fromEnvironment = world.environment[BOOTSTRAP_ENV_VAR]
+  const elsewhere = fromEnvironment === undefined ? 'bootstrap.servers' : BOOTSTRAP_ENV_VAR
   const place = bootstrap === undefined ? elsewhere : '--bootstrap'
   const text = bootstrap ?? fromEnvironment ?? config?.bootstrap ?? DEFAULT_BOOTSTRAP
   return parseAddresses(text, place)

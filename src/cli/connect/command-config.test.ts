@@ -8,7 +8,7 @@ import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { readCommandConfig } from './command-config.ts'
-import { commandsFor } from '../testing/run-command.ts'
+import { createCommandRunner } from '../testing/run-command.ts'
 
 const folder = temporaryFolder('command-config')
 
@@ -31,7 +31,7 @@ test("a command authenticates with the file's settings, and without the file rep
       'ssl.client.auth': 'required',
     },
   })
-  const run = commandsFor(node.bootstrap)
+  const run = createCommandRunner(node.bootstrap)
   const java = file(
     'java.properties',
     `security.protocol=SSL\nssl.truststore.location=${TRUSTED}\n`,

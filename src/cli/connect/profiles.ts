@@ -5,24 +5,24 @@ import type { Disk } from '../../env/disk.ts'
 import { usageError } from '../../base/failure.ts'
 import { nearestName } from '../../base/nearest.ts'
 import {
-  BOOTSTRAP_ENVIRONMENT,
-  COMMAND_CONFIG_ENVIRONMENT,
-  HTTP_ENVIRONMENT,
-  TOKEN_ENVIRONMENT,
+  BOOTSTRAP_ENV_VAR,
+  COMMAND_CONFIG_ENV_VAR,
+  CLUSTER_HTTP_ENV_VAR,
+  TOKEN_FILE_ENV_VAR,
 } from './access-variables.ts'
 import { absolutePath } from '../paths.ts'
 import { textOfFile } from '../text-encoding.ts'
-import { readBytes, parseTomlFile } from '../options/toml-file.ts'
+import { readConfigFileBytes, parseTomlFile } from '../options/toml-file.ts'
 
-export const PROFILE_ENVIRONMENT = 'CHRONIK_PROFILE'
-export const PROFILES_ENVIRONMENT = 'CHRONIK_PROFILES'
+export const PROFILE_ENV_VAR = 'CHRONIK_PROFILE'
+export const PROFILES_FILE_ENV_VAR = 'CHRONIK_PROFILES'
 
 /** Maps each key of a profile to the environment variable that it sets. */
 const VARIABLES: Readonly<Record<string, string>> = {
-  bootstrap: BOOTSTRAP_ENVIRONMENT,
-  http: HTTP_ENVIRONMENT,
-  'token-file': TOKEN_ENVIRONMENT,
-  'command-config': COMMAND_CONFIG_ENVIRONMENT,
+  bootstrap: BOOTSTRAP_ENV_VAR,
+  http: CLUSTER_HTTP_ENV_VAR,
+  'token-file': TOKEN_FILE_ENV_VAR,
+  'command-config': COMMAND_CONFIG_ENV_VAR,
 }
 
 export interface ProfileCliContext {
@@ -41,7 +41,7 @@ token-file = "/etc/chronik/http-token"`
 /** The profiles file: $CHRONIK_PROFILES, or chronik/profiles.toml in $XDG_CONFIG_HOME or ~/.config. */
 export function profilesPath({ environment, workingDirectory }: Omit<ProfileCliContext, 'disk'>): string {
   const { HOME = '', XDG_CONFIG_HOME = '' } = environment
-  const given = environment[PROFILES_ENVIRONMENT]
+  const given = environment[PROFILES_FILE_ENV_VAR]
   const config = XDG_CONFIG_HOME === '' ? `${HOME}/.config` : XDG_CONFIG_HOME
   return absolutePath(given ?? `${config}/chronik/profiles.toml`, { workingDirectory })
 }
@@ -50,7 +50,7 @@ export function profilesPath({ environment, workingDirectory }: Omit<ProfileCliC
 export async function readProfiles(world: ProfileCliContext): Promise<Profiles> {
   const path = profilesPath(world)
   if ((await world.disk.stat(path)) === undefined) return new Map()
-  const content = await parseTomlFile(path, textOfFile(await readBytes(path, world.disk), path))
+  const content = await parseTomlFile(path, textOfFile(await readConfigFileBytes(path, world.disk), path))
   return new Map(
     Object.entries(content as Record<string, unknown>).map(([name, profile]) => [name, checked(path, name, profile)]),
   )
@@ -83,7 +83,7 @@ export function profileNameOf(
   const at = own.findLastIndex((arg) => arg === '--profile' || arg.startsWith('--profile='))
   const flag = own[at]?.startsWith('--profile=') === true ? own[at].slice(10) : own[at + 1]
   if (at >= 0 && flag !== undefined) return { name: flag, isFlag: true }
-  const name = environment[PROFILE_ENVIRONMENT]
+  const name = environment[PROFILE_ENV_VAR]
   return name === undefined || name === '' ? undefined : { name, isFlag: false }
 }
 
@@ -100,7 +100,7 @@ export async function profileEnvironmentVariables(
   if (profile === undefined) {
     const near = nearestName(name, [...profiles.keys()])
     const hint = near === undefined ? '"chronik profile" lists the profiles' : `did you mean ${near}?`
-    throw usageError(`${isFlag ? '--profile' : PROFILE_ENVIRONMENT}: there is no profile ${name}; ${hint}`)
+    throw usageError(`${isFlag ? '--profile' : PROFILE_ENV_VAR}: there is no profile ${name}; ${hint}`)
   }
   return Object.fromEntries(
     Object.entries(profile)

@@ -12,12 +12,12 @@ import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { type KafkaConnectionOptions, parseTimeOptionMs, timeoutMsOf } from '../connect/cluster-access.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
-import type { ConsumeDecoding } from './decoding.ts'
-import { ConsumeFormats } from './formats.ts'
+import type { ConsumeSchemaDecoder } from './decoding.ts'
+import { ConsumeFormatDecoder } from './formats.ts'
 import { WhereFilter, type WhereOptions } from './where.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { type FormatOptions, separatorOf } from '../format-options.ts'
+import { type FormatOptions, unescapeSeparator } from '../format-options.ts'
 import { parseTemplate, renderRecordTemplate } from './record-template.ts'
 import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
@@ -46,7 +46,7 @@ export interface ConsumeOptions extends KafkaConnectionOptions, AdminConnectionO
 /** A position that applies to every partition. `last` means that many records before the end. */
 export type ConsumePosition = StartFrom | { readonly last: number }
 
-export interface SharePlan {
+export interface ShareConsumeSettings {
   readonly groupId: string
   /** The program to run for each record. If undefined, the records are printed. */
   readonly command:
@@ -67,10 +67,10 @@ export interface ConsumePlan {
   readonly max: number
   readonly untilEnd: boolean
   readonly group: string | undefined
-  readonly share: SharePlan | undefined
+  readonly share: ShareConsumeSettings | undefined
   readonly isolation: Isolation
-  readonly decoding?: ConsumeDecoding | undefined
-  readonly formats: ConsumeFormats
+  readonly decoding?: ConsumeSchemaDecoder | undefined
+  readonly formats: ConsumeFormatDecoder
   readonly where: WhereFilter
   readonly print: (record: PrintedRecord) => Uint8Array
   readonly quiet: boolean
@@ -100,7 +100,7 @@ export function consumePlanOf(topics: readonly string[], given: ConsumeOptions, 
     group,
     share: shareOf(given, world),
     isolation: given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
-    formats: new ConsumeFormats(world, { key: given.keyFormat, value: given.valueFormat }, hintedParts(given)),
+    formats: new ConsumeFormatDecoder(world, { key: given.keyFormat, value: given.valueFormat }, hintedParts(given)),
     where: new WhereFilter(given),
     print: printerOf(given),
     quiet: given.quiet === true,
@@ -117,7 +117,7 @@ function hintedParts(given: ConsumeOptions): RecordPart[] {
   return [...(hasKeys ? (['key'] as const) : []), ...(hasValues ? (['value'] as const) : [])]
 }
 
-function shareOf(given: ConsumeOptions, world: CliContext): SharePlan | undefined {
+function shareOf(given: ConsumeOptions, world: CliContext): ShareConsumeSettings | undefined {
   const { share: groupId, exec } = given
   if (groupId === undefined) {
     if (exec !== undefined) throw usageError('--exec needs --share')
@@ -161,7 +161,7 @@ function printerOf(given: ConsumeOptions): ConsumePlan['print'] {
     const template = parseTemplate(format)
     return (record) => renderRecordTemplate(template, record)
   }
-  const output = { json, keySeparator: withKeys ? (separatorOf(keySeparator) ?? '\t') : undefined }
+  const output = { json, keySeparator: withKeys ? (unescapeSeparator(keySeparator) ?? '\t') : undefined }
   return (record) => lineFromRecord(record, output)
 }
 

@@ -2,25 +2,25 @@
 
 import { Failure } from '../../base/failure.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
-import { type DecodedParts, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
+import { type DecodedKeyAndValue, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { ConsumeOptions } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { RecordSchemas } from '../schema/record-schemas.ts'
+import { RecordSchemaResolver } from '../schema/record-schemas.ts'
 
 const WARNINGS_MAX = 10
 const DISTINCT_WARNINGS_MAX = 1000
 
-export class ConsumeDecoding {
+export class ConsumeSchemaDecoder {
   readonly #world: CliContext
-  readonly #schemas: RecordSchemas
+  readonly #schemas: RecordSchemaResolver
   readonly #parts: readonly RecordPart[]
   readonly #decoder: RecordDecoder
   readonly #warned = new Set<string>()
   #failed = 0
 
-  private constructor(world: CliContext, schemas: RecordSchemas, parts: readonly RecordPart[]) {
+  private constructor(world: CliContext, schemas: RecordSchemaResolver, parts: readonly RecordPart[]) {
     this.#world = world
     this.#schemas = schemas
     this.#parts = parts
@@ -32,11 +32,11 @@ export class ConsumeDecoding {
     })
   }
 
-  static async open(world: CliContext, given: ConsumeOptions): Promise<ConsumeDecoding> {
+  static async open(world: CliContext, given: ConsumeOptions): Promise<ConsumeSchemaDecoder> {
     const parts: RecordPart[] = []
     if (given.rawKeys !== true && given.keyFormat === undefined) parts.push('key')
     if (given.valueFormat === undefined) parts.push('value')
-    return new ConsumeDecoding(world, await RecordSchemas.open(world, given), parts)
+    return new ConsumeSchemaDecoder(world, await RecordSchemaResolver.open(world, given), parts)
   }
 
   /**
@@ -87,7 +87,7 @@ export class ConsumeDecoding {
   }
 }
 
-function withJson(record: ConsumedRecord, decoded: DecodedParts): PrintedRecord {
+function withJson(record: ConsumedRecord, decoded: DecodedKeyAndValue): PrintedRecord {
   const bytesOf = (part: RecordPart): Uint8Array | null => {
     const json = decoded[part]?.json
     return json === undefined ? record[part] : Buffer.from(json)

@@ -14,7 +14,7 @@ const WARNINGS_MAX = 10
 /** Only this many records are checked for binary data to suggest a format for, so that long output is not slowed down. */
 const HINTED_RECORDS = 10
 
-export class ConsumeFormats {
+export class ConsumeFormatDecoder {
   readonly #world: Pick<CliContext, 'say'>
   readonly #formats: KeyValueFormats
   /** The record parts (key, value) for which no format has been given or suggested yet. */

@@ -9,7 +9,7 @@ import type { CliContext } from '../cli-context.ts'
 /** Shorter waits are not reported, because a live application's transaction ends within this time. */
 const SILENT_MS = 1000
 
-export class PendingOffsetsWait {
+export class PendingOffsetsMonitor {
   readonly #world: CliContext
   readonly #plan: ConsumePlan
   readonly #cause: string

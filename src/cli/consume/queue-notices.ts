@@ -8,7 +8,7 @@ import { findShareOffsets, type SharePartitionProgress } from '../../client/shar
 import { plural } from '../terminal/amounts.ts'
 import type { CliContext } from '../cli-context.ts'
 
-export interface QueueNoticeOptions {
+export interface ShareGroupNoticeOptions {
   readonly world: Pick<CliContext, 'say'>
   readonly cluster: Cluster
   readonly groupId: string
@@ -17,13 +17,13 @@ export interface QueueNoticeOptions {
   readonly startEarliest: (topics: readonly string[]) => string
 }
 
-export class QueueNotices {
-  readonly #options: QueueNoticeOptions
+export class ShareGroupNotices {
+  readonly #options: ShareGroupNoticeOptions
   /** Topics that the group has not read before and will start at the end of. Cleared once the user has been told. */
   #newTopics: readonly string[] = []
   readonly #reportedReasons = new Set<string>()
 
-  constructor(options: QueueNoticeOptions) {
+  constructor(options: ShareGroupNoticeOptions) {
     this.#options = options
   }
 

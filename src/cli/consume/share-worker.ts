@@ -11,10 +11,10 @@ import type { ChildExit } from '../../env/node/child-process.ts'
 import type { RunningJob } from '../../env/node/run-job.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { plural } from '../terminal/amounts.ts'
-import type { ConsumePlan, SharePlan } from './consume-plan.ts'
+import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { type QueueNoticeOptions, QueueNotices } from './queue-notices.ts'
+import { type ShareGroupNoticeOptions, ShareGroupNotices } from './queue-notices.ts'
 
 /** The exit code with which a program rejects a record: EX_DATAERR of sysexits.h, which shells and crashes do not produce by accident. */
 export const REJECT_EXIT_CODE = 65
@@ -29,15 +29,15 @@ export interface ShareWorkerOptions {
   readonly world: CliContext
   readonly cluster: Cluster
   readonly plan: ConsumePlan
-  readonly share: SharePlan
+  readonly share: ShareConsumeSettings
   readonly partitions: readonly TopicPartition[]
-  readonly startEarliest: QueueNoticeOptions['startEarliest']
+  readonly startEarliest: ShareGroupNoticeOptions['startEarliest']
 }
 
 export class ShareWorker {
   readonly #options: ShareWorkerOptions
   readonly #consumer: ShareConsumer
-  readonly #notices: QueueNotices
+  readonly #notices: ShareGroupNotices
   readonly #counts = { accept: 0, release: 0, reject: 0 }
   #deliveries = 0
   #unconfirmed = 0
@@ -47,7 +47,7 @@ export class ShareWorker {
   constructor(options: ShareWorkerOptions) {
     const { cluster, plan, share, partitions } = options
     this.#options = options
-    this.#notices = new QueueNotices({ ...options, groupId: share.groupId })
+    this.#notices = new ShareGroupNotices({ ...options, groupId: share.groupId })
     this.#consumer = new ShareConsumer(cluster, {
       groupId: share.groupId,
       topics: [...new Set(partitions.map(({ topic }) => topic))],
@@ -130,7 +130,7 @@ export class ShareWorker {
     return decoded
   }
 
-  async #execute(command: NonNullable<SharePlan['command']>, record: SharedRecord): Promise<void> {
+  async #execute(command: NonNullable<ShareConsumeSettings['command']>, record: SharedRecord): Promise<void> {
     const { world, plan } = this.#options
     const printed = (await this.#decoded([record]))[0]!
     const { key, value } = { ...printed.decoded, ...printed.primitives }

@@ -8,7 +8,7 @@ import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { plural } from '../terminal/amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 
 export interface WhereOptions {
   readonly where?: readonly string[]
@@ -91,7 +91,7 @@ function noteOf({ part, text, filter, undecodable }: Condition, quiet: boolean):
   const { counts, matched, example, similarPath } = filter
   const { tested, noField, notComparable, notJson, binary, encoded } = counts
   const untested = noField + notComparable + notJson + binary + encoded + undecodable
-  const name = `${OPTIONS[part]} ${shellWord(text)}`
+  const name = `${OPTIONS[part]} ${quoteShellWord(text)}`
   // In quiet mode, do not warn if some records were tested and the rest merely lack the field, as is normal for optional fields and
   // tombstones.
   if (quiet && untested === (tested > 0 ? noField : 0)) return undefined
@@ -99,7 +99,7 @@ function noteOf({ part, text, filter, undecodable }: Condition, quiet: boolean):
     if (matched > 0 || example === undefined) return undefined
     return `${name} matched none of ${plural(tested, 'record')}; one of them has ${example}`
   }
-  const whole = shellWord(`.=${/[=<>]/.test(text) ? 'TEXT' : text}`)
+  const whole = quoteShellWord(`.=${/[=<>]/.test(text) ? 'TEXT' : text}`)
   const format = `--${part}-format, such as int64`
   const reasons: readonly (readonly [number, string])[] = [
     [encoded, `with a schema id in the ${part} (add --decode; for a binary number, ${format})`],

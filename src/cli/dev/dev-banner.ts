@@ -6,11 +6,11 @@ import { quickstartLines } from '../start/banner.ts'
 import { QUICKSTART_TOPIC } from '../start/quickstart.ts'
 import { ADMIN_USER, FIRST_USER_FILE } from '../secure/node-config.ts'
 import { displayPath } from '../paths.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 import { VERSION } from '../../base/version.ts'
 import type { DevCluster } from './dev-cluster.ts'
 import type { DevCliContext } from './dev-context.ts'
-import { bootstrapOf } from './layout.ts'
+import { devBootstrapServers } from './layout.ts'
 
 export const DEFAULT_DEV_DIRECTORY = 'chronik-dev'
 /** The directories searched for a running cluster. `npm start` uses the second. */
@@ -30,9 +30,9 @@ export function devBanner(
   about: DevBannerInfo,
 ): string {
   const nodes = cluster.nodes.map(({ layout }) => layout)
-  const bootstrap = bootstrapOf(nodes)
+  const bootstrap = devBootstrapServers(nodes)
   const shown = displayPath(about.directory.path, world)
-  const where = DEV_SEARCH_DIRECTORIES.includes(shown) ? '' : ` --data-dir ${shellWord(shown)}`
+  const where = DEV_SEARCH_DIRECTORIES.includes(shown) ? '' : ` --data-dir ${quoteShellWord(shown)}`
   const what = nodes.length === 1 ? 'one node' : `a cluster of ${nodes.length} nodes`
   const http = nodes.map((node) => hostPort(node.http)).join(',')
   const consoles = nodes.map((node) => `http://${hostPort(node.http)}`).join(' ')
@@ -41,7 +41,7 @@ export function devBanner(
   const isDefault = nodes[0]?.http.port === 6092
   const admin = about.secure && `${displayPath(about.secure, world)}/${ADMIN_USER}.properties`
   const plainAccess = isDefault ? '' : ` --http ${http}`
-  const access = admin === undefined ? plainAccess : ` --command-config ${shellWord(admin)}`
+  const access = admin === undefined ? plainAccess : ` --command-config ${quoteShellWord(admin)}`
   const commands = [
     [`${self} dev status${where}`, 'show which nodes are running'],
     [
@@ -80,15 +80,15 @@ function securedLines(self: string, directory: string, bootstrap: string): strin
     '# As the administrator: create a topic, and a user with ACLs for it',
     `export CHRONIK_COMMAND_CONFIG=${directory}/${ADMIN_USER}.properties`,
     `${self} topic create ${topic}`,
-    `${self} user add alice --allow read,write --topic ${topic} --group alice --client-files ${shellWord(directory)}`,
+    `${self} user add alice --allow read,write --topic ${topic} --group alice --client-files ${quoteShellWord(directory)}`,
     '',
     '# As that user',
-    `echo hello | ${self} produce ${topic} --command-config ${shellWord(directory)}/alice.properties`,
-    `${self} consume ${topic} --until-end --command-config ${shellWord(directory)}/alice.properties`,
+    `echo hello | ${self} produce ${topic} --command-config ${quoteShellWord(directory)}/alice.properties`,
+    `${self} consume ${topic} --until-end --command-config ${quoteShellWord(directory)}/alice.properties`,
     '',
     "# The same with kcat, and with Kafka's tools",
-    `kcat -C -F ${shellWord(directory)}/alice.kcat -t ${topic} -o beginning -e -q`,
-    `kafka-topics.sh --list --bootstrap-server ${bootstrap} --command-config ${shellWord(directory)}/alice.properties`,
+    `kcat -C -F ${quoteShellWord(directory)}/alice.kcat -t ${topic} -o beginning -e -q`,
+    `kafka-topics.sh --list --bootstrap-server ${bootstrap} --command-config ${quoteShellWord(directory)}/alice.properties`,
     '',
   ]
 }

@@ -7,7 +7,7 @@
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Child, ChildExit, ChildSpec } from '../../env/node/child-process.ts'
-import { suggestedDev } from '../terminal/suggestion.ts'
+import { suggestedDevCommand } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
 import { backoffMs, raceTimeout } from '../../env/retry.ts'
 import type { NodeLayout } from './layout.ts'
@@ -252,7 +252,7 @@ export class DevNode {
 
   #suggest(action: string): string {
     const { nodeId, dataDir } = this.layout
-    return suggestedDev('chronik', `${action} ${nodeId}`, dataDir.replace(/\/[^/]+$/, ''))
+    return suggestedDevCommand('chronik', `${action} ${nodeId}`, dataDir.replace(/\/[^/]+$/, ''))
   }
 
   #say(text: string): void {

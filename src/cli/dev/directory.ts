@@ -2,7 +2,7 @@
 // count and how to reach the running supervisor, which holds `lock`.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { isNodeDataEntry, LOCK_FILE, type ResetPrompt, resetDirectories } from '../start/reset.ts'
 import { SECURE_DIRECTORY } from './secured.ts'
@@ -88,7 +88,7 @@ export class DevDirectory {
 
   #holdsOneNode(): Failure {
     const { path } = this
-    const word = shellWord(path)
+    const word = quoteShellWord(path)
     return new Failure(
       `${path} holds the data of a standalone node, which a development cluster can't take over. ` +
         `To use it as it is: ${this.#self} start --data-dir ${word}. To keep it and start over: mv ${word} ${word}-single. ` +

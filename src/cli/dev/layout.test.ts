@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
 import { startOptions } from '../options/start.ts'
-import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
+import { type LayoutOptions, devClusterLayout, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>
-  layoutOf({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
+  devClusterLayout({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
 
 test('every node gets the same peer list and its own id, ports and directory', () => {
   const nodes = layout()

@@ -29,7 +29,7 @@ export const NODE_COUNTS: readonly number[] = [1, 3, 5, 7]
 const HOST = '127.0.0.1'
 
 /** Throws a usage error (exit code 2) for an unsupported node count, or for ports that overlap or are out of range. */
-export function layoutOf(options: LayoutOptions): NodeLayout[] {
+export function devClusterLayout(options: LayoutOptions): NodeLayout[] {
   const { nodes, directory, kafkaPort, raftPort, httpPort } = options
   if (!NODE_COUNTS.includes(nodes)) {
     throw usageError(
@@ -124,6 +124,6 @@ export function nodeEnvironment(
 }
 
 /** The bootstrap servers for clients: every node's `host:port`, comma-separated. */
-export function bootstrapOf(nodes: readonly NodeLayout[]): string {
+export function devBootstrapServers(nodes: readonly NodeLayout[]): string {
   return nodes.map(({ kafka }) => hostPort(kafka)).join(',')
 }

@@ -4,7 +4,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { randomText } from '../../env/node/random-text.ts'
 import { ADMIN_USER, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
-import { bootstrapOf, type NodeLayout } from './layout.ts'
+import { devBootstrapServers, type NodeLayout } from './layout.ts'
 
 /** The directory with certificates and secrets, relative to the cluster's directory. */
 export const SECURE_DIRECTORY = 'secure'
@@ -33,7 +33,7 @@ export async function ensureDevSecurityFiles(
   }
   // Always rewrite the client files, because the ports may have changed since the last run.
   await made.writeClientFiles(ADMIN_USER, {
-    bootstrap: bootstrapOf(nodes),
+    bootstrap: devBootstrapServers(nodes),
     http: nodes.map(({ http }) => `https://${hostPort(http)}`).join(','),
     protocol: 'SASL_SSL',
     authorities: made.authorityPath,

@@ -1,7 +1,7 @@
 // The link commands that change nothing: check, status and verify.
 
 import { Failure } from '../../base/failure.ts'
-import { currentLinkProblems, unreportedLinkSources } from '../../base/link-report.ts'
+import { currentLinkProblems, linkSourcesWithoutReport } from '../../base/link-report.ts'
 import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
 import { isLinked } from '../../base/topic-link.ts'
 import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
@@ -9,32 +9,32 @@ import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { textTable } from '../terminal/text-table.ts'
-import { metadataParts, partFailure, syncMetadataPart } from './metadata.ts'
+import { metadataKindsToSync, metadataSyncFailure, syncLinkMetadata } from './metadata.ts'
 import {
-  isPartCopied,
+  isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
-  type LinkPart,
+  type LinkDataKind,
   topicFilter,
   unmatchedPatterns,
-  warnOfUnmatched,
+  warnOfUnmatchedPatterns,
   withBothClusters,
-  withDestination,
+  withDestinationCluster,
 } from './options.ts'
 import {
-  remarkWithoutTopic,
+  linkNoticeWithoutTopic,
   groupLinkProblems,
   lagText,
   printLinkResult,
-  problemsOf,
-  remarksOf,
-  remarksText,
-  unreportedText,
+  topicProblemNotices,
+  linkNoticesWithSeverity,
+  formatLinkNotices,
+  missingLinkReportWarning,
   sumOf,
   topicsText,
 } from './report.ts'
 
-const NOUNS: readonly (readonly [LinkPart, string])[] = [
+const NOUNS: readonly (readonly [LinkDataKind, string])[] = [
   ['groups', 'group'],
   ['acls', 'ACL'],
   ['quotas', 'quota'],
@@ -47,15 +47,16 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
     const topics = await checker.topics()
     for (const text of await unmatchedPatterns(given, 'topic', scope.source)) checker.problem(text)
     for (const text of await unmatchedPatterns(given, 'exclude', scope.source)) checker.warn(text)
-    const groups = isPartCopied(given, 'groups') ? await checker.groups() : null
-    const counts: Record<LinkPart, number | null> = { groups, acls: null, quotas: null, schemas: null }
-    for (const part of metadataParts(given)) {
+    const groups = isDataKindCopied(given, 'groups') ? await checker.groups() : null
+    const counts: Record<LinkDataKind, number | null> = { groups, acls: null, quotas: null, schemas: null }
+    for (const part of metadataKindsToSync(given)) {
       try {
-        const { count, problems, refusal } = await syncMetadataPart(world, given, scope, { part, dryRun: true })
+        const { count, problems, refusal } = await syncLinkMetadata(world, given, scope, { part, dryRun: true })
         counts[part] = count
-        if (part === 'acls' && refusal !== undefined) checker.problem(partFailure(part, refusal).message)
-        for (const { message } of remarksOf(groupLinkProblems(problems), 'error')) checker.problem(message)
-        for (const { message } of remarksOf(groupLinkProblems(problems), 'warning')) checker.warn(message)
+        if (part === 'acls' && refusal !== undefined) checker.problem(metadataSyncFailure(part, refusal).message)
+        for (const { message } of linkNoticesWithSeverity(groupLinkProblems(problems), 'error'))
+          checker.problem(message)
+        for (const { message } of linkNoticesWithSeverity(groupLinkProblems(problems), 'warning')) checker.warn(message)
       } catch (error) {
         if (!(error instanceof Failure) || error.exitCode === 2) throw error
         checker.problem(error.message)
@@ -64,7 +65,7 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
     for (const warning of await userWarnings(scope)) checker.warn(warning)
     if (
       given.fromRegistry === undefined &&
-      isPartCopied(given, 'schemas') &&
+      isDataKindCopied(given, 'schemas') &&
       topics.some(({ topic }) => topic === '_schemas')
     ) {
       checker.warn(
@@ -96,8 +97,8 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
         ]),
       ),
       `To copy from cluster ${sourceClusterId}: ${amounts.join(', ')}.`,
-      remarksText('Warnings', warnings),
-      remarksText('Problems', problems) || 'No problems. Run "chronik link start" with the same options.',
+      formatLinkNotices('Warnings', warnings),
+      formatLinkNotices('Problems', problems) || 'No problems. Run "chronik link start" with the same options.',
     ])
     if (problems.length > 0) throw new Failure(`the check found ${plural(problems.length, 'problem')}`)
   })
@@ -111,11 +112,11 @@ const ADVICE: Readonly<Partial<Record<LinkState, string>>> = {
 
 export function linkStatusAction(world: LinkCliContext, given: LinkCommandOptions): Promise<void> {
   const includesTopic = topicFilter(given)
-  return withDestination(world, given, async (destination) => {
+  return withDestinationCluster(world, given, async (destination) => {
     const { topics: all, reports } = await readLinkStates(destination)
     const links = all.filter(({ name }) => includesTopic(name))
     const problems = currentLinkProblems(reports, all, world.env.clock.nowMs())
-    const unreported = unreportedLinkSources(links.filter(isLinked), reports)
+    const unreported = linkSourcesWithoutReport(links.filter(isLinked), reports)
     const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
     const rows = topics.map(({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
       ...[topic, state, partitions, lagRecords ?? '-'],
@@ -125,10 +126,10 @@ export function linkStatusAction(world: LinkCliContext, given: LinkCommandOption
       rows.length === 0
         ? 'No linked topics.'
         : textTable(['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'], rows),
-      remarksText('Problems', [...problemsOf(topics), ...remarksOf(problems, 'error')]),
-      remarksText('Warnings', [
-        ...remarksOf(problems, 'warning'),
-        ...unreported.map((id) => remarkWithoutTopic(unreportedText(id))),
+      formatLinkNotices('Problems', [...topicProblemNotices(topics), ...linkNoticesWithSeverity(problems, 'error')]),
+      formatLinkNotices('Warnings', [
+        ...linkNoticesWithSeverity(problems, 'warning'),
+        ...unreported.map((id) => linkNoticeWithoutTopic(missingLinkReportWarning(id))),
       ]),
       ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
     ])
@@ -137,7 +138,7 @@ export function linkStatusAction(world: LinkCliContext, given: LinkCommandOption
 
 export function linkVerifyAction(world: LinkCliContext, given: LinkCommandOptions): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
-    await warnOfUnmatched(world, given, scope.source)
+    await warnOfUnmatchedPatterns(world, given, scope.source)
     const topics = await verifyLink(scope, (done, total) => world.progress?.(`${done} of ${total} partitions`))
     world.progress?.('')
     if (topics.length === 0) throw new Failure('no topic matches, so nothing was compared')
@@ -149,7 +150,7 @@ export function linkVerifyAction(world: LinkCliContext, given: LinkCommandOption
     ])
     await printLinkResult(world, given, { ok: differences.length === 0, topics }, [
       textTable(['topic', 'equal records', 'not compared', 'result'], rows),
-      remarksText('Differences', differences),
+      formatLinkNotices('Differences', differences),
       notCompared === 0
         ? ''
         : `Not compared: ${plural(notCompared, 'offset')} beyond the end of the copy or behind an open transaction.`,

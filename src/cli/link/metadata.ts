@@ -12,27 +12,27 @@ import { syncAcls } from '../../link/metadata/acls.ts'
 import { syncQuotas } from '../../link/metadata/quotas.ts'
 import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { BadBatchError } from '../../records/read.ts'
-import { isPartCopied, type LinkCommandOptions, type LinkCliContext, type LinkPart } from './options.ts'
+import { isDataKindCopied, type LinkCommandOptions, type LinkCliContext, type LinkDataKind } from './options.ts'
 import { endRegistryImportMode, syncSchemas } from './schemas.ts'
 
-export type SyncedPart = Exclude<LinkPart, 'groups'>
+export type LinkMetadataKind = Exclude<LinkDataKind, 'groups'>
 
-export const KIND_OF_PART: Readonly<Record<LinkPart, LinkProblemKind>> = {
+export const PROBLEM_KIND_BY_DATA_KIND: Readonly<Record<LinkDataKind, LinkProblemKind>> = {
   groups: 'group',
   acls: 'acl',
   quotas: 'quota',
   schemas: 'schema',
 }
 
-export function metadataParts(given: LinkCommandOptions): SyncedPart[] {
+export function metadataKindsToSync(given: LinkCommandOptions): LinkMetadataKind[] {
   const schemas = given.fromRegistry === undefined ? [] : (['schemas'] as const)
-  return (['acls', 'quotas', ...schemas] as const).filter((part) => isPartCopied(given, part))
+  return (['acls', 'quotas', ...schemas] as const).filter((part) => isDataKindCopied(given, part))
 }
 
 const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
 
 /** Returns the names of this source's topics in the destination cluster, split into linked and promoted. */
-export async function topicPhases({
+export async function listTopicsByLinkPhase({
   destination,
   sourceClusterId,
 }: Pick<LinkScope, 'destination' | 'sourceClusterId'>) {
@@ -47,7 +47,7 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
 }
 
 interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
-  readonly part: SyncedPart
+  readonly part: LinkMetadataKind
   readonly dryRun?: boolean
   /** The completion state of a running link. */
   readonly completion?: LinkCompletion
@@ -59,7 +59,7 @@ const NOTHING: SyncResult = { count: 0, problems: [] }
 class PromotedDuringSync extends Error {}
 
 /** Syncs one kind of metadata (ACLs, quotas or schemas) once, unless the link is complete. Throws operational errors as Failure. */
-export async function syncMetadataPart(
+export async function syncLinkMetadata(
   world: LinkCliContext,
   given: LinkCommandOptions,
   scope: LinkScope,
@@ -76,7 +76,7 @@ export async function syncMetadataPart(
     // Check before each write that no topic has been promoted meanwhile, because a delayed response from the source may arrive after
     // a failover.
     const beforeChange = async (): Promise<void> => {
-      if ((await topicPhases(scope)).promoted.length !== promoted.length) throw new PromotedDuringSync()
+      if ((await listTopicsByLinkPhase(scope)).promoted.length !== promoted.length) throw new PromotedDuringSync()
       hasChanged = true
     }
     const round = { promoted, dryRun, namesPending, beforeChange }
@@ -86,17 +86,18 @@ export async function syncMetadataPart(
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })
     } finally {
       // This sync may have put the registry back into IMPORT mode after a concurrent promotion, so end that mode again.
-      if (hasChanged && (await topicPhases(scope)).isFinished) await endRegistryImportMode(world, given, scope)
+      if (hasChanged && (await listTopicsByLinkPhase(scope)).isFinished)
+        await endRegistryImportMode(world, given, scope)
     }
   } catch (error) {
-    if (error instanceof PromotedDuringSync) return syncMetadataPart(world, given, scope, { ...options, completion })
+    if (error instanceof PromotedDuringSync) return syncLinkMetadata(world, given, scope, { ...options, completion })
     if (error instanceof Failure && error.exitCode === 2) throw error
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type)) throw error
-    throw partFailure(part, error.message, error)
+    throw metadataSyncFailure(part, error.message, error)
   }
 }
 
-export function partFailure(part: SyncedPart, reason: string, cause?: unknown): Failure {
+export function metadataSyncFailure(part: LinkMetadataKind, reason: string, cause?: unknown): Failure {
   const name = part === 'acls' ? 'ACLs' : part
   return new Failure(`${name} can't be copied (--skip ${part} leaves them out): ${reason}`, { cause })
 }

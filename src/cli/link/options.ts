@@ -8,7 +8,7 @@ import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { listTopics } from '../../client/admin/topics.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { LinkError } from '../../link/link-types.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
@@ -35,14 +35,14 @@ export interface LinkCommandOptions extends KafkaConnectionOptions, AdminConnect
   readonly fromRegistry?: string
   readonly topic?: readonly string[]
   readonly exclude?: readonly string[]
-  readonly skip?: readonly LinkPart[]
+  readonly skip?: readonly LinkDataKind[]
   readonly json?: boolean
 }
 
 const PARTS = ['groups', 'acls', 'quotas', 'schemas'] as const
-export type LinkPart = (typeof PARTS)[number]
+export type LinkDataKind = (typeof PARTS)[number]
 
-export const isPartCopied = ({ skip = [] }: LinkCommandOptions, part: LinkPart): boolean => !skip.includes(part)
+export const isDataKindCopied = ({ skip = [] }: LinkCommandOptions, part: LinkDataKind): boolean => !skip.includes(part)
 
 export function addLinkSourceOptions(command: Command): Command {
   return command
@@ -87,7 +87,7 @@ function checkedRegistryUrl(text: string): string {
   return text
 }
 
-function addParts(text: string, before: readonly LinkPart[] = []): LinkPart[] {
+function addParts(text: string, before: readonly LinkDataKind[] = []): LinkDataKind[] {
   const parts = text.split(',').map((name) => {
     const part = PARTS.find((one) => one === name.trim().toLowerCase())
     if (part === undefined) throw usageError(`--skip: "${name}" is not one of ${PARTS.join(', ')}`)
@@ -127,7 +127,7 @@ export async function unmatchedPatterns(
   })
 }
 
-export async function warnOfUnmatched(
+export async function warnOfUnmatchedPatterns(
   world: LinkCliContext,
   given: LinkCommandOptions,
   source: Cluster,
@@ -163,7 +163,7 @@ export async function sourceConfigOf(
   return config
 }
 
-export function withDestination<T>(
+export function withDestinationCluster<T>(
   world: LinkCliContext,
   given: LinkCommandOptions,
   action: (destination: Cluster) => Promise<T>,
@@ -201,7 +201,7 @@ export async function withBothClusters<T>(
     const sourceClusterId = await identify(source).catch((error: unknown) => {
       throw sourceFailure(error, bootstrap.map(hostPort).join(', '), config)
     })
-    return await withDestination(world, given, async (destination) => {
+    return await withDestinationCluster(world, given, async (destination) => {
       if ((await clusterIdOf(destination)) === sourceClusterId) {
         throw usageError(
           '--from and --bootstrap lead to the same cluster; --bootstrap names the Chronik cluster that receives the copy',
@@ -214,7 +214,7 @@ export async function withBothClusters<T>(
             'Otherwise upgrade it',
         )
       }
-      const includesGroup = (): boolean => isPartCopied(given, 'groups')
+      const includesGroup = (): boolean => isDataKindCopied(given, 'groups')
       return action({
         source,
         destination,
@@ -233,7 +233,7 @@ export async function withBothClusters<T>(
 async function clusterIdOf(cluster: Cluster): Promise<string | null> {
   await cluster.anyConnection()
   const limits = { timeoutMs: cluster.requestTimeoutMs }
-  return (await retrying(cluster, limits, () => cluster.refresh([]))).clusterId
+  return (await retryKafkaRequest(cluster, limits, () => cluster.refresh([]))).clusterId
 }
 
 const FETCH_VERSION_MIN = 12

@@ -1,13 +1,13 @@
 // How the link commands print their results.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { LINK_PROBLEM_KIND_TITLES, type LinkProblem, type LinkProblemSummary } from '../../base/link-report.ts'
 import type { LinkStatus } from '../../base/link-status.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { plural, timeLeftText } from '../terminal/amounts.ts'
 import type { LinkCommandOptions, LinkCliContext } from './options.ts'
 
-export interface TopicRemark {
+export interface LinkNotice {
   readonly topic: string | null
   readonly partition?: number | null
   readonly message: string
@@ -36,7 +36,7 @@ export function namesText(names: readonly string[]): string {
 }
 
 /** Formats remarks as a titled paragraph with one line per distinct message. Returns '' if there are no remarks. */
-export function remarksText(title: string, remarks: readonly TopicRemark[]): string {
+export function formatLinkNotices(title: string, remarks: readonly LinkNotice[]): string {
   const lines = Array.from(
     Map.groupBy(remarks, ({ message }) => message),
     ([message, same]) => {
@@ -51,7 +51,7 @@ export function remarksText(title: string, remarks: readonly TopicRemark[]): str
   return lines.length === 0 ? '' : [`${title}:`, ...lines].join('\n')
 }
 
-export const remarkWithoutTopic = (message: string): TopicRemark => ({ topic: null, message })
+export const linkNoticeWithoutTopic = (message: string): LinkNotice => ({ topic: null, message })
 
 function problemText({ kind, message, names, count }: LinkProblemSummary): string {
   const more = count > names.length ? ` and ${count - names.length} more` : ''
@@ -59,10 +59,13 @@ function problemText({ kind, message, names, count }: LinkProblemSummary): strin
   return `${LINK_PROBLEM_KIND_TITLES[kind] ?? kind}${items}: ${message}`
 }
 
-export const remarksOf = (problems: readonly LinkProblemSummary[], severity: 'error' | 'warning'): TopicRemark[] =>
+export const linkNoticesWithSeverity = (
+  problems: readonly LinkProblemSummary[],
+  severity: 'error' | 'warning',
+): LinkNotice[] =>
   problems
     .filter((one) => (one.severity === 'error') === (severity === 'error'))
-    .map((one) => remarkWithoutTopic(problemText(one)))
+    .map((one) => linkNoticeWithoutTopic(problemText(one)))
 
 /** Groups problems by kind, severity and message. Each group lists all affected names, without truncation. */
 export function groupLinkProblems(problems: readonly LinkProblem[]): LinkProblemSummary[] {
@@ -74,7 +77,7 @@ export function groupLinkProblems(problems: readonly LinkProblem[]): LinkProblem
   })
 }
 
-export const problemsOf = (topics: readonly LinkStatus[]): TopicRemark[] =>
+export const topicProblemNotices = (topics: readonly LinkStatus[]): LinkNotice[] =>
   topics.flatMap(({ topic, problems }) => problems.map((problem) => ({ topic, ...problem })))
 
 export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number | null): number =>
@@ -88,6 +91,6 @@ export const topicsText = (topics: readonly { readonly partitions: number }[]): 
     'partition',
   )}`
 
-export const unreportedText = (sourceClusterId: string): string =>
+export const missingLinkReportWarning = (sourceClusterId: string): string =>
   `it is not known whether the topics, group offsets and metadata of cluster ${sourceClusterId} are complete: ` +
-  `its link has not reported yet, or this cluster or the link is not upgraded to feature level ${Level.LINK_REPORTS}`
+  `its link has not reported yet, or this cluster or the link is not upgraded to feature level ${FeatureLevel.LINK_REPORTS}`

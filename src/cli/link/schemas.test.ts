@@ -4,14 +4,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import type { LinkCommandOptions, LinkCliContext } from './options.ts'
-import { sourceRegistry } from './schemas.ts'
+import { openSourceRegistry } from './schemas.ts'
 
 const { certificate } = new TestAuthority('authority')
 
 function open(properties: string) {
   const readFile = async (path: string): Promise<Uint8Array> => (path === 'ca' ? certificate : Buffer.from(properties))
   const given = { fromConfig: 'source', fromRegistry: 'https://127.0.0.1' }
-  return sourceRegistry({ readFile } as LinkCliContext, given as LinkCommandOptions)
+  return openSourceRegistry({ readFile } as LinkCliContext, given as LinkCommandOptions)
 }
 
 const oauth = (options: string, url = 'https://127.0.0.1'): string =>

@@ -4,7 +4,7 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
-import { LinkLedger } from '../../link/metadata/ledger.ts'
+import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -50,7 +50,7 @@ function checkProperty(path: string, property: string, value: string): void {
 }
 
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
-export async function sourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
+export async function openSourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
   const url = new URL(given.fromRegistry!)
   const config = await sourceConfigOf(world, given)
   const text = config?.text ?? (() => '')
@@ -92,8 +92,8 @@ export async function syncSchemas(
   scope: Scope,
   { promoted, dryRun, beforeChange }: SyncOptions,
 ): Promise<SyncResult> {
-  const registries = { source: await sourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
-  const ledger = await LinkLedger.read(scope, 'registry')
+  const registries = { source: await openSourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
+  const ledger = await LinkOwnershipLedger.read(scope, 'registry')
   const isReleased = promoted.length > 0 && ledger.has(RELEASED)
   const problems: LinkProblem[] = []
   const note = (severity: LinkProblemSeverity, name: string | null, message: string): void =>
@@ -121,7 +121,7 @@ export async function syncSchemas(
 }
 
 export const isRegistryInImportMode = async (scope: Scope): Promise<boolean> =>
-  (await LinkLedger.read(scope, 'registry')).has(IMPORT_MODE)
+  (await LinkOwnershipLedger.read(scope, 'registry')).has(IMPORT_MODE)
 
 /** Ends IMPORT mode, so that clients can register schemas in the destination's registry. */
 export async function endRegistryImportMode(
@@ -140,7 +140,7 @@ export async function endRegistryImportMode(
       { cause: error },
     )
   }
-  const ledger = await LinkLedger.read(scope, 'registry')
+  const ledger = await LinkOwnershipLedger.read(scope, 'registry')
   await ledger.add([RELEASED])
   await ledger.keepOnly([RELEASED])
 }

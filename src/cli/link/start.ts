@@ -13,12 +13,18 @@ import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/reassignment-watcher.ts'
-import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncMetadataPart } from './metadata.ts'
 import {
-  isPartCopied,
+  PROBLEM_KIND_BY_DATA_KIND,
+  metadataKindsToSync,
+  metadataSyncFailure,
+  type LinkMetadataKind,
+  syncLinkMetadata,
+} from './metadata.ts'
+import {
+  isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
-  warnOfUnmatched,
+  warnOfUnmatchedPatterns,
   withBothClusters,
 } from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
@@ -40,32 +46,41 @@ export function linkOptionsOf(world: LinkCliContext, given: LinkCommandOptions, 
   }
   const log = createLogger({ json: given.json === true, write })
   const planner = new TopicPlanner(scope)
-  return { ...scope, log, copiesGroups: isPartCopied(given, 'groups'), planTopics: (topics) => planner.plan(topics) }
+  return {
+    ...scope,
+    log,
+    copiesGroups: isDataKindCopied(given, 'groups'),
+    planTopics: (topics) => planner.plan(topics),
+  }
 }
 
 export function linkStartAction(world: LinkCliContext, given: LinkStartOptions): Promise<void> {
   const bytesPerSecondMax = parseRate(given.rate ?? 'off', '--rate') ?? undefined
   return withBothClusters(world, given, async (scope) => {
-    await warnOfUnmatched(world, given, scope.source)
+    await warnOfUnmatchedPatterns(world, given, scope.source)
     const options = linkOptionsOf(world, given, scope)
     for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
       options.log.warn(message, { topic })
     const link = new LinkRun({ ...options, bytesPerSecondMax })
-    const parts = metadataParts(given)
+    const parts = metadataKindsToSync(given)
     const { clock } = world.env
-    const sync = async (part: SyncedPart): Promise<SyncResult> => {
+    const sync = async (part: LinkMetadataKind): Promise<SyncResult> => {
       const startMs = clock.monotonicMs()
-      const result = await syncMetadataPart(world, given, scope, { part, completion: link.completion })
-      link.problems.copied(KIND_OF_PART[part], result.problems, startMs)
+      const result = await syncLinkMetadata(world, given, scope, { part, completion: link.completion })
+      link.problems.copied(PROBLEM_KIND_BY_DATA_KIND[part], result.problems, startMs)
       return result
     }
-    for (const part of given.skip ?? []) link.problems.skipped(KIND_OF_PART[part], `--skip ${part}`)
-    const followed = isPartCopied(given, 'groups') ? [...parts, 'groups' as const] : parts
+    for (const part of given.skip ?? []) link.problems.skipped(PROBLEM_KIND_BY_DATA_KIND[part], `--skip ${part}`)
+    const followed = isDataKindCopied(given, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
     declareLinkMetrics(
       metrics,
       () => link.progress,
-      () => followed.map((part) => [part, !link.completion.isComplete && link.problems.isFailing(KIND_OF_PART[part])]),
+      () =>
+        followed.map((part) => [
+          part,
+          !link.completion.isComplete && link.problems.isFailing(PROBLEM_KIND_BY_DATA_KIND[part]),
+        ]),
     )
     const listener = await serveMetrics(world, given, metrics)
     const loops = new Loops(world, link)
@@ -73,7 +88,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
       // Sync metadata before copying any record, so that no copied topic is readable without its ACLs.
       for (const part of parts) {
         const { refusal } = await sync(part)
-        if (part === 'acls' && refusal !== undefined) throw partFailure(part, refusal)
+        if (part === 'acls' && refusal !== undefined) throw metadataSyncFailure(part, refusal)
       }
       for (const part of parts) {
         let logged: string | undefined
@@ -83,7 +98,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
             logged = undefined
           } catch (error) {
             if (!(error instanceof Failure)) throw error
-            link.problems.failed(KIND_OF_PART[part], error.cause ?? error)
+            link.problems.failed(PROBLEM_KIND_BY_DATA_KIND[part], error.cause ?? error)
             if (!loops.isOver && error.message !== logged) options.log.warn(`${error.message}; retrying`)
             logged = error.message
           }

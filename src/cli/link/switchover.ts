@@ -8,12 +8,12 @@ import {
   type LinkProblem,
   type LinkReport,
   distinctLinkProblems,
-  unreportedLinkSources,
+  linkSourcesWithoutReport,
 } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { STOPPED_ADVICE } from '../../link/copy/partition-copy.ts'
+import { STOPPED_PARTITION_ADVICE } from '../../link/copy/partition-copy.ts'
 import { userWarnings } from '../../link/inspect/check.ts'
 import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import {
@@ -23,32 +23,38 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from '../../link/link-types.ts'
-import { LinkLedger } from '../../link/metadata/ledger.ts'
+import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { failover, promote } from '../../link/promotion.ts'
 import { plural } from '../terminal/amounts.ts'
 import { formatTimeToSecond } from '../backup/backup-copy.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { type SyncedPart, metadataParts, partFailure, syncMetadataPart, topicPhases } from './metadata.ts'
 import {
-  isPartCopied,
+  type LinkMetadataKind,
+  metadataKindsToSync,
+  metadataSyncFailure,
+  syncLinkMetadata,
+  listTopicsByLinkPhase,
+} from './metadata.ts'
+import {
+  isDataKindCopied,
   type LinkCommandOptions,
   type LinkCliContext,
   topicFilter,
-  warnOfUnmatched,
+  warnOfUnmatchedPatterns,
   withBothClusters,
-  withDestination,
+  withDestinationCluster,
 } from './options.ts'
 import {
-  remarkWithoutTopic,
+  linkNoticeWithoutTopic,
   groupLinkProblems,
-  remarksOf,
-  unreportedText,
+  linkNoticesWithSeverity,
+  missingLinkReportWarning,
   namesText,
   printLinkResult,
-  problemsOf,
-  type TopicRemark,
-  remarksText,
+  topicProblemNotices,
+  type LinkNotice,
+  formatLinkNotices,
   sumOf,
 } from './report.ts'
 import { isRegistryInImportMode, endRegistryImportMode } from './schemas.ts'
@@ -75,24 +81,24 @@ const ADVICE: Readonly<Record<PromotionObstacle['kind'], string>> = {
 }
 
 /** Removes the advice to delete the destination topic from a stop reason, because that topic may now be the only copy. */
-const withoutAdvice = <T extends TopicRemark>(remark: T): T => ({
+const withoutAdvice = <T extends LinkNotice>(remark: T): T => ({
   ...remark,
-  message: remark.message.replace(`. ${STOPPED_ADVICE}`, ''),
+  message: remark.message.replace(`. ${STOPPED_PARTITION_ADVICE}`, ''),
 })
 
 export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, command: Command): Promise<void> {
   const quietMs = parsePositiveNumber(given.quietSeconds, '--quiet-seconds') * 1000
   const timeoutMs = parsePositiveNumber(given.wait, '--wait') * 1000 + quietMs
   return withBothClusters(world, given, async (scope) => {
-    await warnOfUnmatched(world, given, scope.source)
-    const { linked } = await topicPhases(scope)
+    await warnOfUnmatchedPatterns(world, given, scope.source)
+    const { linked } = await listTopicsByLinkPhase(scope)
     const chosen = linked.filter(scope.includesTopic)
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
     const { notLinked, shadowed, late } = await findUncopiedSourceData(scope)
     if (chosen.length > 0 && shadowed.length > 0) await refuse(world, given, new PromotionRefused(shadowed))
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
-    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(remarkWithoutTopic)
+    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(linkNoticeWithoutTopic)
     if (given.yes !== true && chosen.length > 0) {
       if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
       const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
@@ -146,36 +152,36 @@ async function copyMetadata(
   world: LinkCliContext,
   given: LinkCommandOptions,
   scope: LinkScope,
-  { parts, dryRun }: { readonly parts: readonly SyncedPart[]; readonly dryRun: boolean },
-): Promise<TopicRemark[]> {
+  { parts, dryRun }: { readonly parts: readonly LinkMetadataKind[]; readonly dryRun: boolean },
+): Promise<LinkNotice[]> {
   const found: LinkProblem[] = []
-  const remarks = (given.skip ?? []).map((part) => remarkWithoutTopic(`${part} were not copied (--skip ${part})`))
-  for (const part of metadataParts(given)) {
+  const remarks = (given.skip ?? []).map((part) => linkNoticeWithoutTopic(`${part} were not copied (--skip ${part})`))
+  for (const part of metadataKindsToSync(given)) {
     const isCopied = parts.includes(part)
     try {
       const round = { part, dryRun: dryRun || !isCopied, namesPending: !isCopied }
-      const { problems, refusal } = await syncMetadataPart(world, given, scope, round)
-      if (isCopied && refusal !== undefined) throw partFailure(part, refusal)
+      const { problems, refusal } = await syncLinkMetadata(world, given, scope, round)
+      if (isCopied && refusal !== undefined) throw metadataSyncFailure(part, refusal)
       found.push(...problems)
     } catch (error) {
       if (isCopied || !(error instanceof Failure)) throw error
-      remarks.push(remarkWithoutTopic(error.message))
+      remarks.push(linkNoticeWithoutTopic(error.message))
     }
   }
   const all = groupLinkProblems(found)
-  return [...remarksOf(all, 'error'), ...remarksOf(all, 'warning'), ...remarks]
+  return [...linkNoticesWithSeverity(all, 'error'), ...linkNoticesWithSeverity(all, 'warning'), ...remarks]
 }
 
 /** Returns the kinds of metadata that the running link copied. Promotion syncs only these, so the user need not repeat --skip. */
-async function followedParts(given: LinkCommandOptions, scope: LinkScope): Promise<SyncedPart[]> {
-  if (given.fromRegistry === undefined && isPartCopied(given, 'schemas') && (await isRegistryInImportMode(scope))) {
+async function followedParts(given: LinkCommandOptions, scope: LinkScope): Promise<LinkMetadataKind[]> {
+  if (given.fromRegistry === undefined && isDataKindCopied(given, 'schemas') && (await isRegistryInImportMode(scope))) {
     throw usageError(
       `${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`,
     )
   }
-  const parts: SyncedPart[] = []
-  for (const part of metadataParts(given)) {
-    if (part === 'schemas' || !(await LinkLedger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
+  const parts: LinkMetadataKind[] = []
+  for (const part of metadataKindsToSync(given)) {
+    if (part === 'schemas' || !(await LinkOwnershipLedger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty)
       parts.push(part)
   }
   return parts
@@ -186,26 +192,26 @@ async function refuse(world: LinkCliContext, given: LinkCommandOptions, error: u
   const obstacles = error.obstacles.map(withoutAdvice)
   if (given.json === true) await printLinkResult(world, given, { promoted: [], obstacles }, [])
   const advice = [...new Set(obstacles.map(({ kind }) => ADVICE[kind])), 'Then repeat this command.']
-  throw new Failure(`${remarksText(error.message, obstacles)}\n${advice.join(' ')}`, { cause: error })
+  throw new Failure(`${formatLinkNotices(error.message, obstacles)}\n${advice.join(' ')}`, { cause: error })
 }
 
 export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, command: Command): Promise<void> {
   const includesTopic = topicFilter(given)
-  return withDestination(world, given, async (destination) => {
+  return withDestinationCluster(world, given, async (destination) => {
     const { topics, reports } = await readLinkStates(destination)
     const chosen = topics.filter((link) => isLinked(link) && includesTopic(link.name))
     const unknown = unknownMetadata(chosen, reports, world.env.clock.nowMs())
     if (given.yes !== true && chosen.length > 0) {
       const sources = new Set(chosen.map(({ sourceClusterId }) => sourceClusterId))
       const problems = distinctLinkProblems(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)))
-      const stopped = problemsOf(chosen.map((link) => linkStatusOf(link, world.env.clock.nowMs())))
+      const stopped = topicProblemNotices(chosen.map((link) => linkStatusOf(link, world.env.clock.nowMs())))
       const missing = [
         ...chosen.map(possiblyMissing),
         ...stopped.map(withoutAdvice),
-        ...remarksOf(problems, 'error'),
+        ...linkNoticesWithSeverity(problems, 'error'),
         ...unknown,
       ]
-      world.say(remarksText('May be missing here', missing))
+      world.say(formatLinkNotices('May be missing here', missing))
       await confirm(world, {
         question: `Stop copying ${plural(chosen.length, 'topic')}, and accept writes here?`,
         command,
@@ -215,7 +221,7 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
     const result = await failover({ destination, includesTopic }).catch(unlessUnfinished)
     const caution =
       'consumers may repeat records, and transactions may be incomplete; keep clients away from the source'
-    const notes = result.promoted.length === 0 ? [] : [remarkWithoutTopic(caution)]
+    const notes = result.promoted.length === 0 ? [] : [linkNoticeWithoutTopic(caution)]
     await finish(world, given, destination, {
       result,
       notes,
@@ -225,19 +231,19 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
 }
 
 /** Returns warnings that metadata may be missing, for each source whose link process has stopped reporting or never reported. */
-function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): TopicRemark[] {
+function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): LinkNotice[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
   const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
   return [
-    ...unreportedLinkSources(links, reports).map(unreportedText),
+    ...linkSourcesWithoutReport(links, reports).map(missingLinkReportWarning),
     ...ended.map(
       ({ reportedAtMs }) =>
         `topics, group offsets and metadata that changed after the link last reported, at ${formatTimeToSecond(reportedAtMs)}`,
     ),
-  ].map(remarkWithoutTopic)
+  ].map(linkNoticeWithoutTopic)
 }
 
-function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): TopicRemark {
+function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): LinkNotice {
   const known = sumOf([...partitions.values()], reportedLinkLag)
   const since =
     caughtUpAtMs < 0
@@ -248,8 +254,8 @@ function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic)
 
 interface Outcome {
   readonly result: PromotionResult
-  readonly notes: readonly TopicRemark[]
-  readonly missing: readonly TopicRemark[]
+  readonly notes: readonly LinkNotice[]
+  readonly missing: readonly LinkNotice[]
 }
 
 /** Prints the outcome. Then ends the schema registry's IMPORT mode, unless some of the source's topics are still linked. */
@@ -260,7 +266,7 @@ async function finish(
   { result, notes, ...outcome }: Outcome,
 ): Promise<void> {
   const { groups, problems } = result
-  const missing = [...outcome.missing, ...remarksOf(problems, 'error')]
+  const missing = [...outcome.missing, ...linkNoticesWithSeverity(problems, 'error')]
   const unfinished = Array.from(result.unfinished, ([topic, message]) => ({ topic, message }))
   // Compute the statuses as if the promotion were still in progress, so that they include why any partition had stopped copying.
   const statuses = result.promoted.map((link) =>
@@ -269,7 +275,7 @@ async function finish(
   const promoted = statuses.map(({ topic }) => topic)
   const alreadyPromoted = result.alreadyPromoted.map(({ name }) => name)
   const warnings = [
-    ...problemsOf(statuses).map(withoutAdvice),
+    ...topicProblemNotices(statuses).map(withoutAdvice),
     ...result.aborted.map(({ topic, partition, transactions }) => ({
       topic,
       partition,
@@ -277,9 +283,9 @@ async function finish(
     })),
     ...result.notLinked.map((topic) => ({ topic, message: 'in the source, but never linked' })),
     ...Array.from(result.skippedGroups, ([group, why]) =>
-      remarkWithoutTopic(`the offsets of group ${group} were not copied: ${why}`),
+      linkNoticeWithoutTopic(`the offsets of group ${group} were not copied: ${why}`),
     ),
-    ...remarksOf(problems, 'warning'),
+    ...linkNoticesWithSeverity(problems, 'warning'),
     ...notes,
   ]
   const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
@@ -289,19 +295,19 @@ async function finish(
       : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
         "Restart their clients with this cluster's address.",
     alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
-    remarksText('May be missing here', missing),
-    remarksText('Warnings', warnings),
+    formatLinkNotices('May be missing here', missing),
+    formatLinkNotices('Warnings', warnings),
   ])
   if (unfinished.length > 0)
     throw new Failure(
-      `${remarksText('these topics are not writable yet', unfinished)}\nFix the cause, and run the command again.`,
+      `${formatLinkNotices('these topics are not writable yet', unfinished)}\nFix the cause, and run the command again.`,
     )
   for (const sourceClusterId of new Set(
     [...result.promoted, ...result.alreadyPromoted].map((link) => link.sourceClusterId),
   )) {
     const scope = { destination, sourceClusterId }
     if (!(await isRegistryInImportMode(scope))) continue
-    if ((await topicPhases(scope)).isFinished) {
+    if ((await listTopicsByLinkPhase(scope)).isFinished) {
       await endRegistryImportMode(world, given, scope)
       world.say('the schema registry of this cluster now accepts new schemas')
     } else {

@@ -2,7 +2,7 @@
 
 import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import { plural } from '../terminal/amounts.ts'
-import { type Cell, textTable } from '../terminal/text-table.ts'
+import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 
 export function clusterText(status: ClusterStatus): string {
   const { leader, epoch } = status.controller
@@ -105,7 +105,7 @@ function stateOf({ up, leaving, draining, leaders }: NodeStatus): string {
   return leaders === 0 ? 'drained' : 'draining'
 }
 
-function nodeRow(node: NodeStatus): Cell[] {
+function nodeRow(node: NodeStatus): TextTableCell[] {
   const kafka = Object.values(node.kafka).join(' ')
   return [
     node.nodeId,

@@ -1,21 +1,21 @@
 // Builds the cluster options of `chronik start`: reads the cluster secret and validates the result.
 
-import { type ClusterOptions, clusterProblem, clusterWarnings } from '../../server/cluster-options.ts'
+import { type ClusterOptions, clusterOptionsProblem, clusterWarnings } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
-import type { StartCluster } from './start.ts'
+import type { StartClusterOptions } from './start.ts'
 import { CLUSTER_SECRET, readSecret, type SecretFileContext } from './secret.ts'
 
 /** Throws `Failure` for invalid options, and prints warnings for questionable ones. */
 export async function clusterOptions(
   nodeId: number | undefined,
-  { secretFile, lostDirectory, ...addresses }: StartCluster,
+  { secretFile, lostDirectory, ...addresses }: StartClusterOptions,
   world: SecretFileContext,
   isSecured: boolean,
 ): Promise<ClusterOptions> {
   const secret = secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET, world) }
   const lost = lostDirectory === undefined ? {} : { lostDirectory }
   const cluster = { ...addresses, ...secret, ...lost }
-  const problem = clusterProblem(nodeId, cluster)
+  const problem = clusterOptionsProblem(nodeId, cluster)
   if (problem !== undefined) throw usageError(problem)
   for (const warning of clusterWarnings(cluster, isSecured)) world.say(`warning: ${warning}`)
   return cluster

@@ -4,7 +4,7 @@ import type { ClusterPeer } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
 import type { MergedSettings, SettingValue } from './merge-settings.ts'
 import { parseAddress } from '../../base/parse-options.ts'
-import type { StartCluster } from './start.ts'
+import type { StartClusterOptions } from './start.ts'
 
 export const RAFT_PORT = 9192
 
@@ -15,7 +15,7 @@ export const RAFT_PORT = 9192
 export function parseCluster(
   { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },
   gathered: MergedSettings,
-): StartCluster | undefined {
+): StartClusterOptions | undefined {
   const given = (key: string): SettingValue | undefined => {
     const found = gathered.get(key)
     return found === undefined || found.text.trim() === '' ? undefined : found

@@ -15,9 +15,9 @@ export type ConfigFile = NonNullable<SettingSources['file']> & {
 export async function readConfigFile(path: string, disk: Disk): Promise<ConfigFile> {
   const name = path.slice(path.lastIndexOf('/') + 1)
   // Imported lazily because they are needed only if there is a config file.
-  const { readBytes, parseTomlFile } = await import('./toml-file.ts')
+  const { readConfigFileBytes, parseTomlFile } = await import('./toml-file.ts')
   const { textOfFile, tryDecodeTextFile } = await import('../text-encoding.ts')
-  const bytes = await readBytes(path, disk)
+  const bytes = await readConfigFileBytes(path, disk)
   const text = tryDecodeTextFile(bytes)
   if (name.endsWith('.properties') || isServerProperties(text ?? '')) {
     // A file that is not valid UTF-8 is read as Latin-1, as Java reads all properties files.

@@ -7,7 +7,7 @@ import { parseListenerConfigName } from '../../base/config/listener-configs.ts'
 import { usageError } from '../../base/failure.ts'
 import { editDistance } from '../../base/nearest.ts'
 import { looksLikeConfigName } from '../../base/redaction.ts'
-import { isLenientSetting, applyLenientSettings } from './lenient-settings.ts'
+import { toleratesInvalidValue, dropInvalidOptionalSettings } from './lenient-settings.ts'
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from './properties.ts'
 
@@ -45,7 +45,7 @@ export function translateServerProperties(properties: readonly Property[], name:
     else if (findSetting(key) !== undefined) content.set(key, text)
     else leaveOut(key, text, name, notes)
   }
-  for (const [key, why] of applyLenientSettings(content)) notes.add(key, why)
+  for (const [key, why] of dropInvalidOptionalSettings(content)) notes.add(key, why)
   translateNames(given, content)
   translateListeners(given, content)
   translateQuorum(given, content, name)
@@ -98,7 +98,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
     if (only === undefined) notes.add(key, why)
     return
   }
-  if (isLenientSetting(key)) return notes.add(key, NO_SUCH_SETTING)
+  if (toleratesInvalidValue(key)) return notes.add(key, NO_SUCH_SETTING)
   const meant = [...settingByKey.keys()].find((one) => editDistance(one, key) <= TYPOS_MAX)
   if (meant !== undefined) {
     throw usageError(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)

@@ -13,7 +13,7 @@ const PREFIXES = [
 
 const BUILT_IN_ASSIGNOR = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range|Simple)Assignor$/
 
-export function isLenientSetting(key: string): boolean {
+export function toleratesInvalidValue(key: string): boolean {
   return PREFIXES.some((prefix) => key.startsWith(prefix))
 }
 
@@ -21,14 +21,14 @@ export function isLenientSetting(key: string): boolean {
  * Normalizes the settings in `content` for which invalid values are tolerated, and deletes the invalid ones. Returns the reason for
  * each deleted setting.
  */
-export function applyLenientSettings(content: Map<string, string>): Map<string, string> {
+export function dropInvalidOptionalSettings(content: Map<string, string>): Map<string, string> {
   const skipped = new Map<string, string>()
   const skip = (key: string, problem: string): void => {
     content.delete(key)
     skipped.set(key, `${problem}; the default is used`)
   }
   for (const [key, given] of content) {
-    const definition = isLenientSetting(key) ? findSetting(key)?.definition : undefined
+    const definition = toleratesInvalidValue(key) ? findSetting(key)?.definition : undefined
     if (definition === undefined) continue
     const text = translated(key, given)
     const parsed = parseConfig(key, definition, text)

@@ -7,13 +7,13 @@ import { usageError } from '../../base/failure.ts'
 import { nearestName } from '../../base/nearest.ts'
 import { looksLikeConfigName } from '../../base/redaction.ts'
 import {
-  CONFIG_ENVIRONMENT,
-  ENVIRONMENT_PREFIX,
-  environmentName,
+  CONFIG_FILE_ENV_VAR,
+  ENV_VAR_PREFIX,
+  envVarNameOfSetting,
   findSetting,
-  findSettingByEnvironment,
+  findSettingByEnvVar,
   type Setting,
-  settingByEnvironment,
+  settingByEnvVar,
   settingByKey,
   settings,
 } from './options.ts'
@@ -79,7 +79,7 @@ const KUBERNETES_SERVICE_VARIABLE = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|POR
 
 /** CHRONIK_ variables that are not node settings: the config file's path, and those with which other commands find a cluster. */
 const notSettings = [
-  CONFIG_ENVIRONMENT,
+  CONFIG_FILE_ENV_VAR,
   'CHRONIK_BOOTSTRAP',
   'CHRONIK_CLUSTER_HTTP',
   'CHRONIK_COMMAND_CONFIG',
@@ -90,19 +90,19 @@ const notSettings = [
 function gatherEnvironment(environment: SettingSources['environment']): Map<string, SettingValue> {
   const found = new Map<string, SettingValue>()
   for (const [name, text] of Object.entries(environment)) {
-    if (!name.startsWith(ENVIRONMENT_PREFIX) || text === undefined) continue
+    if (!name.startsWith(ENV_VAR_PREFIX) || text === undefined) continue
     if (notSettings.includes(name)) continue
-    const setting = findSettingByEnvironment(name)
+    const setting = findSettingByEnvVar(name)
     if (setting !== undefined) {
       found.set(setting.key, { text, place: name })
       continue
     }
     if (KUBERNETES_SERVICE_VARIABLE.test(name)) continue
-    const meant = settings.find(({ key }) => environmentName(key) === name)
+    const meant = settings.find(({ key }) => envVarNameOfSetting(key) === name)
     if (meant !== undefined) {
       throw usageError(`unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`)
     }
-    throw unknown(`environment variable ${name}`, name, [...settingByEnvironment.keys(), CONFIG_ENVIRONMENT])
+    throw unknown(`environment variable ${name}`, name, [...settingByEnvVar.keys(), CONFIG_FILE_ENV_VAR])
   }
   return found
 }

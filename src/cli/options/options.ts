@@ -199,7 +199,7 @@ const flags: Readonly<Record<string, SettingFlag>> = {
 export const settings: readonly Setting[] = Object.entries({ ...processSettings, ...allBrokerConfigs }).map(
   ([key, definition]) => {
     const flag = flags[key]
-    return { key, definition, flag, environment: environmentName(flag?.name.slice(2) ?? key) }
+    return { key, definition, flag, environment: envVarNameOfSetting(flag?.name.slice(2) ?? key) }
   },
 )
 
@@ -210,18 +210,18 @@ export function findSetting(key: string): Setting | undefined {
   const ofListener = parseListenerConfigName(key)
   if (ofListener === undefined) return settingByKey.get(key)
   const common = settingByKey.get(ofListener.config)
-  return common && { ...common, key, flag: undefined, environment: environmentName(key) }
+  return common && { ...common, key, flag: undefined, environment: envVarNameOfSetting(key) }
 }
 
 const MECHANISM_ENDING = /^(.+)_(plain|scram_sha_256|scram_sha_512|oauthbearer)$/
 
 /** Like `findSetting`, but by environment variable. A listener name in a variable cannot contain dots or hyphens. */
-export function findSettingByEnvironment(name: string): Setting | undefined {
-  const own = settingByEnvironment.get(name)
+export function findSettingByEnvVar(name: string): Setting | undefined {
+  const own = settingByEnvVar.get(name)
   if (own !== undefined || !name.startsWith(LISTENER_ENVIRONMENT)) return own
   const rest = name.slice(LISTENER_ENVIRONMENT.length)
   for (const { key, environment } of settings) {
-    const ending = environment.slice(ENVIRONMENT_PREFIX.length - 1)
+    const ending = environment.slice(ENV_VAR_PREFIX.length - 1)
     if (!rest.endsWith(ending)) continue
     const scope = rest.slice(0, -ending.length).toLowerCase()
     const [, listener, mechanism = ''] = MECHANISM_ENDING.exec(scope) ?? []
@@ -233,17 +233,17 @@ export function findSettingByEnvironment(name: string): Setting | undefined {
   return undefined
 }
 
-export const settingByEnvironment: ReadonlyMap<string, Setting> = new Map(
+export const settingByEnvVar: ReadonlyMap<string, Setting> = new Map(
   settings.map((setting) => [setting.environment, setting]),
 )
 
-export const ENVIRONMENT_PREFIX = 'CHRONIK_'
+export const ENV_VAR_PREFIX = 'CHRONIK_'
 const LISTENER_ENVIRONMENT = 'CHRONIK_LISTENER_NAME_'
 /** The environment variable that holds the config file's path. */
-export const CONFIG_ENVIRONMENT = 'CHRONIK_CONFIG'
+export const CONFIG_FILE_ENV_VAR = 'CHRONIK_CONFIG'
 
 /** Maps `log.retention.ms` to CHRONIK_LOG_RETENTION_MS, and `chronik.tail.cache.bytes` to CHRONIK_TAIL_CACHE_BYTES. */
-export function environmentName(key: string): string {
+export function envVarNameOfSetting(key: string): string {
   const words = key.replace(/^chronik\./, '').replaceAll(/[.-]/g, '_')
   return `CHRONIK_${words.toUpperCase()}`
 }

@@ -1,7 +1,7 @@
 // Reads secrets from files, with errors that say how to fix a missing or unreadable file.
 
 import { DiskError } from '../../env/disk.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 
 /** Reads a secret file and reports whether it is world-readable. Throws DiskError. */
@@ -43,7 +43,7 @@ const FIRST_USER: SecretKind = {
 }
 
 const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: SecretKind) =>
-  `${content} > ${shellWord(path)}`
+  `${content} > ${quoteShellWord(path)}`
 
 /** Returns the trimmed secret. Throws `Failure` if the file is unreadable or empty, and warns if it is world-readable. */
 export async function readSecret(given: string, kind: SecretKind, world: SecretFileContext): Promise<string> {
@@ -53,7 +53,7 @@ export async function readSecret(given: string, kind: SecretKind, world: SecretF
     throw new Failure(unreadable(error, path, kind), { cause: error })
   })
   if (worldReadable) {
-    world.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${shellWord(path)}`)
+    world.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${quoteShellWord(path)}`)
   }
   const secret = text.trim()
   if (secret !== '') return secret
@@ -61,7 +61,7 @@ export async function readSecret(given: string, kind: SecretKind, world: SecretF
 }
 
 /** Reads `name:password` from a file. Throws like `readSecret`. */
-export async function readUser(
+export async function readFirstUserFile(
   given: string,
   world: SecretFileContext,
 ): Promise<{ readonly name: string; readonly password: string }> {

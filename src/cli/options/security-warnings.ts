@@ -3,7 +3,7 @@
 import { parseSuperusers } from '../../base/config/superusers.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { SecretReader } from './secret.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 
 const KEY_FILE_CONFIG = /(?:^|\.)ssl\.(?:keystore|key)\.location$/
 const UNENCRYPTED_KEY = /-----BEGIN (?:RSA |EC )?PRIVATE KEY-----(?!\s*Proc-Type)/
@@ -26,7 +26,7 @@ export async function securityWarnings(
   const keyFiles = Object.entries(config).flatMap(([name, path]) => (path && KEY_FILE_CONFIG.test(name) ? [path] : []))
   for (const path of new Set(keyFiles)) {
     if (await exposesKey(path, read)) {
-      warnings.push(`every user of this machine can read the private key; chmod 600 ${shellWord(path)}`)
+      warnings.push(`every user of this machine can read the private key; chmod 600 ${quoteShellWord(path)}`)
     }
   }
   return warnings

@@ -28,7 +28,7 @@ export interface StartOptions {
   readonly firstUserFile: string | undefined
   /** An absolute path, or one relative to the working directory. */
   readonly chaosReportsDir: string | undefined
-  readonly cluster: StartCluster | undefined
+  readonly cluster: StartClusterOptions | undefined
   readonly rack: string | undefined
   /** The number of shards. Defaults to one. */
   readonly shards?: number | 'auto'
@@ -38,7 +38,7 @@ export interface StartOptions {
 }
 
 /** Like `ClusterOptions`, but with the path of the secret's file instead of the secret. */
-export interface StartCluster extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
+export interface StartClusterOptions extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
   /** An absolute path, or one relative to the working directory. */
   readonly secretFile: string | undefined
   /** Comma-separated ids of permanently lost data directories that this node's empty directory replaces. */

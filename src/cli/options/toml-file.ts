@@ -55,7 +55,7 @@ function why(message: string, line: string): string {
 }
 
 /** Reads a whole config file, which must not exceed `BYTES_MAX`. */
-export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
+export async function readConfigFileBytes(path: string, disk: Disk): Promise<Uint8Array> {
   try {
     const file = await disk.open(path, 'read')
     try {

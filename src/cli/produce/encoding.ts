@@ -10,7 +10,7 @@ import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { InputEncoder, InputFormat } from './record-input.ts'
 import type { InputRecord } from '../record-text.ts'
-import { RecordSchemas, type SubjectSchema } from '../schema/record-schemas.ts'
+import { RecordSchemaResolver, type SubjectSchema } from '../schema/record-schemas.ts'
 
 export interface EncodingOptions extends KafkaConnectionOptions, AdminConnectionOptions {
   readonly schema?: string
@@ -31,21 +31,25 @@ interface Target {
 
 const JOB_BYTES_MAX = 1024 * 1024
 
-export class ProduceEncoding implements InputEncoder {
+export class ProduceSchemaEncoder implements InputEncoder {
   readonly parts: readonly RecordPart[]
-  readonly #schemas: RecordSchemas
+  readonly #schemas: RecordSchemaResolver
   readonly #targets: readonly Target[]
   readonly #kind: InputFormat['kind']
 
-  private constructor(schemas: RecordSchemas, targets: Target[], kind: InputFormat['kind']) {
+  private constructor(schemas: RecordSchemaResolver, targets: Target[], kind: InputFormat['kind']) {
     this.parts = targets.map(({ part }) => part)
     this.#schemas = schemas
     this.#targets = targets
     this.#kind = kind
   }
 
-  static async open(world: CliContext, given: EncodingOptions, kind: InputFormat['kind']): Promise<ProduceEncoding> {
-    const schemas = await RecordSchemas.open(world, given)
+  static async open(
+    world: CliContext,
+    given: EncodingOptions,
+    kind: InputFormat['kind'],
+  ): Promise<ProduceSchemaEncoder> {
+    const schemas = await RecordSchemaResolver.open(world, given)
     const targets: Target[] = []
     for (const [part, prefix, subject, version = 'latest', message] of [
       ['key', '--key-', given.keySchema, given.keySchemaVersion, given.keyMessage],
@@ -65,7 +69,7 @@ export class ProduceEncoding implements InputEncoder {
       }
       targets.push({ part, subject, schema, message })
     }
-    return new ProduceEncoding(schemas, targets, kind)
+    return new ProduceSchemaEncoder(schemas, targets, kind)
   }
 
   async *encode(records: readonly InputRecord[]): AsyncGenerator<readonly InputRecord[]> {

@@ -6,14 +6,14 @@ import { Failure } from '../../base/failure.ts'
 import { formatsOfSize } from '../../base/primitive-formats.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { sampleOfNewest } from '../../client/consumer/newest-sample.ts'
+import { sampleNewestRecords } from '../../client/consumer/newest-sample.ts'
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
-import { type FramedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
+import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { FormatOptions } from '../format-options.ts'
 import { registryOfCluster } from '../schema/cluster-registry.ts'
-import { subjectSegment } from '../schema/registry-client.ts'
+import { urlEncodeSubject } from '../schema/registry-client.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { EncodingOptions } from './encoding.ts'
 
@@ -34,7 +34,7 @@ export async function createEncodingMismatchWarner(
     (await raceTimeout(world.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
   const [subjects, newest] = await Promise.all([
     inTime(subjectsOf(world, given, topic)),
-    inTime(sampleOfNewest(cluster, topic, LOOKUP_MS_MAX)),
+    inTime(sampleNewestRecords(cluster, topic, LOOKUP_MS_MAX)),
   ])
   const pending = new Map<RecordPart, string>()
   for (const part of parts) {
@@ -61,14 +61,14 @@ function noEvidence(error: unknown): never[] {
 
 async function subjectsOf(world: CliContext, given: EncodingOptions, topic: string): Promise<string[]> {
   const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` })
-  return (await registry?.get(`/subjects?subjectPrefix=${subjectSegment(`${topic}-`)}`)) ?? []
+  return (await registry?.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)) ?? []
 }
 
 function adviceFor(
   topic: string,
   part: RecordPart,
   subjects: readonly string[],
-  newest: readonly FramedRecord[],
+  newest: readonly UndecodedRecord[],
 ): string | undefined {
   const [subject, option] = [`${topic}-${part}`, SCHEMA_OPTIONS[part]]
   if (subjects.includes(subject)) return `${topic} has a schema; add ${option} ${subject}`

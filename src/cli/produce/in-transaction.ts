@@ -13,7 +13,7 @@ import type { CliContext } from '../cli-context.ts'
 import type { InputFormat } from './record-input.ts'
 import { InputSender } from './input-sender.ts'
 
-export interface TransactionPlan {
+export interface ProduceTransactionOptions {
   /** If undefined, each run generates a new id, so that two runs never fence each other. */
   readonly transactionalId: string | undefined
   /** If undefined, the transaction timeout is derived from the size of the input. */
@@ -41,7 +41,7 @@ export async function produceInTransaction(
   world: CliContext,
   cluster: Cluster,
   format: InputFormat,
-  plan: TransactionPlan,
+  plan: ProduceTransactionOptions,
 ): Promise<void> {
   await new TransactionRun(world, cluster, format, plan).run()
 }
@@ -50,7 +50,7 @@ class TransactionRun {
   readonly #world: CliContext
   readonly #cluster: Cluster
   readonly #format: InputFormat
-  readonly #plan: TransactionPlan
+  readonly #plan: ProduceTransactionOptions
   readonly #id: string
   readonly #timeoutMs: number
   readonly #producer: TransactionalProducer
@@ -59,7 +59,7 @@ class TransactionRun {
   readonly #cancelled = Promise.withResolvers<never>()
   #stoppedAtMs: number | undefined
 
-  constructor(world: CliContext, cluster: Cluster, format: InputFormat, plan: TransactionPlan) {
+  constructor(world: CliContext, cluster: Cluster, format: InputFormat, plan: ProduceTransactionOptions) {
     this.#world = world
     this.#cluster = cluster
     this.#format = format

@@ -5,7 +5,7 @@ import { type ProducedRecordMetadata, ProduceError } from '../../client/producer
 import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import type { CliContext } from '../cli-context.ts'
-import { type InputFormat, inputRecords } from './record-input.ts'
+import { type InputFormat, readInputRecords } from './record-input.ts'
 import type { InputNoteSink } from './table-records.ts'
 
 interface RecordSink {
@@ -50,7 +50,7 @@ export class InputSender {
       else if (!this.#quiet) world.say(text)
     }
     const parts = (): string[] => [reading.share, tally.summary].filter((part) => part !== '')
-    for await (const records of inputRecords(reading.chunks(), this.#format, {
+    for await (const records of readInputRecords(reading.chunks(), this.#format, {
       isCut: () => reading.stopped,
       remark,
     })) {
@@ -85,7 +85,7 @@ export async function checkInputFile(world: CliContext, format: InputFormat, qui
   const reading = new InputReader(world)
   const progress = new Progress(world, quiet)
   try {
-    for await (const _ of inputRecords(reading.chunks(), format)) {
+    for await (const _ of readInputRecords(reading.chunks(), format)) {
       progress.show(() => `checking ${reading.share}`)
     }
   } catch (error) {

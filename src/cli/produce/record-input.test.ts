@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { type InputFormat, inputRecords } from './record-input.ts'
+import { type InputFormat, readInputRecords } from './record-input.ts'
 
 const PLAIN: InputFormat = {
   topic: 't',
@@ -28,7 +28,7 @@ async function read(input: string | Uint8Array, format: InputFormat, chunkBytes 
   }
   const all: [string | null, string | null][] = []
   const text = (part: Uint8Array | null): string | null => (part === null ? null : Buffer.from(part).toString('latin1'))
-  for await (const records of inputRecords(chunks(), format)) {
+  for await (const records of readInputRecords(chunks(), format)) {
     for (const { key, value } of records) all.push([text(key), text(value)])
   }
   return all
@@ -69,7 +69,7 @@ test('a probable mistake in plain lines is pointed out once', async () => {
     const input = async function* (): AsyncGenerator<Uint8Array> {
       yield Buffer.from(text)
     }
-    const records = inputRecords(input(), format, { remark: (remark) => heard.push(remark) })
+    const records = readInputRecords(input(), format, { remark: (remark) => heard.push(remark) })
     for await (const _ of records);
     assert.deepEqual(heard, remarks)
   }

@@ -44,7 +44,7 @@ interface LineReader {
  * Yields the records of `input` in batches. Throws a `Failure` with the line number for invalid input. `remark` is called to warn
  * about valid but suspicious input, once per kind.
  */
-export async function* inputRecords(
+export async function* readInputRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
   about: { readonly isCut?: () => boolean; readonly remark?: InputNoteSink } = {},

@@ -7,13 +7,13 @@ import type {
   RemovalReport,
 } from '../../admin/scaling/scaling-admin.ts'
 import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
-import { type Cell, textTable } from '../terminal/text-table.ts'
+import { type TextTableCell, textTable } from '../terminal/text-table.ts'
 
 type Move = RemovalReport['moves'][number]
 
 const MOVE_HEAD = ['topic', 'partition', 'from', 'to', 'to copy']
 
-const moveCells = ({ topic, partition, replicas, target, bytes }: Move): Cell[] => [
+const moveCells = ({ topic, partition, replicas, target, bytes }: Move): TextTableCell[] => [
   ...[topic, partition, replicas.join(','), target.join(',')],
   bytes === 0 ? '-' : bytesText(bytes),
 ]
@@ -50,7 +50,8 @@ export function reassignmentsText(moves: readonly MoveProgress[], total: number)
 }
 
 export function balanceText(plan: BalanceReport): string {
-  const change = (before: Cell, after: Cell): string => (before === after ? `${before}` : `${before} -> ${after}`)
+  const change = (before: TextTableCell, after: TextTableCell): string =>
+    before === after ? `${before}` : `${before} -> ${after}`
   const nodes = textTable(
     ['node', 'rack', 'replicas', 'preferred leaders', 'size'],
     plan.nodes.map(({ nodeId, rack, before, after }) => [

@@ -2,7 +2,7 @@
 
 import { isLoopback } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
-import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
+import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import { type KafkaConnectionOptions, commandConfigOf, resolveBootstrapServers } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -21,7 +21,7 @@ export async function registryOfCluster(
 ): Promise<RegistryClient | undefined> {
   const config = await commandConfigOf(world, given)
   const isKnown =
-    (given.http ?? world.environment[HTTP_ENVIRONMENT] ?? config?.http) !== undefined ||
+    (given.http ?? world.environment[CLUSTER_HTTP_ENV_VAR] ?? config?.http) !== undefined ||
     resolveBootstrapServers(world, given, config).every(
       ({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port),
     )

@@ -2,14 +2,14 @@
 // asked to check ACLs, modes, retired ids and limits.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { ImportVerdict } from '../../schema-registry/commands/commands.ts'
+import type { ImportCheckResult } from '../../schema-registry/commands/commands.ts'
 import { contentDigest } from '../../schema-registry/content.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegistryConfig, SubjectVersion } from '../../schema-registry/model.ts'
 import { IMPORT_PLAN_ITEMS_MAX, parseConfigBody } from '../../schema-registry/rest/bodies.ts'
 import { entryBytes, referencedSubject } from '../../schema-registry/state/table.ts'
 import { DEFAULT_CONTEXT, parseScope, splitSubject } from '../../schema-registry/subjects.ts'
-import { ImportTable, type VersionImportStatus } from './import-table.ts'
+import { ImportPreviewRegistry, type VersionImportStatus } from './import-table.ts'
 import { type RegistryClient, RegistryRefusal, type VersionJson } from './registry-client.ts'
 import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 
@@ -47,7 +47,7 @@ export const skippedVersion = (one: Named, why: string): SkippedImportItem => ({
 })
 
 /** Returns a reason to skip this version if it references a skipped one. `skipped` holds `versionKey` values. */
-export function skippedReference(
+export function skippedReferenceReason(
   one: Pick<VersionJson, 'subject' | 'references'>,
   skipped: ReadonlySet<string>,
 ): string | undefined {
@@ -67,7 +67,7 @@ export async function planImport(
   { source, present }: Readonly<Record<'source' | 'present', RegistryContents>>,
   scope: string,
 ): Promise<PlannedImport> {
-  const table = new ImportTable(present.versions, target.timers)
+  const table = new ImportPreviewRegistry(present.versions, target.timers)
   const skipped: SkippedImportItem[] = [...source.unreadable]
   const failed = new Set<string>()
   const unreadableHere = new Set(present.unreadable.map(({ subject }) => subject))
@@ -77,7 +77,7 @@ export async function planImport(
   for (const one of referencesFirst(source.versions)) {
     const problem = unreadableHere.has(one.subject)
       ? 'its subject is an alias here, or you may not read it'
-      : skippedReference(one, failed)
+      : skippedReferenceReason(one, failed)
     const placed: VersionImportStatus = problem === undefined ? await table.place(one) : { kind: 'refused', problem }
     if (placed.kind === 'missing') missing.push(placed.version)
     else if (placed.kind === 'present') {
@@ -99,7 +99,7 @@ export async function planImport(
   const verdict = await askRegistry(target, scope, missing, [...configs.keys()])
   const budget = verdict && new Budget(verdict.limits, present.versions)
   const versions = missing.filter((one, i) => {
-    const problem = skippedReference(one, failed) ?? verdict?.versions[i] ?? budget?.spend(one)
+    const problem = skippedReferenceReason(one, failed) ?? verdict?.versions[i] ?? budget?.spend(one)
     if (problem === undefined) return true
     failed.add(versionKey(one))
     skipped.push(skippedVersion(one, problem))
@@ -153,7 +153,7 @@ async function askRegistry(
   scope: string,
   versions: readonly SubjectVersion[],
   configs: readonly string[],
-): Promise<ImportVerdict | undefined> {
+): Promise<ImportCheckResult | undefined> {
   const planned = versions.map((one) => ({
     subject: one.subject,
     id: one.id,
@@ -161,7 +161,7 @@ async function askRegistry(
     digest: contentDigest(one),
     references: referencedVersions(one).map(({ subject }) => subject),
   }))
-  const verdicts: ImportVerdict[] = []
+  const verdicts: ImportCheckResult[] = []
   const size = IMPORT_PLAN_ITEMS_MAX / 2
   for (let at = 0; at === 0 || at < Math.max(planned.length, configs.length); at += size) {
     const page = { versions: planned.slice(at, at + size), configs: configs.slice(at, at + size) }
@@ -181,13 +181,13 @@ async function askRegistry(
 
 /** Tracks how much of the registry's limits remains for the import. */
 class Budget {
-  readonly #limits: ImportVerdict['limits']
+  readonly #limits: ImportCheckResult['limits']
   readonly #versionCounts = new Map<string, number>()
   readonly #contexts = new Set([''])
   readonly #contextsMax: number
   #freeBytes: number
 
-  constructor(limits: ImportVerdict['limits'], present: readonly VersionJson[]) {
+  constructor(limits: ImportCheckResult['limits'], present: readonly VersionJson[]) {
     this.#limits = limits
     for (const { subject } of present) this.#count(subject)
     this.#contextsMax = this.#contexts.size + limits.freeContexts

@@ -7,12 +7,18 @@ import {
   planImport,
   type PlannedImport,
   type SkippedImportItem,
-  skippedReference,
+  skippedReferenceReason,
   skippedVersion,
   versionKey,
 } from './import-plan.ts'
-import { type RegistryClient, RegistryRefusal, subjectSegment } from './registry-client.ts'
-import { configName, configPath, contextPrefixOf, readContents, type RegistryContents } from './registry-contents.ts'
+import { type RegistryClient, RegistryRefusal, urlEncodeSubject } from './registry-client.ts'
+import {
+  configName,
+  configPath,
+  contextPrefixOf,
+  readRegistryContents,
+  type RegistryContents,
+} from './registry-contents.ts'
 
 export interface ImportOptions {
   /** `:.name:` to import the source's default context into that context; otherwise ''. */
@@ -44,8 +50,8 @@ export async function importRegistry(
 ): Promise<ImportResult> {
   const { target } = registries
   const { contextPrefix, onSkipped } = options
-  const present = await readContents(target)
-  const source = intoContext(await readContents(registries.source), contextPrefix)
+  const present = await readRegistryContents(target)
+  const source = intoContext(await readRegistryContents(registries.source), contextPrefix)
   const plan = await planImport(target, { source, present }, contextPrefix)
   const mode = await ImportMode.read(target, contextPrefix)
   if (plan.skipped.length > 0 && onSkipped === undefined) throw refusal(plan, mode)
@@ -107,8 +113,8 @@ async function sendPlan(
 ): Promise<void> {
   const failed = new Set<string>()
   for (const [i, one] of versions.entries()) {
-    const path = `/subjects/${subjectSegment(one.subject)}/versions`
-    const problem = skippedReference(one, failed) ?? (await refusalOf(target.send('POST', path, one)))?.message
+    const path = `/subjects/${urlEncodeSubject(one.subject)}/versions`
+    const problem = skippedReferenceReason(one, failed) ?? (await refusalOf(target.send('POST', path, one)))?.message
     if (problem !== undefined) {
       failed.add(versionKey(one))
       refused.push(skippedVersion(one, problem))
@@ -171,7 +177,7 @@ class ImportMode {
   static async read(target: RegistryClient, contextPrefix: string): Promise<ImportMode> {
     const global = await target.get<{ mode: string }>('/mode')
     if (contextPrefix === '') return new ImportMode(target, '/mode', global.mode)
-    const path = `/mode/${subjectSegment(contextPrefix)}`
+    const path = `/mode/${urlEncodeSubject(contextPrefix)}`
     const own = await target.find<{ mode: string }>(path)
     return new ImportMode(target, path, own?.mode, global.mode)
   }

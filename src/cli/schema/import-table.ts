@@ -4,7 +4,7 @@ import type { Timers } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { isLiveVersion } from '../../schema-registry/commands/context.ts'
-import { schemaSourceOf, sortedByName, requireSchemaValue } from '../../schema-registry/commands/schemas.ts'
+import { schemaSourceOf, sortedByName, schemaResultOrThrow } from '../../schema-registry/commands/schemas.ts'
 import { isSameContent, isSameJson, isSameSchema, mergeMetadata, mergeRuleSets } from '../../schema-registry/content.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { SubjectVersion } from '../../schema-registry/model.ts'
@@ -15,7 +15,7 @@ import type { SchemaFormat } from '../../schemas/format.ts'
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
 import { asSchemaResult, canonicalSchema, loadSchemaFormat, renderSchema } from '../../schemas/operations.ts'
 import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
-import { exceededSchemaLimit } from '../../schemas/worker.ts'
+import { schemaSizeProblem } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
 
 export type VersionImportStatus =
@@ -29,7 +29,7 @@ export type VersionImportStatus =
  */
 const PARSES_PER_TURN = 10
 
-export class ImportTable {
+export class ImportPreviewRegistry {
   readonly #table = new RegistryTable()
   readonly #formats = new Map<SchemaType, SchemaFormat<unknown>>()
   readonly #timers: Timers
@@ -106,9 +106,9 @@ export class ImportTable {
     const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))
     this.#formats.set(one.schemaType, format)
     const source = schemaSourceOf(this.#table, one.subject, one)
-    const tooLarge = exceededSchemaLimit(source)
+    const tooLarge = schemaSizeProblem(source)
     if (tooLarge !== undefined) throw new RegistryError('schemaTooLarge', tooLarge)
-    return requireSchemaValue(await asSchemaResult(async () => work(format, source)))
+    return schemaResultOrThrow(await asSchemaResult(async () => work(format, source)))
   }
 
   #add(value: SubjectVersion): void {

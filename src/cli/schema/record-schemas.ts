@@ -4,23 +4,23 @@
 import { usageError } from '../../base/failure.ts'
 import { NodeWorkers } from '../../env/node/node-workers.ts'
 import { referencedSubject } from '../../schema-registry/state/table.ts'
-import { type RecordCodecs, recordCodecs } from '../../schemas/records/codecs.ts'
+import { type RecordCodecs, createRecordCodecs } from '../../schemas/records/codecs.ts'
 import { schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
-import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
+import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
 import { registryOfCluster } from './cluster-registry.ts'
-import { type RegistryClient, type SchemaJson, subjectSegment } from './registry-client.ts'
+import { type RegistryClient, type SchemaJson, urlEncodeSubject } from './registry-client.ts'
 
 export interface SubjectSchema extends SchemaSource {
   readonly id: number
   readonly version: number
 }
 
-export class RecordSchemas {
+export class RecordSchemaResolver {
   /** The caller must close the codecs. */
   readonly codecs: RecordCodecs
   readonly #registry: RegistryClient
@@ -30,26 +30,29 @@ export class RecordSchemas {
     this.codecs = codecs
   }
 
-  static async open(world: CliContext, given: KafkaConnectionOptions & AdminConnectionOptions): Promise<RecordSchemas> {
+  static async open(
+    world: CliContext,
+    given: KafkaConnectionOptions & AdminConnectionOptions,
+  ): Promise<RecordSchemaResolver> {
     const registry = await registryOfCluster(world, given)
     if (registry === undefined) {
       throw usageError(
-        `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${HTTP_ENVIRONMENT}`,
+        `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${CLUSTER_HTTP_ENV_VAR}`,
       )
     }
-    const codecs = recordCodecs({
+    const codecs = createRecordCodecs({
       timers: world.env.timers,
       workers: new NodeWorkers(),
       host: { compute: (work) => work() },
     })
-    return new RecordSchemas(registry, codecs)
+    return new RecordSchemaResolver(registry, codecs)
   }
 
   /** Returns the schema, or a message saying why there is none. Throws if the registry is unavailable or denies access. */
   async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaSource | string> {
     const found = await this.#registry.find<SchemaJson>(
       'id' in schemaId
-        ? `/schemas/ids/${schemaId.id}?subject=${subjectSegment(subject)}`
+        ? `/schemas/ids/${schemaId.id}?subject=${urlEncodeSubject(subject)}`
         : `/schemas/guids/${schemaId.guid}`,
     )
     if (found === undefined) return `the registry has no schema with ${schemaIdText(schemaId)}`
@@ -60,7 +63,7 @@ export class RecordSchemas {
   /** Returns a subject in the schema's own context, because the schema's references are relative to that context. */
   async #scopeOf(schemaId: FramedSchemaId, subject: string): Promise<string> {
     if ('id' in schemaId) {
-      const query = `subject=${subjectSegment(subject)}&deleted=true&limit=1`
+      const query = `subject=${urlEncodeSubject(subject)}&deleted=true&limit=1`
       const [user] = await this.#registry.get<string[]>(`/schemas/ids/${schemaId.id}/subjects?${query}`)
       return user ?? subject
     }

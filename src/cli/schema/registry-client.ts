@@ -10,7 +10,7 @@ import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
 import type { AdminConnectionOptions, AdminCliContext } from '../connect/admin-client.ts'
-import { tlsErrorHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
+import { tlsErrorHint, type HttpTarget, resolveHttpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
 import { absolutePath } from '../paths.ts'
 import { readSecret, USER_PASSWORD } from '../options/secret.ts'
 import { narrowJitter, RetryLoop } from '../../env/retry.ts'
@@ -55,7 +55,7 @@ export class RegistryRefusal extends Failure {
 export class NotARegistry extends Failure {}
 
 /** How to reach a registry of another cluster or vendor. */
-export interface ForeignRegistry {
+export interface SourceRegistryOptions {
   readonly from: string
   readonly fromUser?: string
   readonly fromPasswordFile?: string
@@ -88,7 +88,7 @@ const changedNothing = (error: NetError | RegistryRefusal): boolean =>
   error instanceof NetError ? error.code === 'ECONNREFUSED' : UNCHANGED_CODES.includes(error.errorCode)
 
 /** Encodes a subject as one URL path segment. */
-export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
+export const urlEncodeSubject = (subject: string): string => encodeURIComponent(subject)
 
 export class RegistryClient {
   readonly #callHttp: AdminCliContext['callHttp']
@@ -109,12 +109,12 @@ export class RegistryClient {
   /** The registry of the cluster that the command talks to. Sends nothing yet. */
   static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<RegistryClient> {
     const hints = { address: "give a node's HTTP address with --http host:port", login: LOGIN_HINT }
-    const target = await httpTarget(world, access)
+    const target = await resolveHttpTarget(world, access)
     return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
   }
 
   /** A client for another cluster's or vendor's registry. It never sends this cluster's credentials. */
-  static async foreign(world: AdminCliContext, given: ForeignRegistry): Promise<RegistryClient> {
+  static async foreign(world: AdminCliContext, given: SourceRegistryOptions): Promise<RegistryClient> {
     const url = URL.parse(given.from)
     if (url === null || !['http:', 'https:'].includes(url.protocol)) {
       throw usageError('--from: give the URL of the registry, such as http://schemas:8081')
@@ -188,7 +188,7 @@ export class RegistryClient {
   }
 
   version(subject: string, version: number | 'latest', query = ''): Promise<VersionJson> {
-    return this.get(`/subjects/${subjectSegment(subject)}/versions/${version}${query}`)
+    return this.get(`/subjects/${urlEncodeSubject(subject)}/versions/${version}${query}`)
   }
 
   /** Fails over to the next node, and retries during an election. A deletion whose outcome is unknown is not retried. */

@@ -5,7 +5,7 @@ import {
   NotARegistry,
   type RegistryClient,
   RegistryRefusal,
-  subjectSegment,
+  urlEncodeSubject,
   type VersionJson,
 } from './registry-client.ts'
 
@@ -23,11 +23,11 @@ const SUBJECTS_AT_ONCE = 8
 /** Returns `:.eu:` for `:.eu:orders`, and '' for a subject in the default context. */
 export const contextPrefixOf = (subject: string): string => /^:\.[^:]+:/.exec(subject)?.[0] ?? ''
 
-export const configPath = (scope: string): string => (scope === '' ? '/config' : `/config/${subjectSegment(scope)}`)
+export const configPath = (scope: string): string => (scope === '' ? '/config' : `/config/${urlEncodeSubject(scope)}`)
 
 export const configName = (scope: string): string => (scope === '' ? 'the global config' : `the config of ${scope}`)
 
-export async function readContents(registry: RegistryClient): Promise<RegistryContents> {
+export async function readRegistryContents(registry: RegistryClient): Promise<RegistryContents> {
   const subjects = await registry.get<unknown>('/subjects?deleted=true')
   if (!Array.isArray(subjects) || !subjects.every((one) => typeof one === 'string')) {
     throw new Failure('the response to GET /subjects is not a list of subjects; check the URL')
@@ -79,7 +79,7 @@ class ContentsReader {
       const reason = `the versions of ${subject}: its alias for ${alias} hides them`
       return void this.unreadable.push({ subject, reason })
     }
-    const path = `/subjects/${subjectSegment(subject)}/versions`
+    const path = `/subjects/${urlEncodeSubject(subject)}/versions`
     const what = `the versions of ${subject}`
     // Compare the lists with and without deleted versions, because older registries do not mark a version as deleted.
     const all = await this.#read<number[]>(subject, what, `${path}?deleted=true`)

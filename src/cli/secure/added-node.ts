@@ -16,7 +16,7 @@ import {
   CONFIG_FILE,
   FIRST_USER_FILE,
   nodeFiles,
-  raftLines,
+  raftConfigLines,
   SECRET_FILE,
   TOKEN_FILE,
 } from './node-config.ts'
@@ -96,7 +96,7 @@ async function addRaftListener(directory: SecureDirectory, node: ExistingNode, p
   if ((await directory.readNodeFile(node.number, SECRET_FILE)) === undefined) {
     await writePrivateFile(`${path}/${SECRET_FILE}`, `${randomText()}\n`)
   }
-  const lines = raftLines({ host: node.kafka.host, port }, node.directory)
+  const lines = raftConfigLines({ host: node.kafka.host, port }, node.directory)
   // Prepend the lines, because the existing text may end inside a TOML table.
   const config = await required(directory, node.number, CONFIG_FILE)
   await writePrivateFile(`${path}/${CONFIG_FILE}`, `${lines.join('\n')}\n${config}`)

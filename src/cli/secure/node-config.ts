@@ -7,7 +7,7 @@ import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import type { NamedFile } from './client-files.ts'
 import { NODE_FILE } from './secure-directory.ts'
 
-export interface SecuredNode {
+export interface SecureNodeConfig {
   /** If absent, the cluster assigns the id. */
   readonly nodeId?: number
   /** The address at which Kafka clients reach the node. */
@@ -44,7 +44,7 @@ export const SECRET_FILE = 'secret'
 export const TOKEN_FILE = 'http-token'
 
 /** Returns the config and secret files that go next to a node's certificate. */
-export function nodeFiles(node: SecuredNode, shared: SharedSecrets): readonly NamedFile[] {
+export function nodeFiles(node: SecureNodeConfig, shared: SharedSecrets): readonly NamedFile[] {
   return [
     { name: CONFIG_FILE, text: configText(node) },
     { name: FIRST_USER_FILE, text: `${ADMIN_USER}:${shared.adminPassword}\n` },
@@ -63,14 +63,14 @@ const secretLines = (directory: string): string[] => [
 ]
 
 /** The config lines for Raft and the cluster secret, for a node that is not listed in `peers`. */
-export function raftLines(raft: Address, directory: string): string[] {
+export function raftConfigLines(raft: Address, directory: string): string[] {
   const listens = isHostName(raft.host)
     ? [`raft = "${hostPort(bound(raft))}"`, `advertised.raft = "${hostPort(raft)}"`]
     : [`raft = "${hostPort(raft)}"`]
   return [...listens, ...secretLines(directory)]
 }
 
-function configText(node: SecuredNode): string {
+function configText(node: SecureNodeConfig): string {
   const { nodeId, kafka, http, peers = [], joins, directory, dataDir } = node
   const file = (name: string): string => JSON.stringify(`${directory}/${name}`)
   const listener = (address: Address): string => JSON.stringify([`SASL_SSL://${hostPort(address)}`])
@@ -98,7 +98,7 @@ function configText(node: SecuredNode): string {
       ? []
       : [
           `join = ${JSON.stringify(joins.members.map(hostPort))}`,
-          ...raftLines(joins.raft, directory),
+          ...raftConfigLines(joins.raft, directory),
           ...(joins.minInSync === undefined ? [] : [`min.insync.replicas = ${joins.minInSync}`]),
         ]),
     '',

@@ -4,7 +4,7 @@
 import { CertificateAuthority, type Issued, issuedTo } from '../../env/node/certificate-authority.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
-import { shellWord } from '../terminal/shell-words.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 import { type ClientConnectionSettings, clientFiles, type NamedFile } from './client-files.ts'
 
@@ -33,7 +33,7 @@ export class SecureDirectory {
   /** Opens the directory. Throws `Failure` if it has no CA. */
   static async existing(path: string): Promise<SecureDirectory> {
     if ((await readPrivateFile(`${path}/authority.key`)) !== undefined) return this.open(path)
-    throw new Failure(`${path} has no CA; "chronik secure init --dir ${shellWord(path)}" creates one`)
+    throw new Failure(`${path} has no CA; "chronik secure init --dir ${quoteShellWord(path)}" creates one`)
   }
 
   async has(name: string): Promise<boolean> {

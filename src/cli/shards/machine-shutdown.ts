@@ -1,12 +1,12 @@
 // Coordinates the controlled shutdown of a machine's shards. They take one shared position in the cluster's shutdown order, and no
 // shard transfers leadership until all of them can stop safely.
 
-import { machineStopTurn } from '../../peers/stop-order.ts'
-import { StopStage } from '../../server/shard.ts'
+import { machineShutdownPosition } from '../../peers/stop-order.ts'
+import { ShutdownStage } from '../../server/shard.ts'
 import type { ShardProcess } from './shard-process.ts'
 
-const stageOf = (shards: readonly ShardProcess[]): StopStage =>
-  Math.min(StopStage.DONE, ...shards.map(({ status }) => status.stopStage ?? StopStage.NEEDED)) as StopStage
+const stageOf = (shards: readonly ShardProcess[]): ShutdownStage =>
+  Math.min(ShutdownStage.DONE, ...shards.map(({ status }) => status.stopStage ?? ShutdownStage.NEEDED)) as ShutdownStage
 
 export class MachineShutdown {
   readonly #done = Promise.withResolvers<void>()
@@ -23,15 +23,15 @@ export class MachineShutdown {
 
   /** Advances the shutdown. Call it after every status change, with the shards that are up. */
   advance(shards: readonly ShardProcess[]): void {
-    const waiting = shards.filter(({ status }) => status.stopStage !== StopStage.DONE)
+    const waiting = shards.filter(({ status }) => status.stopStage !== ShutdownStage.DONE)
     if (waiting.length === 0) return this.#done.resolve()
     const turns = waiting.flatMap(({ status }) => status.stopTurn ?? [])
-    if (turns.length === waiting.length) this.#turn ??= machineStopTurn(turns, this.#machine)
+    if (turns.length === waiting.length) this.#turn ??= machineShutdownPosition(turns, this.#machine)
     for (const shard of waiting) {
       const stageOfOthers = stageOf(waiting.filter((other) => other !== shard))
       shard.send({ kind: 'leave', turn: this.#turn, stageOfOthers })
     }
-    const needed = waiting.find(({ status }) => status.stopStage === StopStage.NEEDED)
+    const needed = waiting.find(({ status }) => status.stopStage === ShutdownStage.NEEDED)
     if (needed?.status.stopWaitsFor !== undefined) this.#onWaiting?.(needed.status.stopWaitsFor)
   }
 }

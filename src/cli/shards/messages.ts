@@ -1,9 +1,9 @@
 // The messages between a supervisor and its shards. Both sides send their full state, so no message depends on an earlier one.
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
-import type { ShardHealth, ShardPage } from '../../admin/metrics/shard-metrics.ts'
+import type { ShardHealth, ShardMetricsPage } from '../../admin/metrics/shard-metrics.ts'
 import type { ExitCode } from '../../base/failure.ts'
-import type { StopStage } from '../../server/shard.ts'
+import type { ShutdownStage } from '../../server/shard.ts'
 import type { BannerInfo } from '../start/banner.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
@@ -38,27 +38,27 @@ export interface ShardStatus {
   /** True if the shard's data directory belongs to another cluster. No shard on this machine may then serve (law R6). */
   readonly isWrongCluster?: boolean
   readonly stopTurn?: number
-  readonly stopStage?: StopStage
+  readonly stopStage?: ShutdownStage
   readonly stopWaitsFor?: string
   /** Why the node could not start; the process then exits. */
   readonly failure?: { readonly message: string; readonly exitCode: ExitCode }
 }
 
-export type ToShard =
+export type MessageToShard =
   | { readonly kind: 'start'; readonly spec: ShardSpec }
   /** Sent only to shard 0, which serves HTTP. */
   | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: ShardReadiness }
   /** Starts a controlled shutdown. `turn` is the machine's position in the shutdown order, undefined until every shard has proposed one. */
-  | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
+  | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: ShutdownStage }
   | { readonly kind: 'stop' }
   | { readonly kind: 'renderMetrics' }
-  | { readonly kind: 'metricsOfOthers'; readonly pages: readonly ShardPage[] }
+  | { readonly kind: 'metricsOfOthers'; readonly pages: readonly ShardMetricsPage[] }
 
-export type FromShard =
+export type MessageFromShard =
   /** Sent on every change, and every second as a heartbeat. */
   | { readonly kind: 'status'; readonly status: ShardStatus }
   | { readonly kind: 'collectMetrics' }
-  | { readonly kind: 'metrics'; readonly page: ShardPage }
+  | { readonly kind: 'metrics'; readonly page: ShardMetricsPage }
 
 export function notReady(reason: string): ShardReadiness {
   const readiness = { ready: false, reason } as const

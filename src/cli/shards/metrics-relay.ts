@@ -1,16 +1,16 @@
 // Collects the metrics of the other shards for shard 0, one round at a time.
 
-import type { ShardPage } from '../../admin/metrics/shard-metrics.ts'
+import type { ShardMetricsPage } from '../../admin/metrics/shard-metrics.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { ShardProcess } from './shard-process.ts'
 
 /** How long to wait for the shards' metrics. It is well below Prometheus's default scrape timeout. */
-export const COLLECT_MS_MAX = 3_000
+export const METRICS_COLLECT_TIMEOUT_MS = 3_000
 
 export class MetricsRelay {
   readonly #timers: Timers
   readonly #shards: readonly ShardProcess[]
-  readonly #pages = new Map<number, ShardPage | undefined>()
+  readonly #pages = new Map<number, ShardMetricsPage | undefined>()
   #deadline: Timer | undefined
 
   constructor(timers: Timers, shards: readonly ShardProcess[]) {
@@ -20,7 +20,7 @@ export class MetricsRelay {
 
   collect(): void {
     if (this.#deadline !== undefined) return
-    this.#deadline = this.#timers.after(COLLECT_MS_MAX, () => this.finish())
+    this.#deadline = this.#timers.after(METRICS_COLLECT_TIMEOUT_MS, () => this.finish())
     for (const shard of this.#shards.slice(1)) {
       if (shard.status.nodeId === undefined) continue
       this.#pages.set(shard.index, undefined)
@@ -29,7 +29,7 @@ export class MetricsRelay {
     if (this.#pages.size === 0) this.finish()
   }
 
-  onPage(index: number, page: ShardPage): void {
+  onPage(index: number, page: ShardMetricsPage): void {
     if (!this.#pages.has(index)) return
     this.#pages.set(index, page)
     if (![...this.#pages.values()].includes(undefined)) this.finish()

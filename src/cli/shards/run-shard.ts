@@ -3,13 +3,13 @@
 import { usageError } from '../../base/failure.ts'
 import { linkToParent } from '../../env/node/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import { tuneOnceStarted } from '../start/real-start-context.ts'
+import { scheduleRuntimeTuning } from '../start/real-start-context.ts'
 import type { Signals } from '../start/stopping.ts'
-import type { FromShard, ToShard } from './messages.ts'
+import type { MessageFromShard, MessageToShard } from './messages.ts'
 import { ShardNode } from './shard-node.ts'
 
 export function runShard(signals: Signals): void {
-  const link = linkToParent<FromShard, ToShard>()
+  const link = linkToParent<MessageFromShard, MessageToShard>()
   if (link === undefined) throw usageError('--as-shard is internal; use --shards')
   let shard: ShardNode | undefined
   signals.on(() => shard?.onSignal())
@@ -17,6 +17,6 @@ export function runShard(signals: Signals): void {
     if (message.kind !== 'start') return shard?.receive(message)
     const env = nodeEnv({ log: message.spec.options.log })
     shard = new ShardNode(message.spec, env, link)
-    void shard.start().then(() => tuneOnceStarted(env))
+    void shard.start().then(() => scheduleRuntimeTuning(env))
   })
 }

@@ -2,7 +2,7 @@
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { ReadinessCriteria } from '../../admin/health.ts'
-import { type ShardHealth, type ShardPage, shardPage } from '../../admin/metrics/shard-metrics.ts'
+import { type ShardHealth, type ShardMetricsPage, renderShardMetrics } from '../../admin/metrics/shard-metrics.ts'
 import { stackOfError } from '../../base/error-text.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
@@ -12,20 +12,20 @@ import type { ParentLink } from '../../env/node/linked-process.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { NodeRemovedError } from '../../server/members/node-identity.ts'
 import { WrongClusterError } from '../../server/members/wrong-cluster.ts'
-import { type ShardContext, StopStage } from '../../server/shard.ts'
+import { type ShardContext, ShutdownStage } from '../../server/shard.ts'
 import { bannerListeners } from '../start/banner.ts'
 import { chronikOptions } from '../options/start.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import { STOP_MS_MAX } from '../start/stopping.ts'
 import {
-  type FromShard,
+  type MessageFromShard,
   notReady,
   type ServingShardInfo,
   type ShardSpec,
   type ShardStatus,
-  type ToShard,
+  type MessageToShard,
 } from './messages.ts'
-import { COLLECT_MS_MAX } from './metrics-relay.ts'
+import { METRICS_COLLECT_TIMEOUT_MS } from './metrics-relay.ts'
 
 const POLL_MS = 250
 const HEARTBEAT_MS = 1_000
@@ -35,7 +35,7 @@ const HEARTBEAT_MS = 1_000
  */
 const SIGNAL_GRACE_MS = 2_000
 
-type Link = Pick<ParentLink<FromShard, ToShard>, 'send' | 'exit'>
+type Link = Pick<ParentLink<MessageFromShard, MessageToShard>, 'send' | 'exit'>
 
 export class ShardNode implements ShardContext {
   readonly index: number
@@ -51,8 +51,8 @@ export class ShardNode implements ShardContext {
   #readiness: (when?: ReadinessCriteria) => Readiness = () => this.#status.readiness.serving
   #health: readonly ShardHealth[] = []
   #others = notReady('the other shards are starting')
-  #pages: PromiseWithResolvers<readonly ShardPage[]> | undefined
-  #stageOfOthers: StopStage = StopStage.NEEDED
+  #pages: PromiseWithResolvers<readonly ShardMetricsPage[]> | undefined
+  #stageOfOthers: ShutdownStage = ShutdownStage.NEEDED
   #isLeaving = false
 
   constructor(spec: ShardSpec, env: Env, link: Link) {
@@ -89,7 +89,7 @@ export class ShardNode implements ShardContext {
     return this.#node
   }
 
-  receive(message: Exclude<ToShard, { kind: 'start' }>): void {
+  receive(message: Exclude<MessageToShard, { kind: 'start' }>): void {
     switch (message.kind) {
       case 'machine':
         this.#health = message.health
@@ -128,10 +128,10 @@ export class ShardNode implements ShardContext {
     return when?.inSync === true ? this.#others.inSync : this.#others.serving
   }
 
-  async pagesOfOthers(): Promise<readonly ShardPage[]> {
+  async pagesOfOthers(): Promise<readonly ShardMetricsPage[]> {
     if (this.#pages !== undefined) return this.#pages.promise
     this.#pages = Promise.withResolvers()
-    const deadline = this.#env.timers.after(2 * COLLECT_MS_MAX, () => this.#pages?.resolve([]))
+    const deadline = this.#env.timers.after(2 * METRICS_COLLECT_TIMEOUT_MS, () => this.#pages?.resolve([]))
     this.#link.send({ kind: 'collectMetrics' })
     const pages = await this.#pages.promise
     deadline.cancel()
@@ -144,7 +144,7 @@ export class ShardNode implements ShardContext {
     return this.#turn.promise
   }
 
-  agreeOnStage(stopStage: StopStage): StopStage {
+  agreeOnStage(stopStage: ShutdownStage): ShutdownStage {
     this.#report({ stopStage })
     return stopStage < this.#stageOfOthers ? stopStage : this.#stageOfOthers
   }
@@ -153,7 +153,7 @@ export class ShardNode implements ShardContext {
     if (this.#isLeaving) return
     this.#isLeaving = true
     await this.#node?.leave((stopWaitsFor) => this.#report({ stopWaitsFor }))
-    this.#report({ stopStage: StopStage.DONE })
+    this.#report({ stopStage: ShutdownStage.DONE })
   }
 
   async #stop(): Promise<void> {
@@ -166,7 +166,7 @@ export class ShardNode implements ShardContext {
 
   async #renderMetrics(): Promise<void> {
     try {
-      this.#link.send({ kind: 'metrics', page: await shardPage(this.#metrics, this.index, this.#env.timers) })
+      this.#link.send({ kind: 'metrics', page: await renderShardMetrics(this.#metrics, this.index, this.#env.timers) })
     } catch (error) {
       this.#env.log.error('a metric could not be read; please report this', { cause: stackOfError(error) })
     }

@@ -5,22 +5,22 @@ import type { ChildExit } from '../../env/node/child-process.ts'
 import type { LinkedEvents, LinkedProcess } from '../../env/node/linked-process.ts'
 import { backoffMs } from '../../env/retry.ts'
 import {
-  type FromShard,
+  type MessageFromShard,
   notReady,
   type ShardReadiness,
   type ShardSpec,
   type ShardStatus,
-  type ToShard,
+  type MessageToShard,
 } from './messages.ts'
 
 export interface ShardSupervisorContext {
   readonly env: Pick<Env, 'timers' | 'log' | 'host'>
-  readonly spawn: (index: number, events: LinkedEvents<FromShard>) => LinkedProcess<ToShard>
+  readonly spawn: (index: number, events: LinkedEvents<MessageFromShard>) => LinkedProcess<MessageToShard>
 }
 
 export interface ShardEvents {
   onChange(): void
-  onMetrics(message: Exclude<FromShard, { kind: 'status' }>): void
+  onMetrics(message: Exclude<MessageFromShard, { kind: 'status' }>): void
 }
 
 const BACKOFF = { firstMs: 100, maxMs: 10_000 }
@@ -38,7 +38,7 @@ export class ShardProcess {
   readonly #world: ShardSupervisorContext
   readonly #events: ShardEvents
   readonly #log: Logger
-  #process: LinkedProcess<ToShard> | undefined
+  #process: LinkedProcess<MessageToShard> | undefined
   #spec: ShardSpec | undefined
   #status: ShardStatus = { readiness: notReady('it is waiting for shard 0') }
   #nodeId: number | undefined
@@ -116,7 +116,7 @@ export class ShardProcess {
     this.send({ kind: 'start', spec })
   }
 
-  send(message: ToShard): void {
+  send(message: MessageToShard): void {
     this.#process?.send(message)
   }
 

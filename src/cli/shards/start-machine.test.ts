@@ -9,7 +9,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { explainStartFailure } from '../start/start-failures.ts'
 import { shardDirectory } from './directories.ts'
 import { autoShardCount, shardOptions } from './layout.ts'
-import { planMachine } from './start-machine.ts'
+import { planShardStartup } from './start-machine.ts'
 import { optionsOf } from './testing/options.ts'
 
 const GIB = 2 ** 30
@@ -41,7 +41,7 @@ function plan(
       await writeMemberFile(env.disk, path, { nodeId: asNodeId(index + 1), peers: [], list })
     }
     const world = { say: () => {}, container: undefined }
-    return planMachine(optionsOf(...sets), env, world, () => ({ cores: 2, memoryBytes: 8 * GIB }))
+    return planShardStartup(optionsOf(...sets), env, world, () => ({ cores: 2, memoryBytes: 8 * GIB }))
   }
   return simulation.settle(work())
 }

@@ -8,17 +8,17 @@ import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import type { NodeOptions } from '../options/start.ts'
 import { checkShardCountCoversData, readStoredShards, shardsNeeded } from './directories.ts'
 import { autoShardCount, machineOptions } from './layout.ts'
-import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
+import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 
 const SECRET_BYTES = 32
 
 /** Returns undefined for a single shard, which needs no supervisor. Throws Failure, DiskError or StoreError. */
-export async function planMachine(
+export async function planShardStartup(
   given: NodeOptions,
   { disk, random }: Pick<Env, 'disk' | 'random'>,
   { say, container }: Pick<StartCliContext, 'say' | 'container'>,
   resources: () => Resources = availableResources,
-): Promise<MachinePlan | undefined> {
+): Promise<ShardStartupPlan | undefined> {
   const { shards = 1, dataDir, cluster } = given
   const isAuto = shards === 'auto'
   const stored = await readStoredShards(disk, dataDir)
@@ -35,7 +35,7 @@ export async function planMachine(
 }
 
 /** Resolves when all shards serve. Fails with Failure. */
-export async function startMachine(plan: MachinePlan, env: Env, signs?: SystemdNotifier): Promise<RunningNode> {
+export async function startMachine(plan: ShardStartupPlan, env: Env, signs?: SystemdNotifier): Promise<RunningNode> {
   const supervisor = new ShardSupervisor(
     { env, spawn: (index, events) => startLinked(['start', '--as-shard', String(index)], events) },
     plan,

@@ -4,26 +4,26 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LinkedEvents } from '../../env/node/linked-process.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { StopStage } from '../../server/shard.ts'
-import type { FromShard, ServingShardInfo, ShardStatus, ToShard } from './messages.ts'
-import { type MachinePlan, ShardSupervisor } from './supervisor.ts'
+import { ShutdownStage } from '../../server/shard.ts'
+import type { MessageFromShard, ServingShardInfo, ShardStatus, MessageToShard } from './messages.ts'
+import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 import { optionsOf } from './testing/options.ts'
 
 const READY = { serving: { ready: true }, inSync: { ready: true } } as const
 
-function machine(plan: Partial<MachinePlan> = {}) {
+function machine(plan: Partial<ShardStartupPlan> = {}) {
   const simulation = new Simulation(1)
-  const running = new Map<number, { events: LinkedEvents<FromShard>; got: ToShard[] }>()
+  const running = new Map<number, { events: LinkedEvents<MessageFromShard>; got: MessageToShard[] }>()
   const exit = (index: number, code: number | null = null): void => {
     const { events } = running.get(index)!
     running.delete(index)
     events.onExit({ code, signal: code === null ? 'SIGKILL' : null })
   }
-  const spawn = (index: number, events: LinkedEvents<FromShard>) => {
+  const spawn = (index: number, events: LinkedEvents<MessageFromShard>) => {
     assert.ok(!running.has(index), 'a shard runs twice')
-    const got: ToShard[] = []
+    const got: MessageToShard[] = []
     running.set(index, { events, got })
-    const send = (message: ToShard): void => {
+    const send = (message: MessageToShard): void => {
       if (message.kind === 'stop') simulation.after(1, () => exit(index, 0))
       got.push(message)
     }
@@ -34,7 +34,7 @@ function machine(plan: Partial<MachinePlan> = {}) {
     { env: simulation.host('supervisor').boot(), spawn },
     { options, count: 3, isAuto: false, nodeIds: new Map(), container: undefined, ...plan },
   )
-  const tell = (index: number, message: FromShard) => running.get(index)!.events.onMessage(message)
+  const tell = (index: number, message: MessageFromShard) => running.get(index)!.events.onMessage(message)
   const report = (index: number, status: Partial<ShardStatus> = {}, cluster: Partial<ServingShardInfo> = {}) => {
     const nodeId = index + 1
     const serving = { nodeId, listeners: [], http: undefined, level: 13, members: 1, ...cluster }
@@ -49,8 +49,8 @@ function machine(plan: Partial<MachinePlan> = {}) {
     serveAll: () => [0, 1, 2].forEach((index) => report(index)),
     running: () => [...running.keys()].toSorted((a, b) => a - b),
     pass: (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms }),
-    last: <Kind extends ToShard['kind']>(index: number, kind: Kind) =>
-      running.get(index)!.got.findLast((one): one is ToShard & { kind: Kind } => one.kind === kind),
+    last: <Kind extends MessageToShard['kind']>(index: number, kind: Kind) =>
+      running.get(index)!.got.findLast((one): one is MessageToShard & { kind: Kind } => one.kind === kind),
   }
 }
 
@@ -153,7 +153,7 @@ test('a shutdown has one turn, waits for every shard that is up, and restarts no
   report(2, { stopTurn: 2 })
   assert.ok(last(0, 'leave')!.turn! > 5)
   assert.deepEqual(last(1, 'leave'), last(0, 'leave'))
-  for (const index of [0, 1]) report(index, { stopStage: StopStage.DONE })
+  for (const index of [0, 1]) report(index, { stopStage: ShutdownStage.DONE })
   await pass(100)
   assert.deepEqual(running(), [0, 1, 2])
   exit(2)

@@ -3,7 +3,7 @@
 
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { VERSION } from '../../base/version.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { Timer } from '../../env/env.ts'
@@ -15,7 +15,7 @@ import type { ShardReadiness, ServingShardInfo } from './messages.ts'
 import { MetricsRelay } from './metrics-relay.ts'
 import { ShardProcess, type ShardSupervisorContext } from './shard-process.ts'
 
-export interface MachinePlan {
+export interface ShardStartupPlan {
   readonly options: MachineOptions
   readonly count: number
   /** True for `--shards auto`: shards beyond the cluster's node limit are left out instead of failing the start. */
@@ -26,7 +26,7 @@ export interface MachinePlan {
 }
 
 /** The feature level that shards need. Below it, the controller treats shard 0 as a separate machine and could colocate two replicas. */
-const SHARDS_LEVEL = Level.BATCHED_FRAMES
+const SHARDS_LEVEL = FeatureLevel.BATCHED_FRAMES
 const TICK_MS = 1_000
 /** After a shard fails to start, the supervisor waits this many ticks for the others, so that it reports all failures together. */
 const FAILURE_TICKS = 3
@@ -37,7 +37,7 @@ export class ShardSupervisor {
   readonly started = this.#started.promise
   readonly #exited = Promise.withResolvers<void>()
   readonly #world: ShardSupervisorContext
-  readonly #plan: MachinePlan
+  readonly #plan: ShardStartupPlan
   readonly #shards: readonly ShardProcess[]
   readonly #first: ShardProcess
   readonly #metrics: MetricsRelay
@@ -48,7 +48,7 @@ export class ShardSupervisor {
   #shutdown: MachineShutdown | undefined
   #timer: Timer | undefined
 
-  constructor(world: ShardSupervisorContext, plan: MachinePlan) {
+  constructor(world: ShardSupervisorContext, plan: ShardStartupPlan) {
     this.#world = world
     this.#plan = plan
     this.#shards = Array.from({ length: plan.count }, (_, index) => {

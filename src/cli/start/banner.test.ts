@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { banner, type BannerInfo } from './banner.ts'
+import { formatStartupBanner, type BannerInfo } from './banner.ts'
 
 const facts: BannerInfo = {
   nodeId: 1,
@@ -15,8 +15,8 @@ const facts: BannerInfo = {
 }
 
 test("the banner has the schema registry's URLs, unless HTTP is off", () => {
-  assert.match(banner(facts), /Registry http:\/\/a:6092\/schema-registry /)
-  const own = banner({ ...facts, httpsOnly: true, registryAddress: { host: 'a', port: 8081 } })
+  assert.match(formatStartupBanner(facts), /Registry http:\/\/a:6092\/schema-registry /)
+  const own = formatStartupBanner({ ...facts, httpsOnly: true, registryAddress: { host: 'a', port: 8081 } })
   assert.match(own, /Registry https:\/\/a:6092\/schema-registry or https:\/\/a:8081 /)
-  assert.doesNotMatch(banner({ ...facts, http: undefined }), /Registry/)
+  assert.doesNotMatch(formatStartupBanner({ ...facts, http: undefined }), /Registry/)
 })

@@ -38,7 +38,7 @@ export const bannerListeners = (listeners: readonly NodeListener[]): BannerInfo[
     securityProtocol,
   }))
 
-export function banner(facts: BannerInfo): string {
+export function formatStartupBanner(facts: BannerInfo): string {
   const single = facts.listeners.length === 1
   const rows = [
     ...facts.listeners.map(({ name, advertised, securityProtocol = 'PLAINTEXT' }) => {

@@ -7,7 +7,7 @@ export interface Container {
 }
 
 /** Detects a container by process id 1, which outside a container belongs to the init system. */
-export function containerOf(processId: number, userId: number | undefined): Container | undefined {
+export function detectContainer(processId: number, userId: number | undefined): Container | undefined {
   return processId === 1 && userId !== undefined ? { userId } : undefined
 }
 

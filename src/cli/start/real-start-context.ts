@@ -8,13 +8,13 @@ import { readSecretFile } from '../../env/node/secret-file.ts'
 import { onInputEnd, onSignal } from '../../env/node/signals.ts'
 import { terminalAsk } from '../terminal/ask.ts'
 import { bannerListeners } from './banner.ts'
-import { containerOf } from './container.ts'
+import { detectContainer } from './container.ts'
 import { chronikOptions } from '../options/start.ts'
 
 /** How long after startup to flush the compile cache and tune the garbage collector. Doing so earlier would slow startup. */
 const TUNING_DELAY_MS = 3_000
 
-export function tuneOnceStarted({ timers, log }: Env): Timer {
+export function scheduleRuntimeTuning({ timers, log }: Env): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
   return timers.after(TUNING_DELAY_MS, () => {
@@ -29,7 +29,7 @@ export function realStartCliContext(): StartCliContext {
   return {
     environment: process.env,
     workingDirectory: process.cwd(),
-    container: containerOf(process.pid, process.getuid?.()),
+    container: detectContainer(process.pid, process.getuid?.()),
     makeEnv: async (log) => {
       const { nodeEnv } = await import('../../env/node/node-env.ts')
       return nodeEnv({ log })
@@ -46,7 +46,7 @@ export function realStartCliContext(): StartCliContext {
         ...(signs === undefined ? {} : { onReadiness: signs.follow }),
         env,
       })
-      const started = tuneOnceStarted(env)
+      const started = scheduleRuntimeTuning(env)
       return {
         nodeId: node.nodeId,
         removed: node.removed,

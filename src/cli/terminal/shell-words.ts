@@ -2,7 +2,7 @@
 
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 
-export function shellWord(word: string): string {
+export function quoteShellWord(word: string): string {
   // Safe words need no quotes. A leading `=` is not safe, because zsh expands it.
   if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word
   if (escapeControlCharacters(word) === word) return `'${word.replaceAll("'", `'\\''`)}'`
@@ -14,4 +14,4 @@ export function shellWord(word: string): string {
   return `$'${escaped}'`
 }
 
-export const shellLine = (words: readonly string[]): string => words.map(shellWord).join(' ')
+export const quoteShellCommand = (words: readonly string[]): string => words.map(quoteShellWord).join(' ')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { suggestedCommand, suggestedBackupList, suggestedDev } from './suggestion.ts'
+import { suggestedCommand, suggestedBackupList, suggestedDevCommand } from './suggestion.ts'
 
 test('a suggestion has the options that select the cluster for its command', () => {
   const world = { environment: { CHRONIK_CLUSTER_HTTP: 'h:1', CHRONIK_HTTP_TOKEN_FILE: 'token' } }
@@ -10,7 +10,7 @@ test('a suggestion has the options that select the cluster for its command', () 
     `"chronik group describe 'a$b' --bootstrap k:1 --profile 'my prod'"`,
   )
   assert.equal(suggestedCommand(world, {}, 'cluster status'), '"chronik cluster status --http h:1 --token-file token"')
-  assert.equal(suggestedDev('chronik', 'kill 1', 'a b'), `"chronik dev kill 1 --data-dir 'a b'"`)
+  assert.equal(suggestedDevCommand('chronik', 'kill 1', 'a b'), `"chronik dev kill 1 --data-dir 'a b'"`)
 })
 
 test('a suggestion repeats the store of a backup, but not its secret', () => {

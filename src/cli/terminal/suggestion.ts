@@ -3,14 +3,14 @@
 
 import type { Command, Option } from 'commander'
 import {
-  BOOTSTRAP_ENVIRONMENT,
-  COMMAND_CONFIG_ENVIRONMENT,
-  HTTP_ENVIRONMENT,
-  TOKEN_ENVIRONMENT,
+  BOOTSTRAP_ENV_VAR,
+  COMMAND_CONFIG_ENV_VAR,
+  CLUSTER_HTTP_ENV_VAR,
+  TOKEN_FILE_ENV_VAR,
 } from '../connect/access-variables.ts'
 import { REDACTED } from '../../base/redaction.ts'
 import type { CliContext } from '../cli-context.ts'
-import { shellLine } from './shell-words.ts'
+import { quoteShellCommand } from './shell-words.ts'
 
 type World = Pick<CliContext, 'environment'>
 
@@ -24,10 +24,10 @@ export interface ClusterSelection {
 }
 
 const SELECTORS = [
-  { key: 'bootstrap', flag: '--bootstrap', variable: BOOTSTRAP_ENVIRONMENT, api: 'kafka' },
-  { key: 'http', flag: '--http', variable: HTTP_ENVIRONMENT, api: 'http' },
-  { key: 'tokenFile', flag: '--token-file', variable: TOKEN_ENVIRONMENT, api: 'http' },
-  { key: 'commandConfig', flag: '--command-config', variable: COMMAND_CONFIG_ENVIRONMENT },
+  { key: 'bootstrap', flag: '--bootstrap', variable: BOOTSTRAP_ENV_VAR, api: 'kafka' },
+  { key: 'http', flag: '--http', variable: CLUSTER_HTTP_ENV_VAR, api: 'http' },
+  { key: 'tokenFile', flag: '--token-file', variable: TOKEN_FILE_ENV_VAR, api: 'http' },
+  { key: 'commandConfig', flag: '--command-config', variable: COMMAND_CONFIG_ENV_VAR },
   { key: 'profile', flag: '--profile' },
 ] as const
 
@@ -61,7 +61,7 @@ export function suggestedBackupList(given: {
   readonly set?: readonly string[]
 }): string {
   const { store, config, set = [] } = given
-  return `"${shellLine([
+  return `"${quoteShellCommand([
     ...'chronik backup list'.split(' '),
     ...(store === undefined ? [] : ['--store', store]),
     ...(config === undefined ? [] : ['--config', config]),
@@ -76,9 +76,9 @@ function withoutSecret(pair: string): string {
 }
 
 /** A `chronik dev` command for the cluster in `dataDir`, in double quotes. `program` is how chronik is started. */
-export function suggestedDev(program: string, words: string, dataDir: string | undefined): string {
+export function suggestedDevCommand(program: string, words: string, dataDir: string | undefined): string {
   const where = dataDir === undefined ? [] : ['--data-dir', dataDir]
-  return `"${program} ${shellLine(['dev', ...words.split(' '), ...where])}"`
+  return `"${program} ${quoteShellCommand(['dev', ...words.split(' '), ...where])}"`
 }
 
 /** Formats the running command with all its arguments and options, followed by `more`. */
@@ -126,5 +126,7 @@ function typed(command: Command, option: Option): string[] {
 
 function lineOf(names: readonly string[], operands: readonly string[], options: readonly string[]): string {
   const looksLikeOption = operands.some((one) => one.startsWith('-'))
-  return shellLine(looksLikeOption ? [...names, ...options, '--', ...operands] : [...names, ...operands, ...options])
+  return quoteShellCommand(
+    looksLikeOption ? [...names, ...options, '--', ...operands] : [...names, ...operands, ...options],
+  )
 }

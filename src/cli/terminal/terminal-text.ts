@@ -8,7 +8,7 @@ import type { CliContext } from '../cli-context.ts'
 export const sanitizeForTerminal = (text: string): string => text.replaceAll(/[^\n\t]+/g, escapeControlCharacters)
 
 /** Wraps the context so that all printed text is sanitized. Output written as bytes, such as the records of `consume`, is unchanged. */
-export function withTerminalText<World extends CliContext>(world: World): World {
+export function withSanitizedOutput<World extends CliContext>(world: World): World {
   const { output, say, progress, ask, askSecret } = world
   return {
     ...world,

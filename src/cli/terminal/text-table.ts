@@ -2,16 +2,16 @@
 
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 
-export type Cell = string | number
+export type TextTableCell = string | number
 
-export function textTable(head: readonly string[], given: readonly (readonly Cell[])[]): string {
+export function textTable(head: readonly string[], given: readonly (readonly TextTableCell[])[]): string {
   // Escape control characters, because clients choose group names, user names and client ids.
   const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? escapeControlCharacters(cell) : cell)))
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),
   )
   const numeric = head.map((_, column) => rows.every((row) => typeof row[column] === 'number'))
-  const line = (cells: readonly Cell[]): string =>
+  const line = (cells: readonly TextTableCell[]): string =>
     cells
       .map((cell, column) => {
         const width = widths[column] ?? 0

@@ -25,7 +25,7 @@ import { commands } from '../commands.ts'
 import type { BackupCliContext } from '../backup/backup-options.ts'
 import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
-import { withTerminalText } from '../terminal/terminal-text.ts'
+import { withSanitizedOutput } from '../terminal/terminal-text.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { withStandardError } from './run-one.ts'
 
@@ -59,7 +59,7 @@ export interface CommandRunSetup {
 export type RunCommand = (args: string | readonly string[], setting?: CommandRunSetup) => Promise<CommandRunResult>
 
 /** Returns a function that runs CLI command lines against the node at `bootstrap`. */
-export function commandsFor(bootstrap: string): RunCommand {
+export function createCommandRunner(bootstrap: string): RunCommand {
   return (args, setting = {}) => run(bootstrap, args, setting)
 }
 
@@ -115,7 +115,7 @@ async function run(
   const table = Object.entries(modules).map(([name, command]) => ({
     name,
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',
-    load: () => Promise.resolve({ command: () => command(() => withTerminalText(world)) }),
+    load: () => Promise.resolve({ command: () => command(() => withSanitizedOutput(world)) }),
   }))
   const errors: string[] = []
   const words = typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args

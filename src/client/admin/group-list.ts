@@ -32,7 +32,7 @@ const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Lists the groups that one node coordinates. Throws KafkaError if the node has just taken over or has lost its majority. */
 export async function groupsOfNode(connection: BrokerConnection, nodeId: number): Promise<GroupsOfNode> {
-  const { value, ...coverage } = await withLedPartitions(connection, nodeId, OFFSETS_TOPIC, async () => {
+  const { value, ...coverage } = await withLeadershipCheck(connection, nodeId, OFFSETS_TOPIC, async () => {
     const { errorCode, groups } = await connection.request(listGroups, () => ({}))
     throwIfError(errorCode, `groups of node ${nodeId}`)
     return groups
@@ -52,7 +52,7 @@ export async function groupsOfNode(connection: BrokerConnection, nodeId: number)
  * Runs `ask`, and returns its result together with the partitions of `topic` that the node led, in the same epoch, both before and
  * after.
  */
-export async function withLedPartitions<T>(
+export async function withLeadershipCheck<T>(
   connection: BrokerConnection,
   nodeId: number,
   topic: string,

@@ -10,11 +10,11 @@ import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
 import { groupsOfNode, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from '../consumer/group-offsets.ts'
 import { findOffsets, clientPartitionKey, lagBehind, type TopicPartition } from '../partition-offsets.ts'
-import { retrySafeChange } from './repeated-change.ts'
-import { retrying } from '../retrying.ts'
+import { makeRetrySafe } from './repeated-change.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 import type { SharePartitionProgress } from '../share/admin-share-offsets.ts'
 
-export interface GroupProgress extends TopicPartition {
+export interface GroupPartitionLag extends TopicPartition {
   /** The committed offset. Null if there is none, in which case a member starts according to its `auto.offset.reset`. */
   readonly committed: number | null
   /** The partition's high watermark. Null if the partition no longer exists. */
@@ -38,7 +38,7 @@ export interface UncommittedPartition extends TopicPartition {
 /** Lists the groups of all nodes, sorted by id. Retries while a coordinator is moving, so that no group is missed. */
 export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   const timeoutMs = cluster.requestTimeoutMs
-  return retrying(cluster, { timeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
     const lists = await Promise.all(nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)))
     if (!coversAllCoordinatorPartitions(lists)) {
@@ -80,10 +80,10 @@ export async function findGroup(
 }
 
 /** Returns the group's offset and lag, sorted, for every partition of the topics in which it has commits or assignments. */
-export async function groupProgress(
+export async function fetchGroupLag(
   cluster: Cluster,
   { groupId, members }: Pick<DescribedGroup, 'groupId' | 'members'>,
-): Promise<GroupProgress[]> {
+): Promise<GroupPartitionLag[]> {
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, cluster.requestTimeoutMs)
   const assigned = members.flatMap(({ assignment }) => assignment)
@@ -99,12 +99,12 @@ export async function groupProgress(
   )
   const endOf = new Map(ends.map((end) => [clientPartitionKey(end), end]))
   return [
-    ...committed.map(({ topic, partition, offset }): GroupProgress => {
+    ...committed.map(({ topic, partition, offset }): GroupPartitionLag => {
       const end = endOf.get(clientPartitionKey({ topic, partition }))
       const lag = end === undefined ? null : lagBehind(end, offset)
       return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
     }),
-    ...uncommitted.map((one): GroupProgress => ({ ...one, committed: null, lag: null })),
+    ...uncommitted.map((one): GroupPartitionLag => ({ ...one, committed: null, lag: null })),
   ].toSorted(compareTopicPartitions)
 }
 
@@ -115,7 +115,7 @@ export async function uncommittedPartitions(
   assigned: readonly TopicPartition[],
 ): Promise<UncommittedPartition[]> {
   const topics = [...new Set([...committed, ...assigned].map(({ topic }) => topic))]
-  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh(topics))
+  await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh(topics))
   const partitions = partitionsWithoutCommit(
     committed,
     assigned,
@@ -174,7 +174,7 @@ export async function filterExistingPartitions<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],
 ): Promise<T[]> {
-  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+  await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
   )
   return partitions.filter(({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0))
@@ -193,5 +193,5 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
     for (const { errorCode } of answer.results) throwIfError(errorCode, `delete group ${groupId}`)
   }
   const timeoutMs = cluster.requestTimeoutMs
-  await coordinator.call({ timeoutMs }, retrySafeChange('GROUP_ID_NOT_FOUND', remove))
+  await coordinator.call({ timeoutMs }, makeRetrySafe('GROUP_ID_NOT_FOUND', remove))
 }

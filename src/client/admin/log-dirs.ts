@@ -4,7 +4,7 @@ import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { groupByLeader, byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
-import { retrying } from '../retrying.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 export interface PartitionSizes {
   readonly diskBytes: number
@@ -22,7 +22,7 @@ export function describePartitionSizes(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<ReadonlyMap<string, PartitionSizes>> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const sizes = new Map<string, PartitionSizes>()
     for (const [node, led] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)

@@ -3,11 +3,11 @@
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { retrying } from '../retrying.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 /** Maps each live node's id to the name of its machine. */
 export function describeMachines(cluster: Cluster): Promise<ReadonlyMap<number, string>> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const connection = await cluster.anyConnection()
     const { errorCode, errorMessage, brokers } = await connection.request(describeCluster, () => ({
       includeClusterAuthorizedOperations: false,

@@ -12,7 +12,7 @@ export type OffsetResetTarget =
   | { readonly timestampMs: number }
   | { readonly shiftBy: number }
 
-export interface PlannedOffset extends TopicPartition {
+export interface PlannedOffsetReset extends TopicPartition {
   /** The current committed offset. Null if there is none. */
   readonly from: number | null
   /** The new offset, clamped to the log's range. Null for a shift if there is no committed offset. */
@@ -21,12 +21,12 @@ export interface PlannedOffset extends TopicPartition {
 }
 
 /** Returns the new offsets in the order of `partitions`, which must exist. Throws KafkaError, RequestError. */
-export async function planReset(
+export async function planOffsetReset(
   cluster: Cluster,
   committed: readonly CommittedOffset[],
   partitions: readonly TopicPartition[],
   to: OffsetResetTarget,
-): Promise<PlannedOffset[]> {
+): Promise<PlannedOffsetReset[]> {
   const offsetOf = new Map(committed.map((one) => [clientPartitionKey(one), one.offset]))
   type At = Parameters<typeof findOffsets>[1][number]['at']
   const offsetsAt = async (at: At): Promise<readonly number[]> => {

@@ -10,7 +10,7 @@ const UNDECIDED: readonly ErrorName[] = ['REQUEST_TIMED_OUT', 'NOT_COORDINATOR',
  * Wraps `attempt` for use in a retry loop. If an earlier call had an unknown outcome, the error `doneIf` is taken to mean that it
  * succeeded, and undefined is returned. Otherwise errors are thrown as usual.
  */
-export function retrySafeChange<Argument, Result>(
+export function makeRetrySafe<Argument, Result>(
   doneIf: ErrorName,
   attempt: (argument: Argument) => Promise<Result>,
 ): (argument: Argument) => Promise<Result | undefined> {

@@ -12,8 +12,8 @@ import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, TopicInfo } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { groupByLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
-import { retrySafeChange } from './repeated-change.ts'
-import { retrying } from '../retrying.ts'
+import { makeRetrySafe } from './repeated-change.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 /** The explanation for POLICY_VIOLATION in a DeleteRecords response, which carries no error message. */
 const COMPACTED = 'The topic is compacted; records can be deleted only if its cleanup.policy includes delete.'
@@ -38,14 +38,14 @@ export interface CreatedTopic {
 /** Returns all topics, including internal ones, sorted by name. */
 export async function listTopics(cluster: Cluster): Promise<TopicInfo[]> {
   const timeoutMs = cluster.requestTimeoutMs
-  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  const { topics } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh('all'))
   return topics.toSorted((a, b) => (a.name < b.name ? -1 : 1))
 }
 
 /** Returns the topics in the order of `names`. A missing topic throws KafkaError `UNKNOWN_TOPIC_OR_PARTITION` without retries. */
 export async function describeTopics(cluster: Cluster, names: readonly string[]): Promise<TopicInfo[]> {
   const timeoutMs = cluster.requestTimeoutMs
-  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh(names))
+  const { topics } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh(names))
   return names.map((name) => {
     const topic = topics.find((found) => found.name === name)
     const code = topic?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -54,7 +54,7 @@ export async function describeTopics(cluster: Cluster, names: readonly string[])
   })
 }
 
-export interface ChangeOptions {
+export interface TopicRetryOptions {
   /**
    * If true, a request with an unknown outcome is retried, and the call succeeds if any attempt took effect. By default the error is
    * thrown.
@@ -65,7 +65,7 @@ export interface ChangeOptions {
 export async function createTopic(
   cluster: Cluster,
   topic: NewTopic,
-  options: ChangeOptions & { readonly validateOnly?: boolean } = {},
+  options: TopicRetryOptions & { readonly validateOnly?: boolean } = {},
 ): Promise<CreatedTopic> {
   const { name, partitions = -1, replicationFactor = -1, configs = {} } = topic
   const replaced = cluster.replacingTopic(name)
@@ -87,7 +87,7 @@ export async function createTopic(
   }
   const answer =
     options.repeat === true
-      ? ((await callController(cluster, true, retrySafeChange('TOPIC_ALREADY_EXISTS', create))) ??
+      ? ((await callController(cluster, true, makeRetrySafe('TOPIC_ALREADY_EXISTS', create))) ??
         (await foundAsCreated(cluster, topic)))
       : await callController(cluster, false, create)
   const { topicId, numPartitions } = answer
@@ -104,7 +104,7 @@ async function foundAsCreated(
   { name, partitions = -1, replicationFactor = -1, configs = {} }: NewTopic,
 ): Promise<{ topicId: string; numPartitions: number; replicationFactor: number }> {
   // Retry, because the responding node's metadata may not include the new topic yet.
-  const [found] = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+  const [found] = await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     describeTopics(cluster, [name]),
   )
   const { topicId, partitions: all } = found!
@@ -136,11 +136,11 @@ async function hasConfigs(
 }
 
 /** Adds partitions until the topic has `count` in total. */
-export async function growTopic(
+export async function increasePartitionCount(
   cluster: Cluster,
   name: string,
   count: number,
-  { repeat = false }: ChangeOptions = {},
+  { repeat = false }: TopicRetryOptions = {},
 ): Promise<void> {
   const grow = async (connection: BrokerConnection) => {
     const response = await connection.request(createPartitions, () => ({
@@ -150,7 +150,7 @@ export async function growTopic(
     }))
     return checked(response.results[0], `add partitions to topic ${name}`)
   }
-  const attempt = repeat ? retrySafeChange('INVALID_PARTITIONS', grow) : grow
+  const attempt = repeat ? makeRetrySafe('INVALID_PARTITIONS', grow) : grow
   if ((await callController(cluster, repeat, attempt)) !== undefined) return
   const [found] = await describeTopics(cluster, [name])
   // If the partition count differs, no earlier attempt succeeded and the error was real. Resend the request to throw that error.
@@ -164,7 +164,7 @@ const DELETE_STATES_SINCE = 6
 export async function deleteTopic(
   cluster: Cluster,
   name: string,
-  { repeat = false }: ChangeOptions = {},
+  { repeat = false }: TopicRetryOptions = {},
 ): Promise<void> {
   const topicId = repeat ? await deletableId(cluster, name) : ZERO_UUID
   const isById = topicId !== ZERO_UUID
@@ -178,14 +178,14 @@ export async function deleteTopic(
     }))
     return checked(response.responses[0], `delete topic ${name}`)
   }
-  await callController(cluster, isById, isById ? retrySafeChange('UNKNOWN_TOPIC_ID', remove) : remove)
+  await callController(cluster, isById, isById ? makeRetrySafe('UNKNOWN_TOPIC_ID', remove) : remove)
   replaced()
 }
 
 /** Returns the topic's id, or the zero id if the responding node does not know the topic. It is then deleted by name. */
 async function deletableId(cluster: Cluster, name: string): Promise<string> {
   const timeoutMs = cluster.requestTimeoutMs
-  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh([name]))
+  const { topics } = await retryKafkaRequest(cluster, { timeoutMs }, () => cluster.refresh([name]))
   return topics.find((topic) => topic.name === name && topic.errorCode === 0)?.topicId ?? ZERO_UUID
 }
 
@@ -195,7 +195,7 @@ export async function deleteRecordsBefore(
   partitions: readonly (TopicPartition & { readonly offset: number })[],
 ): Promise<(TopicPartition & { readonly logStart: number })[]> {
   const timeoutMs = cluster.requestTimeoutMs
-  return retrying(cluster, { timeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs }, async () => {
     const done: (TopicPartition & { readonly logStart: number })[] = []
     for (const [node, wanted] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
@@ -240,12 +240,12 @@ export async function callController<T>(
     }
   }
   try {
-    return await retrying(cluster, limits, ask)
+    return await retryKafkaRequest(cluster, limits, ask)
   } catch (error) {
     // If the first attempt used the whole timeout, the controller probably hung and has been replaced, so start a second round of retries.
     const hasHung = attempts === 1 && error instanceof RequestError && error.fault === 'timed-out'
     if (!repeatable || !hasHung) throw error
-    return retrying(cluster, limits, ask)
+    return retryKafkaRequest(cluster, limits, ask)
   }
 }
 

@@ -13,7 +13,7 @@ import { callController } from './topics.ts'
 import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
-import { retrySafeChange } from './repeated-change.ts'
+import { makeRetrySafe } from './repeated-change.ts'
 
 export interface ListedUser {
   readonly name: string
@@ -77,5 +77,5 @@ function alterAtOnce(cluster: Cluster, name: string, changes: Changes): Promise<
       throwIfError(errorCode, `user ${name}`, errorMessage)
     }
   }
-  return callController(cluster, true, retrySafeChange('RESOURCE_NOT_FOUND', change))
+  return callController(cluster, true, makeRetrySafe('RESOURCE_NOT_FOUND', change))
 }

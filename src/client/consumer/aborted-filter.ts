@@ -9,7 +9,7 @@ export interface AbortedTransactionStart {
   readonly firstOffset: number
 }
 
-export class AbortedFilter {
+export class AbortedBatchFilter {
   /** The aborted transactions that begin after the batches seen so far, in descending order, so that the next one is last. */
   readonly #ahead: AbortedTransactionStart[]
   /** The producers whose current transaction is aborted. */

@@ -3,9 +3,15 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
-import { ATTRIBUTES_AT, crcAt, isControlAt, nextOffsetAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
+import {
+  ATTRIBUTES_FIELD_POS,
+  crcAt,
+  isControlAt,
+  nextOffsetAt,
+  completeBatchSizeAt,
+} from '../../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../../records/read.ts'
-import { AbortedFilter, type AbortedTransactionStart } from './aborted-filter.ts'
+import { AbortedBatchFilter, type AbortedTransactionStart } from './aborted-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
@@ -39,7 +45,7 @@ export async function fetchFrom(
   const led = wanted.map((one) => ({ ...one, leaderEpoch: cluster.leaderOf(one.topic, one.partition)?.epoch ?? -1 }))
   for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
     const from = offsets.get(key) ?? 0
-    const filter = new AbortedFilter(aborted)
+    const filter = new AbortedBatchFilter(aborted)
     partitions.set(key, { ...answer, ...recordsFrom(bytes, from, options.checkCrcs, Infinity, filter) })
   }
   return partitions
@@ -111,14 +117,14 @@ export function recordsFrom(
   offset: number,
   checkCrcs: boolean,
   partsMax = Infinity,
-  filter?: AbortedFilter,
+  filter?: AbortedBatchFilter,
 ): { records: LogRecord[]; next: number | undefined } {
   const records: LogRecord[] = []
   let next: number | undefined
   for (let at = 0; ;) {
-    const length = wholeBatchBytesAt(bytes, at)
+    const length = completeBatchSizeAt(bytes, at)
     if (length === undefined) break
-    if (checkCrcs && crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + length)) !== crcAt(bytes, at)) {
+    if (checkCrcs && crc32c(bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + length)) !== crcAt(bytes, at)) {
       throw new BadBatchError(`a batch at or after offset ${offset} has a wrong CRC`)
     }
     if (filter?.isAborted(bytes, at) !== true && !isControlAt(bytes, at)) {

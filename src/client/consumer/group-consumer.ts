@@ -7,7 +7,7 @@ import type { ConsumerOptions } from './consumer-options.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
 import { GroupMember, type GroupMemberOptions } from './group-member.ts'
 import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
-import { HeartbeatMember } from './heartbeat-member.ts'
+import { ServerAssignedMember } from './heartbeat-member.ts'
 import type { Membership } from './membership.ts'
 import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import { retry } from '../../env/retry.ts'
@@ -70,7 +70,7 @@ export class GroupConsumer {
     this.#member =
       this.#options.protocol === 'classic'
         ? new GroupMember(cluster, this.#options, wakeUp)
-        : new HeartbeatMember(cluster, { ...this.#options, kind: 'consumer' }, wakeUp)
+        : new ServerAssignedMember(cluster, { ...this.#options, kind: 'consumer' }, wakeUp)
   }
 
   /** The assigned partitions. Empty while a classic group rebalances, and after the member was fenced. */

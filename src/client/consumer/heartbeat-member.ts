@@ -15,7 +15,7 @@ import type { Membership } from './membership.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
 import { backoffMs, narrowJitter, raceTimeout } from '../../env/retry.ts'
 
-export interface HeartbeatMemberOptions {
+export interface ServerAssignedMemberOptions {
   readonly kind: 'consumer' | 'share'
   readonly groupId: string
   readonly topics: readonly string[]
@@ -45,11 +45,11 @@ const Epoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const
  */
 const HEARTBEAT_TIMEOUT_MS = 5000
 
-export class HeartbeatMember implements Membership {
+export class ServerAssignedMember implements Membership {
   readonly coordinator: Coordinator
   readonly memberId: string
   readonly #cluster: Cluster
-  readonly #options: HeartbeatMemberOptions
+  readonly #options: ServerAssignedMemberOptions
   /** Called when `isStable` becomes false. */
   readonly #onChange: () => void
   readonly #lane: RequestLane
@@ -71,7 +71,7 @@ export class HeartbeatMember implements Membership {
   #due = Promise.withResolvers<void>()
   #beating: Promise<void> | undefined
 
-  constructor(cluster: Cluster, options: HeartbeatMemberOptions, onChange: () => void) {
+  constructor(cluster: Cluster, options: ServerAssignedMemberOptions, onChange: () => void) {
     this.#cluster = cluster
     this.#options = options
     this.#onChange = onChange

@@ -16,7 +16,11 @@ const POLL_MS = 500
  * Reads the newest records of one partition. Returns none if the topic is missing or empty, or if the user may not read it, which is
  * checked first so that the broker logs no denial. Throws like `findOffsets`.
  */
-export async function sampleOfNewest(cluster: Cluster, topic: string, timeoutMs: number): Promise<ConsumedRecord[]> {
+export async function sampleNewestRecords(
+  cluster: Cluster,
+  topic: string,
+  timeoutMs: number,
+): Promise<ConsumedRecord[]> {
   const { topics } = await (
     await cluster.anyConnection()
   ).request(metadata, () => ({

@@ -9,12 +9,12 @@ import type { Cluster, NodeInfo } from '../cluster.ts'
 import { isTransient, RequestError } from '../client-error.ts'
 import { watchLeaders } from '../leader-watch.ts'
 import type { ProduceBatch } from './produce-batch.ts'
-import { classifyProduceError, type SendVerdict } from './produce-verdict.ts'
-import type { ProducerOptions, TransactionBinding } from './producer-options.ts'
+import { classifyProduceError, type ProduceErrorClass } from './produce-verdict.ts'
+import type { ProducerOptions, ProducerTransactionHooks } from './producer-options.ts'
 
 export type SendOutcome =
   | { readonly kind: 'written'; readonly baseOffset: number; readonly logAppendTimeMs: number }
-  | (SendVerdict & { readonly kind: 'retry' } & {
+  | (ProduceErrorClass & { readonly kind: 'retry' } & {
       readonly message: string
       /** The response named another leader (KIP-951), so the batch needs no backoff. */
       readonly isRedirected?: boolean
@@ -40,10 +40,10 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024
 export class ProduceSender {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
-  readonly #transaction: TransactionBinding | undefined
+  readonly #transaction: ProducerTransactionHooks | undefined
   #inFlightBytes = 0
 
-  constructor(cluster: Cluster, options: ProducerOptions, transaction?: TransactionBinding) {
+  constructor(cluster: Cluster, options: ProducerOptions, transaction?: ProducerTransactionHooks) {
     this.#transaction = transaction
     this.#cluster = cluster
     this.#options = options

@@ -2,7 +2,7 @@
 
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 
-export type SendVerdict =
+export type ProduceErrorClass =
   | { readonly kind: 'written' }
   /** Retry the batch. `uncertain` is true if this attempt may have written it anyway. */
   | { readonly kind: 'retry'; readonly uncertain: boolean; readonly refreshLeader: boolean }
@@ -11,7 +11,7 @@ export type SendVerdict =
   /** A retry would not help. */
   | { readonly kind: 'fail'; readonly uncertain: boolean }
 
-export function classifyProduceError(code: number): SendVerdict {
+export function classifyProduceError(code: number): ProduceErrorClass {
   switch (code) {
     case ErrorCode.NONE:
     case ErrorCode.DUPLICATE_SEQUENCE_NUMBER:

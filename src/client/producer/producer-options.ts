@@ -35,7 +35,7 @@ export interface ProducerOptions {
  * The hooks through which a transactional producer controls the `Producer` that writes its records, and supplies its producer id and
  * epoch.
  */
-export interface TransactionBinding {
+export interface ProducerTransactionHooks {
   readonly transactionalId: string
   readonly produceVersionMax: number
   /**

@@ -28,17 +28,17 @@ export interface PendingProducerRecord {
   reject(error: ProduceError): void
 }
 
-export interface PlacementEvents {
+export interface RecordPartitionerCallbacks {
   /** Called when the record has been assigned to this partition. */
   placed(topic: string, partition: number, item: PendingProducerRecord): void
   /** Called when a topic's metadata may have changed. */
   changed(): void
 }
 
-export class ProducerPlacement {
+export class RecordPartitioner {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
-  readonly #events: PlacementEvents
+  readonly #events: RecordPartitionerCallbacks
   readonly #sticky: StickyPartitioner
   readonly #waiting = new Map<string, PendingProducerRecord[]>()
   /** The topics refreshed within the last backoff period, so that a missing leader does not cause a tight refresh loop. */
@@ -46,7 +46,7 @@ export class ProducerPlacement {
   /** Why the last metadata request did not find the topic. */
   readonly #causes = new Map<string, string>()
 
-  constructor(cluster: Cluster, options: ProducerOptions, events: PlacementEvents) {
+  constructor(cluster: Cluster, options: ProducerOptions, events: RecordPartitionerCallbacks) {
     this.#cluster = cluster
     this.#options = options
     this.#events = events

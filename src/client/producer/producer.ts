@@ -15,8 +15,13 @@ import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
 import { ProducerBuffer } from './producer-buffer.ts'
 import { ProducerIdSource } from './producer-identity.ts'
-import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding, retryBackoffOf } from './producer-options.ts'
-import { ProducerPlacement, type PendingProducerRecord, type ProducerRecord } from './producer-placement.ts'
+import {
+  PRODUCER_DEFAULTS,
+  type ProducerOptions,
+  type ProducerTransactionHooks,
+  retryBackoffOf,
+} from './producer-options.ts'
+import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } from './producer-placement.ts'
 
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64
@@ -25,10 +30,10 @@ export class Producer {
   readonly #cluster: Cluster
   readonly #options: ProducerOptions
   readonly #buffer: ProducerBuffer
-  readonly #placement: ProducerPlacement
+  readonly #placement: RecordPartitioner
   readonly #identity: ProducerIdSource
   readonly #sender: ProduceSender
-  readonly #transaction: TransactionBinding | undefined
+  readonly #transaction: ProducerTransactionHooks | undefined
   readonly #queues = new Map<string, ProduceQueue>()
   #nextOrdinal = 0
   #wake: Timer | undefined
@@ -36,12 +41,12 @@ export class Producer {
   #flushing = 0
   #closed = false
 
-  constructor(cluster: Cluster, options: Partial<ProducerOptions> = {}, transaction?: TransactionBinding) {
+  constructor(cluster: Cluster, options: Partial<ProducerOptions> = {}, transaction?: ProducerTransactionHooks) {
     const given = { ...PRODUCER_DEFAULTS, ...options }
     this.#options = { ...given, idempotent: given.idempotent && given.acks === 'all' }
     this.#cluster = cluster
     this.#buffer = new ProducerBuffer(this.#options.bufferBytes)
-    this.#placement = new ProducerPlacement(cluster, this.#options, {
+    this.#placement = new RecordPartitioner(cluster, this.#options, {
       placed: (topic, partition, item) => this.#append(this.#queue(topic, partition), item),
       changed: () => this.#pump(),
     })

@@ -6,7 +6,7 @@ import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
-import { pickAcquired } from './acquired-records.ts'
+import { extractAcquiredRecords } from './acquired-records.ts'
 
 const { ACCEPT, GAP, REJECT, RENEW } = AcknowledgeType
 const range = (firstOffset: number, lastOffset = firstOffset) => ({ firstOffset, lastOffset })
@@ -42,7 +42,7 @@ test('an error that may follow a write is unknown, not refused', () => {
 test('only acquired records are picked, and acquired offsets without a record are gaps', () => {
   const batch = buildBatch([0, 1, 2, 3].map(() => ({ key: null, value: null, timestampMs: 1 })))
   stampBatch(batch, 0, asOffset(10), asLeaderEpoch(0))
-  const { records, gaps } = pickAcquired(batch, [
+  const { records, gaps } = extractAcquiredRecords(batch, [
     { ...range(13, 1_000_000), deliveryCount: 1 },
     { ...range(8, 11), deliveryCount: 2 },
   ])

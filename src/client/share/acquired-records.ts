@@ -9,14 +9,14 @@ export interface AcquiredSpan {
   readonly deliveryCount: number
 }
 
-export interface PickedRecords {
+export interface AcquiredRecordsAndGaps {
   readonly records: readonly (LogRecord & { readonly deliveryCount: number })[]
   /** Acquired offsets without a record, such as markers and compacted records. They must be acknowledged too. */
   readonly gaps: readonly { readonly firstOffset: number; readonly lastOffset: number }[]
 }
 
 /** Returns the records within the `acquired` ranges, and the acquired offsets that have no record. Throws BadBatchError. */
-export function pickAcquired(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): PickedRecords {
+export function extractAcquiredRecords(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): AcquiredRecordsAndGaps {
   const all = recordsFrom(bytes, 0, true).records
   const records: (LogRecord & { deliveryCount: number })[] = []
   const gaps: { firstOffset: number; lastOffset: number }[] = []

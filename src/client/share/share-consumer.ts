@@ -7,11 +7,11 @@ import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
 import type { ConsumedRecord } from '../consumer/consumer.ts'
-import { HeartbeatMember, type OwnedPartition } from '../consumer/heartbeat-member.ts'
+import { ServerAssignedMember, type OwnedPartition } from '../consumer/heartbeat-member.ts'
 import { Deadline, raceTimeout } from '../../env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
-import { pickAcquired } from './acquired-records.ts'
-import { isRequestFailure, ClientShareSession, type ShareFetched } from './share-session.ts'
+import { extractAcquiredRecords } from './acquired-records.ts'
+import { isRequestFailure, ClientShareSession, type ShareSessionFetchResult } from './share-session.ts'
 
 export interface ShareConsumerOptions {
   readonly groupId: string
@@ -34,7 +34,7 @@ export interface SharedRecord extends ConsumedRecord {
   readonly deliveryCount: number
 }
 
-export type ShareVerdict = 'accept' | 'release' | 'reject' | 'renew'
+export type ShareAcknowledgeAction = 'accept' | 'release' | 'reject' | 'renew'
 
 const DEFAULTS = { recordsMax: 500, exact: false, fetchWaitMs: 500, fetchBytesMax: 16 * 1024 * 1024, renewLocks: false }
 const TYPES = {
@@ -51,7 +51,7 @@ const RENEWALS_PER_LOCK = 3
 export class ShareConsumer {
   readonly #cluster: Cluster
   readonly #options: ShareConsumerOptions
-  readonly #member: HeartbeatMember
+  readonly #member: ServerAssignedMember
   #assignment: readonly OwnedPartition[] = []
   /** `#sessions`, `#fetching` and `#notBeforeMs` are keyed by node id. */
   readonly #sessions = new Map<number, ClientShareSession>()
@@ -77,7 +77,7 @@ export class ShareConsumer {
     this.#cluster = cluster
     this.#options = { ...DEFAULTS, ...options }
     const { groupId, topics } = options
-    this.#member = new HeartbeatMember(
+    this.#member = new ServerAssignedMember(
       cluster,
       { kind: 'share', groupId, topics, rebalanceTimeoutMs: cluster.requestTimeoutMs },
       () => this.#changed.resolve(),
@@ -122,7 +122,7 @@ export class ShareConsumer {
   }
 
   /** `record` must be an object that `poll` returned. Calls in one event loop turn share a request. Never rejects. */
-  acknowledge(record: SharedRecord, verdict: ShareVerdict): Promise<AcknowledgeOutcome> {
+  acknowledge(record: SharedRecord, verdict: ShareAcknowledgeAction): Promise<AcknowledgeOutcome> {
     const held = this.#held.get(record)
     if (held === undefined) {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })
@@ -204,7 +204,7 @@ export class ShareConsumer {
     }
   }
 
-  #take(node: NodeInfo, session: ClientShareSession, { partition, response }: ShareFetched): void {
+  #take(node: NodeInfo, session: ClientShareSession, { partition, response }: ShareSessionFetchResult): void {
     const { errorCode, errorMessage } = response
     if (errorCode !== ErrorCode.NONE) {
       this.#backOff(node)
@@ -215,7 +215,7 @@ export class ShareConsumer {
     }
     if (this.#isClosed) return
     const bytes = response.records ?? new Uint8Array(0)
-    const { records, gaps } = pickAcquired(bytes, response.acquiredRecords)
+    const { records, gaps } = extractAcquiredRecords(bytes, response.acquiredRecords)
     for (const gap of gaps) void session.acknowledge(partition, gap, AcknowledgeType.GAP)
     for (const one of records) {
       const record = { topic: partition.topic, partition: partition.partition, ...one }

@@ -24,7 +24,7 @@ export interface ShareFetchLimits {
 
 type PartitionResponse = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
 
-export interface ShareFetched {
+export interface ShareSessionFetchResult {
   readonly partition: OwnedPartition
   readonly response: PartitionResponse
 }
@@ -89,7 +89,7 @@ export class ClientShareSession {
   }
 
   /** `partitions` is the full set to fetch from this node from now on. Throws KafkaError, RequestError, ClientError. */
-  fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareFetched[]> {
+  fetch(partitions: readonly OwnedPartition[], limits: ShareFetchLimits): Promise<ShareSessionFetchResult[]> {
     const wanted = new Map(partitions.map((one) => [idOf(one.topicId, one.partition), one]))
     return this.#inTurn(async () => {
       // Send pending acknowledgements separately if the ShareFetch cannot carry them. Naming an unwanted partition would add it to
@@ -161,7 +161,7 @@ export class ClientShareSession {
     wanted: ReadonlyMap<string, OwnedPartition>,
     pending: Pending,
     limits: ShareFetchLimits,
-  ): Promise<ShareFetched[]> {
+  ): Promise<ShareSessionFetchResult[]> {
     const named = [...wanted].filter(([id]) => !this.#partitions.has(id) || pending.has(id))
     const forgotten = [...this.#partitions].filter(([id]) => !wanted.has(id))
     const { RECORD_LIMIT, BATCH_OPTIMIZED } = ShareAcquireMode

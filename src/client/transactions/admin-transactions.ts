@@ -10,10 +10,10 @@ import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import { coversAllCoordinatorPartitions, withLedPartitions } from '../admin/group-list.ts'
+import { coversAllCoordinatorPartitions, withLeadershipCheck } from '../admin/group-list.ts'
 import { groupByLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
-import { retrying } from '../retrying.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 
 export interface TransactionDescription extends ProducerIdentity {
   readonly transactionalId: string
@@ -55,12 +55,12 @@ const NO_DIRECT_MARKER = -2
  * missed.
  */
 export function findTransactions(cluster: Cluster, states: readonly string[] = []): Promise<TransactionDescription[]> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
     const results = await Promise.allSettled(
       nodes.map(async (node) => {
         const connection = await cluster.connectionTo(node)
-        return withLedPartitions(connection, node.id, STATE_TOPIC, () =>
+        return withLeadershipCheck(connection, node.id, STATE_TOPIC, () =>
           transactionsOfNode(connection, node.id, states),
         )
       }),
@@ -135,7 +135,7 @@ export async function describeTransactionsAt(
 
 /** The producers that the leaders of these partitions remember. The partitions must exist. Needs the Read ACL on their topics. */
 export function findProducers(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<PartitionProducer[]> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const found: PartitionProducer[] = []
     for (const [node, led] of await groupByLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
@@ -170,7 +170,7 @@ export function requestAbort(
   { producerId, producerEpoch }: ProducerIdentity,
   { topic, partition }: TopicPartition,
 ): Promise<void> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     await cluster.refresh([topic])
     // Prefer the partition leader. Any node can forward to the coordinator, but only the leader can abort a hanging transaction that
     // no coordinator knows.

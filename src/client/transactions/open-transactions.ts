@@ -6,7 +6,7 @@ import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { byTopic, findOffsets, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
-import { retrying } from '../retrying.ts'
+import { retryKafkaRequest } from '../retrying.ts'
 import { findProducers, findTransaction, type TransactionDescription } from './admin-transactions.ts'
 
 /** One transaction in one partition. */
@@ -74,7 +74,7 @@ export function untilMarkersWritten(
   cluster: Cluster,
   transactionalId: string,
 ): Promise<TransactionDescription | undefined> {
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs, firstBackoffMs: 5 }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs, firstBackoffMs: 5 }, async () => {
     const found = await findTransaction(cluster, transactionalId)
     if (found?.state.startsWith('Prepare') !== true) return found
     const detail = 'some partitions do not have its marker yet'

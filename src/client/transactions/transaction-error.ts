@@ -50,7 +50,7 @@ export function isFencing(cause: unknown): boolean {
 }
 
 /** Classifies the failure of a step inside a transaction: a send, or the addition of partitions or offsets. */
-export function failureInTransaction(cause: unknown): TransactionError {
+export function classifyTransactionError(cause: unknown): TransactionError {
   if (isFencing(cause)) return new TransactionError('fenced', cause)
   const isFatal =
     FATAL.includes(errorNameOf(cause)) ||

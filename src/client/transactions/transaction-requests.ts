@@ -21,7 +21,7 @@ import type { ProducerIdentity } from '../producer/produce-batch.ts'
 export type TransactionProtocol = 1 | 2
 
 /** The highest request versions for each transaction protocol. The broker infers the protocol from these versions. */
-export const REQUEST_VERSIONS_MAX = {
+export const TRANSACTION_API_VERSIONS_MAX = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 13, endTxn: 5, txnOffsetCommit: 5 },
 } as const
@@ -149,7 +149,7 @@ export class TransactionRequests {
             })),
           })),
         }),
-        { versionMax: REQUEST_VERSIONS_MAX[protocol].txnOffsetCommit },
+        { versionMax: TRANSACTION_API_VERSIONS_MAX[protocol].txnOffsetCommit },
       )
       for (const { name, partitions } of topics) {
         for (const { partitionIndex, errorCode } of partitions) {
@@ -175,7 +175,7 @@ export class TransactionRequests {
         const { errorCode, producerId, producerEpoch } = await connection.request(
           endTxn,
           () => ({ transactionalId, ...identity, committed }),
-          { versionMax: REQUEST_VERSIONS_MAX[protocol].endTxn },
+          { versionMax: TRANSACTION_API_VERSIONS_MAX[protocol].endTxn },
         )
         throwIfError(errorCode, `${committed ? 'commit' : 'abort'} transaction ${transactionalId}`)
         return producerId < 0 ? identity : { producerId, producerEpoch }

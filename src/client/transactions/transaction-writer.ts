@@ -6,7 +6,11 @@ import { clientPartitionKey, type TopicPartition } from '../partition-offsets.ts
 import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import { Producer } from '../producer/producer.ts'
-import { REQUEST_VERSIONS_MAX, type TransactionProtocol, type TransactionRequests } from './transaction-requests.ts'
+import {
+  TRANSACTION_API_VERSIONS_MAX,
+  type TransactionProtocol,
+  type TransactionRequests,
+} from './transaction-requests.ts'
 
 export interface TransactionWriterOptions {
   readonly transactionalId: string
@@ -36,7 +40,7 @@ export class TransactionWriter {
       { ...options.producer, acks: 'all', idempotent: true },
       {
         transactionalId: options.transactionalId,
-        produceVersionMax: REQUEST_VERSIONS_MAX[options.protocol].produce,
+        produceVersionMax: TRANSACTION_API_VERSIONS_MAX[options.protocol].produce,
         identityFor: (partition) => this.#identityFor(partition),
         failed: (error) => this.#fail(error),
       },

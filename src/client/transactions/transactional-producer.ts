@@ -16,7 +16,7 @@ import { type CommittedOffset, NO_MEMBER, type OffsetCommitter } from '../consum
 import { type ProducedRecordMetadata, ProduceError, type ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { ProducerRecord } from '../producer/producer-placement.ts'
-import { failureInTransaction, isFencing, TransactionError } from './transaction-error.ts'
+import { classifyTransactionError, isFencing, TransactionError } from './transaction-error.ts'
 import { type TransactionProtocol, TransactionRequests } from './transaction-requests.ts'
 import { TransactionWriter } from './transaction-writer.ts'
 
@@ -169,7 +169,7 @@ export class TransactionalProducer {
         const group = { ...committer, groupId }
         await this.#requests.commitOffsets(this.#protocol, identity, group, offsets)
       } catch (error) {
-        throw this.#fail(failureInTransaction(error))
+        throw this.#fail(classifyTransactionError(error))
       }
     })
   }
@@ -251,7 +251,7 @@ export class TransactionalProducer {
 
   #commitFailure(error: unknown): TransactionError {
     if (!this.#progress.mayHaveEnded) {
-      return isTransient(error) ? this.#interrupted(error) : this.#fail(failureInTransaction(error))
+      return isTransient(error) ? this.#interrupted(error) : this.#fail(classifyTransactionError(error))
     }
     // Report the outcome as unknown, even for PRODUCER_FENCED, because an earlier EndTxn attempt may have committed the transaction.
     const unknown = new TransactionError('unknown', error)
@@ -292,7 +292,7 @@ export class TransactionalProducer {
       protocol: this.#protocol,
       requests: this.#requests,
       producer: this.#options.producer ?? {},
-      failed: (error) => void this.#fail(failureInTransaction(error)),
+      failed: (error) => void this.#fail(classifyTransactionError(error)),
     })
   }
 

@@ -11,7 +11,7 @@ import { DowntimeTracker } from './downtime-tracker.ts'
 import { runPausableWork } from './planner.ts'
 import { proposeBalance, submitMoves } from './proposal.ts'
 import { planReplacements, type ReplicaChange } from './replica-choice.ts'
-import { type ClusterProbe, surveyOf } from './survey.ts'
+import { type ClusterProbe, fetchClusterLoad } from './survey.ts'
 
 export interface BalancerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
@@ -109,7 +109,7 @@ export class Balancer {
       partitions.some(({ replicas }) => replicas.some((id) => dead.includes(id))),
     )
     if (!holdsAny) return
-    const survey = await surveyOf(image, probe, env.timers)
+    const survey = await fetchClusterLoad(image, probe, env.timers)
     const { moves, unplaced } = await runPausableWork(planReplacements(survey, new Set(dead)), env.timers)
     if (this.#deadNodes().join() !== dead.join()) return
     const fields = { event: 'node', nodes: dead.join() }

@@ -3,9 +3,9 @@
 // than 2% before it starts again.
 
 import { partitionPoint } from '../../base/binary-search.ts'
-import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
+import { nodesByAscendingTotal, type ReplicaLayout, type PlannedPartition, type PausableWork } from './layout.ts'
 
-export interface Thresholds {
+export interface DiskBalanceThresholds {
   /** The minimum difference between two nodes that triggers a step: as a fraction of the fuller node's bytes, and in bytes. */
   readonly gapShareMin: number
   readonly gapBytesMin: number
@@ -17,7 +17,7 @@ export interface Thresholds {
   readonly swapRatioMin: number
 }
 
-export const BALANCE_START_THRESHOLDS: Thresholds = {
+export const BALANCE_START_THRESHOLDS: DiskBalanceThresholds = {
   gapShareMin: 0.2,
   gapBytesMin: 1e9,
   shiftShareMax: 0.6,
@@ -25,7 +25,7 @@ export const BALANCE_START_THRESHOLDS: Thresholds = {
   swapRatioMin: 1.5,
 }
 
-export const BALANCE_STOP_THRESHOLDS: Thresholds = {
+export const BALANCE_STOP_THRESHOLDS: DiskBalanceThresholds = {
   gapShareMin: 0.1,
   gapBytesMin: 0.5e9,
   shiftShareMax: 0.9,
@@ -34,7 +34,7 @@ export const BALANCE_STOP_THRESHOLDS: Thresholds = {
 }
 
 /** Returns whether anything moved. No step makes the replica counts less even. */
-export function* evenOutBytes(layout: Layout, thresholds: Thresholds): PausableWork<boolean> {
+export function* evenOutBytes(layout: ReplicaLayout, thresholds: DiskBalanceThresholds): PausableWork<boolean> {
   const { bytes } = layout
   const exhausted = new Set<number>()
   let hasMoved = false
@@ -65,7 +65,7 @@ interface Pair {
   readonly to: number
 }
 
-function isGapWide({ bytes }: Layout, { from, to }: Pair, thresholds: Thresholds): boolean {
+function isGapWide({ bytes }: ReplicaLayout, { from, to }: Pair, thresholds: DiskBalanceThresholds): boolean {
   const { gapShareMin, gapBytesMin } = thresholds
   return bytes[from]! - bytes[to]! > Math.max(gapBytesMin, gapShareMin * bytes[from]!)
 }
@@ -74,16 +74,16 @@ const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b
 
 /** Evens out the bytes of two nodes by swapping a large replica for a small one, or by a one-way move if the replica counts allow it. */
 class Exchange {
-  readonly #layout: Layout
+  readonly #layout: ReplicaLayout
   readonly #pair: Pair
-  readonly #thresholds: Thresholds
+  readonly #thresholds: DiskBalanceThresholds
   readonly #meanNodeBytes: number
   readonly #shiftBytesMin: number
   /** Both lists are sorted by size, ascending. */
   readonly #outgoing: PlannedPartition[]
   readonly #returning: PlannedPartition[]
 
-  constructor(layout: Layout, pair: Pair, thresholds: Thresholds) {
+  constructor(layout: ReplicaLayout, pair: Pair, thresholds: DiskBalanceThresholds) {
     this.#layout = layout
     this.#pair = pair
     this.#thresholds = thresholds

@@ -1,6 +1,6 @@
 // The planner's first goal: no two replicas of a partition on one machine, and as few as possible in one rack.
 
-import type { Layout, PlannedPartition, PausableWork } from './layout.ts'
+import type { ReplicaLayout, PlannedPartition, PausableWork } from './layout.ts'
 
 interface Step {
   readonly from: number
@@ -9,7 +9,7 @@ interface Step {
 }
 
 /** Returns whether anything moved. Each step lowers the number of pairs of replicas that share a machine, or else a rack. */
-export function* spreadOverDomains(layout: Layout): PausableWork<boolean> {
+export function* spreadOverDomains(layout: ReplicaLayout): PausableWork<boolean> {
   let hasMoved = false
   for (const planned of layout.partitions) {
     yield 10
@@ -24,12 +24,12 @@ export function* spreadOverDomains(layout: Layout): PausableWork<boolean> {
   return hasMoved
 }
 
-function isCrowded(layout: Layout, planned: PlannedPartition, node: number): boolean {
+function isCrowded(layout: ReplicaLayout, planned: PlannedPartition, node: number): boolean {
   return layout.sharingMachine(planned, node, node) + layout.sharingRack(planned, node, node) > 0
 }
 
 /** Returns the step with the highest gain. Ties go to the step that best evens out the replica counts. */
-function bestStep(layout: Layout, planned: PlannedPartition): Step | undefined {
+function bestStep(layout: ReplicaLayout, planned: PlannedPartition): Step | undefined {
   let best: { step: Step; gain: number; surplus: number } | undefined
   for (const from of planned.nodes) {
     const onMachine = layout.sharingMachine(planned, from, from)

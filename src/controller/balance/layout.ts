@@ -41,7 +41,7 @@ export interface PlannedPartition {
   reason: MoveReason | undefined
 }
 
-export class Layout {
+export class ReplicaLayout {
   readonly nodes: readonly BalanceNode[]
   /** The partitions that may move, in a fixed pseudo-random order, so that consecutive ones are spread over the topics. */
   readonly partitions: PlannedPartition[] = []

@@ -9,7 +9,7 @@ import { spreadOverDomains } from './failure-domains.ts'
 import {
   type BalanceNode,
   type BalancePartition,
-  Layout,
+  ReplicaLayout,
   type MoveReason,
   type PlannedPartition,
   type PausableWork,
@@ -47,7 +47,7 @@ export interface BalancePlan {
 }
 
 export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<BalancePlan> {
-  const layout = new Layout(nodes)
+  const layout = new ReplicaLayout(nodes)
   yield* layout.load(partitions)
   const before = loadsOf(layout)
   let thresholds = BALANCE_START_THRESHOLDS
@@ -90,11 +90,11 @@ export async function runPausableWork<Result>(
   }
 }
 
-function loadsOf({ nodes, replicas, leaders, bytes }: Layout): NodeLoad[] {
+function loadsOf({ nodes, replicas, leaders, bytes }: ReplicaLayout): NodeLoad[] {
   return nodes.map((_, i) => ({ replicas: replicas[i]!, leaders: leaders[i]!, bytes: bytes[i]! }))
 }
 
-function moveOf(layout: Layout, planned: PlannedPartition): BalanceMove | undefined {
+function moveOf(layout: ReplicaLayout, planned: PlannedPartition): BalanceMove | undefined {
   const { source, before, nodes } = planned
   const added = nodes.filter((node) => !before.includes(node)).length
   if (added === 0 && nodes[0] === before[0]) return undefined

@@ -1,13 +1,13 @@
 // The planner's last goal: every node is the preferred leader of the same number of partitions. It only reorders replicas, which
 // copies nothing.
 
-import { nodesByAscendingTotal, type Layout, type PlannedPartition, type PausableWork } from './layout.ts'
+import { nodesByAscendingTotal, type ReplicaLayout, type PlannedPartition, type PausableWork } from './layout.ts'
 
 /**
  * Evens out preferred leader counts. Each step shifts one leadership from a node, through intermediate nodes if needed, to a node
  * that leads at least two partitions fewer. The result is optimal when no such path is left.
  */
-export function* evenOutLeaders(layout: Layout): PausableWork<void> {
+export function* evenOutLeaders(layout: ReplicaLayout): PausableWork<void> {
   const handovers = new Handovers(layout.nodes.length)
   // Add moving partitions last, so that they are picked first: changing their preferred leader needs no extra reassignment.
   for (const isMoving of [false, true]) {

@@ -7,10 +7,10 @@ import type { CommandResult } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataView } from '../metadata/metadata-view.ts'
 import { reassignmentLevelError } from '../reassignment/groups.ts'
-import { membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+import { membershipOf, nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import { type BalancePlan, runPausableWork, planBalance } from './planner.ts'
 import type { ReplicaChange } from './replica-choice.ts'
-import { type ClusterProbe, DISK_HEADROOM, surveyOf } from './survey.ts'
+import { type ClusterProbe, DISK_HEADROOM, fetchClusterLoad } from './survey.ts'
 
 export type BalanceProposal =
   /** `mayPass` marks an obstacle that may be transient, such as an election or a brief node outage. */
@@ -32,7 +32,7 @@ export async function proposeBalance(
   if (leaving !== undefined) {
     return { obstacle: `Node ${leaving.nodeId} is being removed. Balance when it is gone.` }
   }
-  const { nodes, partitions, silent } = await surveyOf(image, probe, timers)
+  const { nodes, partitions, silent } = await fetchClusterLoad(image, probe, timers)
   const missed = silent.find((id) => partitions.some(({ replicas }) => replicas.includes(id)))
   if (missed !== undefined) {
     return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.`, mayPass: true }
@@ -93,5 +93,5 @@ export async function submitMoves(
 function isAsPlanned({ topics }: MetadataImage, move: ReplicaChange): boolean {
   const partition = topics.get(move.topic)?.partitions[move.partition]
   if (partition === undefined) return false
-  return nodeIdsOf(targetOf(membershipOf(partition))).join() === move.replicas.join()
+  return nodeIdsOf(targetVotersOf(membershipOf(partition))).join() === move.replicas.join()
 }

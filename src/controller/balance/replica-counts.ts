@@ -1,6 +1,6 @@
 // The planner's second goal: every node holds the same number of replicas, give or take one, as far as racks and disks allow.
 
-import type { Layout, PlannedPartition, PausableWork } from './layout.ts'
+import type { ReplicaLayout, PlannedPartition, PausableWork } from './layout.ts'
 
 /** The number of a node's replicas that are considered for one move. */
 const SAMPLE_SIZE = 24
@@ -9,7 +9,7 @@ const SAMPLE_SIZE = 24
  * Returns whether anything moved. Each step moves a replica from the fullest node to the emptiest node that can take one. This
  * minimizes the number of moves and lowers the sum of the squared counts.
  */
-export function* evenOutReplicas(layout: Layout): PausableWork<boolean> {
+export function* evenOutReplicas(layout: ReplicaLayout): PausableWork<boolean> {
   const { replicas } = layout
   const nodes = replicas.map((_, node) => node)
   const sources = new Set(nodes)
@@ -47,7 +47,7 @@ function extreme(nodes: Iterable<number>, totals: readonly number[], sign: 1 | -
 
 /** The replica that spreads its topic best, and among those the one whose size also evens out the bytes. */
 function bestOf(
-  layout: Layout,
+  layout: ReplicaLayout,
   sample: readonly PlannedPartition[],
   { from, to }: { from: number; to: number },
 ): PlannedPartition {

@@ -6,7 +6,7 @@ import { Turns } from '../../env/turns.ts'
 import { isLeaving } from '../members/member-image.ts'
 import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
-import { addingReplicas, membershipOf, nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+import { addingReplicas, membershipOf, nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import type { BalanceNode, BalancePartition } from './layout.ts'
 import type { BalanceInput } from './planner.ts'
 
@@ -26,7 +26,7 @@ export interface ClusterProbe {
   sizesOf(ids: readonly LogId[]): Promise<ReadonlyMap<LogId, number>>
 }
 
-export interface SurveyedPartition extends BalancePartition {
+export interface PartitionLoad extends BalancePartition {
   readonly isMoving: boolean
   /** False if no leader reported the size. Then `bytes` is 0 and the partition is pinned. */
   readonly isMeasured: boolean
@@ -36,8 +36,8 @@ export interface SurveyedPartition extends BalancePartition {
  * The nodes and partitions of the cluster, as if all running reassignments had finished. A node that can't take replicas has negative
  * `spareBytes`.
  */
-export interface ClusterSurvey extends BalanceInput {
-  readonly partitions: readonly SurveyedPartition[]
+export interface ClusterLoadSnapshot extends BalanceInput {
+  readonly partitions: readonly PartitionLoad[]
   /** Brokers that are down, or did not report their disks. */
   readonly silent: readonly NodeId[]
 }
@@ -45,11 +45,11 @@ export interface ClusterSurvey extends BalanceInput {
 /** The fraction of each disk that plans keep free. */
 export const DISK_HEADROOM = 0.1
 
-export async function surveyOf(
+export async function fetchClusterLoad(
   image: MetadataImage,
   probe: ClusterProbe,
   timers: Pick<Timers, 'soon'>,
-): Promise<ClusterSurvey> {
+): Promise<ClusterLoadSnapshot> {
   const turns = new Turns(timers)
   const ids: LogId[] = []
   for (const topic of image.topics.values()) {
@@ -61,7 +61,7 @@ export async function surveyOf(
     probe.sizesOf(ids),
     Promise.all(brokers.map(({ nodeId }) => probe.diskOf(nodeId))),
   ])
-  const partitions: SurveyedPartition[] = []
+  const partitions: PartitionLoad[] = []
   const incomingBytes = new Map<NodeId, number>()
   // Sorted, so that every node makes the same plan, in whatever order it learned of the topics.
   for (const name of [...image.topics.keys()].sort()) {
@@ -75,7 +75,7 @@ export async function surveyOf(
       partitions.push({
         topic: name,
         partition: partition.index,
-        replicas: nodeIdsOf(targetOf(group)),
+        replicas: nodeIdsOf(targetVotersOf(group)),
         bytes: size ?? 0,
         isMoving: group.reassignment !== undefined,
         isMeasured: size !== undefined,

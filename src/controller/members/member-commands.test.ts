@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
-import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
-import { firstRecords } from '../forming.ts'
+import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
+import { bootstrapMetadataRecords } from '../forming.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata/metadata-state.ts'
@@ -22,7 +22,7 @@ class Cluster {
 
   constructor() {
     const founders = this.voters.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
-    this.apply(firstRecords('c', founders, Level.MEMBERSHIP))
+    this.apply(bootstrapMetadataRecords('c', founders, FeatureLevel.MEMBERSHIP))
   }
 
   apply(records: readonly MetadataRecord[]): void {
@@ -43,7 +43,7 @@ class Cluster {
       directoryId,
       raft: `${directoryId}:9192`,
       machine: null,
-      levels: KNOWN_LEVELS,
+      levels: SUPPORTED_FEATURE_LEVELS,
       listenerNames: [],
       usedIds: [],
       ...fields,

@@ -3,14 +3,14 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import { isLevelInRange, Level, formatLevelRange } from '../../base/format-level.ts'
+import { isLevelInRange, FeatureLevel, formatLevelRange } from '../../base/format-level.ts'
 import { json } from '../../protocol/json.ts'
-import type { Decision } from '../../replicated-log/state-machine.ts'
-import { defineCommand, DONE, failed, RESULT_FIELDS } from '../commands.ts'
+import type { CommandDecision } from '../../replicated-log/state-machine.ts'
+import { defineCommand, COMMAND_OK, commandError, RESULT_FIELDS } from '../commands.ts'
 import { levelOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
-import { leaveObstacle, removalObstacle } from './removal.ts'
+import { whyNodesCannotLeave, whyNodeCannotBeRemoved } from './removal.ts'
 
 const memberChange = json.variants({
   join: json.object({
@@ -43,7 +43,7 @@ export type MemberResult = json.Infer<typeof memberResult>
 
 export const memberCommands = {
   changeMember: defineCommand({
-    since: Level.MEMBERSHIP,
+    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(memberChange),
     result: memberResult,
     refuse: (error) => ({ ...error, nodeId: null }),
@@ -51,18 +51,18 @@ export const memberCommands = {
   }),
 }
 
-type MemberDecision = Decision<MetadataRecord, MemberResult>
+type MemberDecision = CommandDecision<MetadataRecord, MemberResult>
 
 const NODE_ID_MAX = 2 ** 31 - 1
 
 const done = (nodeId: NodeId, ...changes: MetadataRecord[]): MemberDecision => ({
   changes,
-  response: { ...DONE, nodeId },
+  response: { ...COMMAND_OK, nodeId },
 })
 
-const refused = (...why: Parameters<typeof failed>): MemberDecision => ({
+const refused = (...why: Parameters<typeof commandError>): MemberDecision => ({
   changes: [],
-  response: { ...failed(...why), nodeId: null },
+  response: { ...commandError(...why), nodeId: null },
 })
 
 export function decideMemberChange(
@@ -70,10 +70,10 @@ export function decideMemberChange(
   change: MemberChange,
   { founders, broker }: { readonly founders: readonly NodeId[]; readonly broker: BrokerConfigs },
 ): MemberDecision {
-  if (levelOf(image) < Level.MEMBERSHIP) {
+  if (levelOf(image) < FeatureLevel.MEMBERSHIP) {
     return refused(
       'UNSUPPORTED_VERSION',
-      `The cluster is at feature level ${levelOf(image)}, and nodes join and leave from level ${Level.MEMBERSHIP} on. ` +
+      `The cluster is at feature level ${levelOf(image)}, and nodes join and leave from level ${FeatureLevel.MEMBERSHIP} on. ` +
         'Upgrade all nodes, then run "chronik cluster upgrade".',
     )
   }
@@ -91,7 +91,7 @@ export function decideMemberChange(
     case 'leave': {
       // Name no topics in the error, because the controller does not know which topics the caller may describe.
       const departure = { nodes: [nodeId], mayName: () => false }
-      const obstacle = known.leaving ? undefined : leaveObstacle(image, departure, broker)
+      const obstacle = known.leaving ? undefined : whyNodesCannotLeave(image, departure, broker)
       if (obstacle !== undefined) return refused('INVALID_REPLICATION_FACTOR', obstacle)
       return change.validateOnly === true ? done(nodeId) : updated(known, { leaving: true })
     }
@@ -103,7 +103,7 @@ export function decideMemberChange(
       if (!known.leaving) {
         return refused('INVALID_REQUEST', `Node ${nodeId} is not marked as leaving.`)
       }
-      const obstacle = removalObstacle(image, nodeId, founders)
+      const obstacle = whyNodeCannotBeRemoved(image, nodeId, founders)
       if (obstacle !== undefined) return refused('REASSIGNMENT_IN_PROGRESS', obstacle)
       return done(nodeId, { type: 'memberRemoved', nodeId, directoryId: known.directoryId })
     }

@@ -5,13 +5,13 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineCount, placementNodes } from '../placement.ts'
 import { followsClusterSize } from '../reassignment/internal-replication.ts'
-import { replicaHoldersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'
+import { replicaHoldersOf, nodeIdsOf, replicationFactorOf, targetVotersOf } from '../reassignment/membership.ts'
 import { isLeaving } from './member-image.ts'
 
 const TOPICS_NAMED_MAX = 5
 
 /** Nodes that leave together. */
-export interface Departure {
+export interface LeavingNodes {
   /** One node, or the shards of a machine with its first shard last. */
   readonly nodes: readonly NodeId[]
   /** Whether the caller may learn the topic's name. */
@@ -25,7 +25,7 @@ export const otherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): NodeI
     .map((one) => one.nodeId)
 
 /** Returns an error if a machine's first shard would leave without the other shards. The first shard serves the machine's HTTP port. */
-export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
+export function whyShardCannotLeave(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
   const first = nodes.at(-1)!
   const staying = otherShardsOf(image, first).filter((id) => !nodes.includes(id) && !isLeaving(image, id))
   if (staying.length === 0) return undefined
@@ -36,13 +36,17 @@ export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): s
 }
 
 /** Returns the reason why the nodes cannot start leaving, or undefined if they can. */
-export function leaveObstacle(image: MetadataImage, departure: Departure, broker: BrokerConfigs): string | undefined {
-  return shardObstacle(image, departure.nodes) ?? capacityObstacle(image, departure, broker)
+export function whyNodesCannotLeave(
+  image: MetadataImage,
+  departure: LeavingNodes,
+  broker: BrokerConfigs,
+): string | undefined {
+  return whyShardCannotLeave(image, departure.nodes) ?? capacityObstacle(image, departure, broker)
 }
 
 function capacityObstacle(
   image: MetadataImage,
-  { nodes, mayName }: Departure,
+  { nodes, mayName }: LeavingNodes,
   broker: BrokerConfigs,
 ): string | undefined {
   const subject = `${nodes.length === 1 ? 'Node' : 'Machine'} ${nodes.at(-1)}`
@@ -72,9 +76,13 @@ function capacityObstacle(
  * Returns what still depends on a leaving node, or undefined if nothing does. `founders` are the metadata voters until their first
  * change.
  */
-export function removalObstacle(image: MetadataImage, nodeId: NodeId, founders: readonly NodeId[]): string | undefined {
+export function whyNodeCannotBeRemoved(
+  image: MetadataImage,
+  nodeId: NodeId,
+  founders: readonly NodeId[],
+): string | undefined {
   const group = image.metadataGroup
-  const voters = group === undefined ? founders : nodeIdsOf([...replicaHoldersOf(group), ...targetOf(group)])
+  const voters = group === undefined ? founders : nodeIdsOf([...replicaHoldersOf(group), ...targetVotersOf(group)])
   if (voters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
   if (otherShardsOf(image, nodeId).length > 0) return `Node ${nodeId} still has further shards.`
   for (const { name, partitions } of image.topics.values()) {

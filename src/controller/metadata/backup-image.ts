@@ -2,15 +2,15 @@
 // whenever it changes.
 
 import type { TopicConfigName } from '../../base/config/topic-configs.ts'
-import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
-import { nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 
 /**
  * The highest feature level reported to a backup: the last one that added records that backups need. With a higher level, a 0.2.0
  * backup process would silently miss new topics.
  */
-const BACKUP_LEVEL = Level.TIERS
+const BACKUP_LEVEL = FeatureLevel.TIERS
 
 /** These configs refer to replicas on this cluster's nodes, so they are meaningless after a restore. */
 const THROTTLES: ReadonlySet<string> = new Set<TopicConfigName>([
@@ -22,7 +22,7 @@ const THROTTLES: ReadonlySet<string> = new Set<TopicConfigName>([
  * Strips what a restore does not need and an older backup process cannot read: the bucket lease (which changes every few seconds),
  * the members and the reassignments. A moving partition appears with its target, from which a restore takes the replication factor.
  */
-export function backupImage(image: MetadataImage): MetadataImage {
+export function metadataImageForBackup(image: MetadataImage): MetadataImage {
   const topics = Array.from(image.topics.values(), atTarget)
   return {
     ...image,
@@ -36,14 +36,14 @@ export function backupImage(image: MetadataImage): MetadataImage {
     // Omit the links, so that a linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
-    features: new Map([...image.features, [LEVEL_FEATURE, Math.min(levelOf(image), BACKUP_LEVEL)]]),
+    features: new Map([...image.features, [CHRONIK_FEATURE_NAME, Math.min(levelOf(image), BACKUP_LEVEL)]]),
   }
 }
 
 function atTarget(topic: TopicImage): TopicImage {
   const partitions = topic.partitions.map((partition) => {
     if (partition.membership === undefined) return partition
-    const target = targetOf(partition.membership)
+    const target = targetVotersOf(partition.membership)
     const directories = target.map(({ directoryId }) => directoryId)
     return { index: partition.index, replicas: nodeIdsOf(target), directories }
   })

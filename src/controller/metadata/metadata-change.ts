@@ -28,7 +28,7 @@ export function metadataChangeOf(
 }
 
 /** Computes everything that may have changed between two images, when the records are not available. */
-export function changeBetween(before: MetadataImage, image: MetadataImage): MetadataChange {
+export function metadataChangeBetween(before: MetadataImage, image: MetadataImage): MetadataChange {
   const ids = new Set([...before.topicsById.keys(), ...image.topicsById.keys()])
   return {
     ...topicChanges(before, image, ids),

@@ -3,7 +3,7 @@
 
 import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { BucketLease } from '../../base/bucket-lease.ts'
-import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { LinkReport } from '../../base/link-report.ts'
 import type { TopicLink } from '../../base/topic-link.ts'
@@ -136,7 +136,7 @@ export interface MetadataChange {
 
 /** The active feature level. No format of a higher level may be written or sent (`base/format-level.ts`). */
 export const levelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
-  features.get(LEVEL_FEATURE) ?? Level.FIRST
+  features.get(CHRONIK_FEATURE_NAME) ?? FeatureLevel.FIRST
 
 /** Names the replicated log of a partition. */
 export function logIdOf(topic: TopicImage, partition: number): LogId {

@@ -4,7 +4,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { member, memberRemoved } from '../members/member-records.ts'
 import { accessRule } from '../records/acl.ts'
 import { broker } from '../records/broker.ts'
@@ -107,7 +107,7 @@ export function isSecretRecord(value: Uint8Array | null): boolean {
 /** Throws on a record that this version does not support. */
 export function decodeMetadataRecord(
   value: Uint8Array | null,
-  known: FeatureLevelRange = KNOWN_LEVELS,
+  known: FeatureLevelRange = SUPPORTED_FEATURE_LEVELS,
 ): MetadataRecord {
   assert(value !== null && value.length > ID_BYTES, 'a metadata record without a value')
   const id = (value[0]! << 8) | value[1]!

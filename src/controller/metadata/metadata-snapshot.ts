@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { Offset } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
@@ -40,7 +40,7 @@ export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart 
 export function decodeMetadataSnapshot(
   bytes: Uint8Array,
   offset: Offset,
-  known: FeatureLevelRange = KNOWN_LEVELS,
+  known: FeatureLevelRange = SUPPORTED_FEATURE_LEVELS,
 ): MetadataState {
   return applyMetadata(EMPTY_METADATA, recordsOfSnapshot(bytes, known), offset)
 }
@@ -48,7 +48,7 @@ export function decodeMetadataSnapshot(
 /** Throws like `decodeMetadataSnapshot`. */
 export function recordsOfSnapshot(
   bytes: Uint8Array,
-  known: FeatureLevelRange = KNOWN_LEVELS,
+  known: FeatureLevelRange = SUPPORTED_FEATURE_LEVELS,
 ): readonly MetadataRecord[] {
   const reader = new Reader(bytes)
   const version = reader.int8()

@@ -3,15 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
-import type { TierChange } from '../../base/tier-state.ts'
-import { type CommandResult, DONE, failed } from '../commands.ts'
-import type { GuardedTierChange } from '../change-tiers.ts'
-import { MetadataTiers } from './metadata-tiers.ts'
+import type { TierStateUpdate } from '../../base/tier-state.ts'
+import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
+import type { ConditionalTierChange } from '../change-tiers.ts'
+import { MetadataTierRegister } from './metadata-tiers.ts'
 import { EMPTY_METADATA } from './metadata-state.ts'
 import { openController } from '../testing/controller-double.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 
-const change = (partition: number, before: string | null, to: string): TierChange => ({
+const change = (partition: number, before: string | null, to: string): TierStateUpdate => ({
   log: asLogId(`t-${partition}`),
   before,
   epoch: asLeaderEpoch(1),
@@ -27,14 +27,14 @@ const change = (partition: number, before: string | null, to: string): TierChang
 /** Responds to each command with the next of `results`, repeating the last one. */
 function rig(...results: readonly CommandResult[]) {
   const time = new FakeClock()
-  const asked: (readonly GuardedTierChange[])[] = []
-  const changeTiers = (changes: readonly GuardedTierChange[]): Promise<CommandResult[]> => {
+  const asked: (readonly ConditionalTierChange[])[] = []
+  const changeTiers = (changes: readonly ConditionalTierChange[]): Promise<CommandResult[]> => {
     const result = results[Math.min(asked.length, results.length - 1)]!
     asked.push(changes)
     return Promise.resolve(changes.map(() => result))
   }
   const controller = { image: EMPTY_METADATA, changeTiers }
-  const tiers = new MetadataTiers({ controller, env: time })
+  const tiers = new MetadataTierRegister({ controller, env: time })
   const outcomeOf = async (): Promise<string> => {
     const outcome = tiers.change(change(0, 'a', 'b'))
     await time.advance(60_000)
@@ -43,12 +43,12 @@ function rig(...results: readonly CommandResult[]) {
   return { tiers, time, asked, outcomeOf }
 }
 
-const REFUSED = failed('INVALID_UPDATE_VERSION', 'x')
-const NOBODY = failed('NOT_CONTROLLER', 'x')
-const LATE = failed('REQUEST_TIMED_OUT', 'x')
+const REFUSED = commandError('INVALID_UPDATE_VERSION', 'x')
+const NOBODY = commandError('NOT_CONTROLLER', 'x')
+const LATE = commandError('REQUEST_TIMED_OUT', 'x')
 
 test('the changes of all partitions in one event loop turn are batched into few commands', async () => {
-  const { tiers, time, asked } = rig(DONE)
+  const { tiers, time, asked } = rig(COMMAND_OK)
   const outcomes = Array.from({ length: 300 }, (_, i) => tiers.change(change(i, null, 'a')))
   await time.settle()
   assert.deepEqual(new Set(await Promise.all(outcomes)), new Set(['done']))
@@ -61,7 +61,7 @@ test('the changes of all partitions in one event loop turn are batched into few 
 test('a change is reported as refused only if it can never have been applied', async () => {
   assert.equal(await rig(REFUSED).outcomeOf(), 'refused')
   assert.equal(await rig(NOBODY, REFUSED).outcomeOf(), 'refused')
-  assert.equal(await rig(NOBODY, LATE, DONE).outcomeOf(), 'done')
+  assert.equal(await rig(NOBODY, LATE, COMMAND_OK).outcomeOf(), 'done')
   assert.equal(await rig(LATE, REFUSED).outcomeOf(), 'unknown')
   assert.equal(await rig(NOBODY).outcomeOf(), 'unknown')
 })
@@ -73,7 +73,7 @@ test('a lost response is recovered by retrying', async () => {
   const [created] = await controller.createTopics([{ ...asked, configs }])
   const log = asLogId(`${created!.topicId}-0`)
   let lost = 1
-  const tiers = new MetadataTiers({
+  const tiers = new MetadataTierRegister({
     env: time,
     controller: {
       get image() {

@@ -3,21 +3,21 @@
 
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
-import type { TierChange, TierState } from '../../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type CommandResult, isUndecided } from '../commands.ts'
-import type { GuardedTierChange } from '../change-tiers.ts'
+import type { ConditionalTierChange } from '../change-tiers.ts'
 import type { Env } from '../../env/env.ts'
 import { RetryLoop } from '../../env/retry.ts'
 import type { MetadataView } from './metadata-view.ts'
 
-export interface MetadataTiersOptions {
+export interface MetadataTierRegisterOptions {
   readonly controller: Pick<MetadataView, 'image' | 'changeTiers'>
   readonly env: Pick<Env, 'clock' | 'timers'>
 }
 
 interface PendingChange {
-  readonly change: GuardedTierChange
+  readonly change: ConditionalTierChange
   readonly answer: (result: CommandResult) => void
 }
 
@@ -28,12 +28,12 @@ const ATTEMPTS_MAX = 3
 const RETRY_MS = 500
 
 /** The metadata-backed store of tiered storage state (`tiering/tier-register.ts`), used by the code that uploads and deletes objects. */
-export class MetadataTiers {
-  readonly #controller: MetadataTiersOptions['controller']
+export class MetadataTierRegister {
+  readonly #controller: MetadataTierRegisterOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>
   #pending: PendingChange[] = []
 
-  constructor({ controller, env }: MetadataTiersOptions) {
+  constructor({ controller, env }: MetadataTierRegisterOptions) {
     this.#controller = controller
     this.#env = env
   }
@@ -48,7 +48,7 @@ export class MetadataTiers {
    * `unknown`: possibly applied; the caller may resubmit the change, but must keep its uploaded objects until a later committed state
    * shows that they are unreferenced.
    */
-  async change(asked: TierChange): Promise<'done' | 'refused' | 'unknown'> {
+  async change(asked: TierStateUpdate): Promise<'done' | 'refused' | 'unknown'> {
     const former = this.#controller.image.formerManifests.get(asked.log) ?? null
     const change = { ...asked, former }
     let mayBeDone = false
@@ -63,7 +63,7 @@ export class MetadataTiers {
     return 'unknown'
   }
 
-  #submit(change: GuardedTierChange): Promise<CommandResult> {
+  #submit(change: ConditionalTierChange): Promise<CommandResult> {
     return new Promise((answer) => {
       if (this.#pending.length === 0) this.#env.timers.soon(() => this.#flush())
       this.#pending.push({ change, answer })

@@ -2,8 +2,8 @@
 
 import type { LogId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
-import type { Decision } from '../../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed } from '../commands.ts'
+import type { CommandDecision } from '../../replicated-log/state-machine.ts'
+import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
 import type { BatchContext } from '../batch-command.ts'
 import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
@@ -11,7 +11,7 @@ import { assignmentProblem } from '../placement.ts'
 import type { ReassignPartition } from './commands.ts'
 import { reassignmentLevelError, votersForNodes, votersRecords } from './groups.ts'
 import { replicationFactorMin } from './internal-replication.ts'
-import { type GroupMembership, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { type GroupMembership, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
 
 interface AlterContext extends BatchContext {
@@ -22,19 +22,19 @@ export function decideAlterReassignments(
   image: MetadataImage,
   items: readonly ReassignPartition[],
   context: AlterContext,
-): Decision<MetadataRecord, CommandResult[]> {
+): CommandDecision<MetadataRecord, CommandResult[]> {
   const moment = { stepId: stepIdOf(image, context.era), nowMs: context.nowMs }
   const changed = new Map<LogId, GroupMembership>()
   const response = items.map((item) => {
     const name = `${item.topic}-${item.partition}`
     if (context.twice.has(name)) {
-      return failed('INVALID_REQUEST', `Partition ${name} is in the request twice.`)
+      return commandError('INVALID_REQUEST', `Partition ${name} is in the request twice.`)
     }
     const topic = image.topics.get(item.topic)
     const partition = topic?.partitions[item.partition]
     if (topic === undefined || partition === undefined) {
       const missing = topic === undefined ? `topic '${item.topic}'` : `partition ${name}`
-      return failed('UNKNOWN_TOPIC_OR_PARTITION', `There is no ${missing}.`)
+      return commandError('UNKNOWN_TOPIC_OR_PARTITION', `There is no ${missing}.`)
     }
     const group = membershipOf(partition)
     const target =
@@ -44,7 +44,7 @@ export function decideAlterReassignments(
     if ('errorCode' in target) return target
     const sizeMin = replicationFactorMin(image, topic, context)
     if (target.length < sizeMin) {
-      return failed(
+      return commandError(
         'INVALID_REPLICATION_FACTOR',
         `The internal topic ${topic.name} has at least ${sizeMin} replicas in a cluster of this size, ` +
           'unless a broker config sets its replication factor.',
@@ -52,7 +52,7 @@ export function decideAlterReassignments(
     }
     const next = withNewTarget(group, target, moment)
     if (next !== group) changed.set(logIdOf(topic, partition.index), next)
-    return DONE
+    return COMMAND_OK
   })
   return { changes: votersRecords(changed), response }
 }
@@ -63,11 +63,11 @@ function cancelledTarget(
   { nodes }: AlterContext,
 ): readonly Voter[] | CommandResult {
   if (reassignment === undefined) {
-    return failed('NO_REASSIGNMENT_IN_PROGRESS', `Partition ${name} is not being reassigned.`)
+    return commandError('NO_REASSIGNMENT_IN_PROGRESS', `Partition ${name} is not being reassigned.`)
   }
   const gone = nodeIdsOf(reassignment.original).find((id) => nodes.every(({ nodeId }) => nodeId !== id))
   if (gone === undefined) return reassignment.original
-  return failed(
+  return commandError(
     'INVALID_REPLICA_ASSIGNMENT',
     `A move away from broker ${gone} can't be cancelled, because that broker is leaving the cluster or has left it. ` +
       'Give the partition another target instead.',
@@ -81,10 +81,10 @@ function chosenTarget(
   { nodes, allowReplicationFactorChange }: AlterContext,
 ): readonly Voter[] | CommandResult {
   const problem = assignmentProblem(nodes, replicas, replicas.length)
-  if (problem !== undefined) return failed('INVALID_REPLICA_ASSIGNMENT', problem)
-  const present = targetOf(group).length
+  if (problem !== undefined) return commandError('INVALID_REPLICA_ASSIGNMENT', problem)
+  const present = targetVotersOf(group).length
   if (!allowReplicationFactorChange && replicas.length !== present) {
-    return failed(
+    return commandError(
       'INVALID_REPLICATION_FACTOR',
       `The replication factor would change from ${present} to ${replicas.length}, which the request does not allow.`,
     )

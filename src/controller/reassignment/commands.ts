@@ -1,11 +1,11 @@
 // The controller's commands that move partitions.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { json } from '../../protocol/json.ts'
 import { commandResult } from '../commands.ts'
 import { defineBatchCommand } from '../batch-command.ts'
 import { decideAlterReassignments } from './alter.ts'
-import { decideReports } from './reports.ts'
+import { decideConfigurationReports } from './reports.ts'
 
 const reassignPartition = json.object({
   topic: json.string,
@@ -39,7 +39,7 @@ export type ConfigurationReport = json.Infer<typeof configurationReport>
 export const reassignmentCommands = {
   /** Success means that the target is recorded; the replicas move afterwards. */
   alterReassignments: defineBatchCommand({
-    since: Level.MEMBERSHIP,
+    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(json.array(reassignPartition), json.optional(reassignOptions)),
     result: commandResult,
     refuse: (error) => error,
@@ -52,10 +52,10 @@ export const reassignmentCommands = {
   }),
   /** A stale report, or one for a deleted topic, changes nothing and is no error. */
   reportConfigurations: defineBatchCommand({
-    since: Level.MEMBERSHIP,
+    since: FeatureLevel.MEMBERSHIP,
     args: json.tuple(json.array(configurationReport)),
     result: commandResult,
     refuse: (error) => error,
-    decide: decideReports,
+    decide: decideConfigurationReports,
   }),
 }

@@ -4,7 +4,7 @@
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { epochEraOf } from '../../base/era.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ReplicatedStateMachine } from '../../replicated-log/state-machine.ts'
@@ -18,17 +18,17 @@ import {
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
 import { placementNodes } from '../placement.ts'
-import { planTargets } from './evacuation.ts'
+import { planAutomaticReassignments } from './evacuation.ts'
 import { votersForNodes, votersRecords } from './groups.ts'
-import { areSameVoters, type GroupMembership, membershipOf, targetOf } from './membership.ts'
+import { areSameVoters, type GroupMembership, membershipOf, targetVotersOf } from './membership.ts'
 import {
   chooseMetadataVoters,
   hasMembershipChanged,
   haveMachinesChanged,
   metadataMembership,
 } from './metadata-quorum.ts'
-import { type NodeHealth, planSteps } from './steps.ts'
-import { type StepStamp, stepIdOf, withNewTarget } from './transitions.ts'
+import { type NodeHealth, planReassignmentSteps } from './steps.ts'
+import { type ReassignmentStepStamp, stepIdOf, withNewTarget } from './transitions.ts'
 
 export interface ReassignmentDriverOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host'>
@@ -88,7 +88,7 @@ export class ReassignmentDriver {
     const isActive =
       !this.#closed &&
       machine.serving !== undefined &&
-      levelOf(image) >= Level.MEMBERSHIP &&
+      levelOf(image) >= FeatureLevel.MEMBERSHIP &&
       (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters))
     if (!isActive) return this.#downSinceMs.clear()
     this.#tick ??= env.timers.after(TICK_MS, () => {
@@ -128,7 +128,7 @@ export class ReassignmentDriver {
     const { env, log, configs } = this.#options
     const moment = { stepId: stepIdOf(state, epochEraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
     const targets = withTargets ? this.#planTargets(state, health, moment) : new Map()
-    const steps = planSteps(votersRecords(targets).reduce(applyRecord, state), {
+    const steps = planReassignmentSteps(votersRecords(targets).reduce(applyRecord, state), {
       health,
       stepsPerNodeMax: configs()['chronik.reassignment.partitions.per.node.max'],
       stepId: moment.stepId,
@@ -136,7 +136,11 @@ export class ReassignmentDriver {
     return votersRecords(new Map([...targets, ...steps]))
   }
 
-  #planTargets(image: MetadataImage, { isUp, isGone }: NodeHealth, moment: StepStamp): Map<LogId, GroupMembership> {
+  #planTargets(
+    image: MetadataImage,
+    { isUp, isGone }: NodeHealth,
+    moment: ReassignmentStepStamp,
+  ): Map<LogId, GroupMembership> {
     const { nodeId: controllerId, log, configs } = this.#options
     const nodes = placementNodes(image, isUp)
     const targets = new Map<LogId, GroupMembership>()
@@ -144,13 +148,13 @@ export class ReassignmentDriver {
     if (quorum !== undefined && nodes.length > 0) {
       const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
       const voters = votersForNodes(image, quorum, chosen)
-      if (!areSameVoters(voters, targetOf(quorum))) {
+      if (!areSameVoters(voters, targetVotersOf(quorum))) {
         targets.set(METADATA_LOG_ID, withNewTarget(quorum, voters, moment))
       }
     }
     const up = nodes.flatMap((node) => (node.up ? node.nodeId : [])).join()
     if (image === this.#settled?.image && up === this.#settled.up) return targets
-    const moves = planTargets(image, { nodes, isGone, broker: configs() }, TARGETS_PER_PASS_MAX)
+    const moves = planAutomaticReassignments(image, { nodes, isGone, broker: configs() }, TARGETS_PER_PASS_MAX)
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
       const group = membershipOf(topic.partitions[partition]!)

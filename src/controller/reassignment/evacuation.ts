@@ -7,7 +7,7 @@ import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import { machineCount, machineNameOf, machineOf, type PlacementNode, placementNodes, rackOf } from '../placement.ts'
 import { fittedReplicationFactor, followsClusterSize, replicationFactorMin } from './internal-replication.ts'
-import { replicaHoldersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
+import { replicaHoldersOf, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
 
 export interface PlannedMove {
@@ -31,7 +31,7 @@ export interface EvacuationPlan {
   readonly refusals: readonly EvacuationRefusal[]
 }
 
-export interface TargetContext {
+export interface AutomaticReassignmentContext {
   /** The nodes that may hold replicas: registered and not leaving. */
   readonly nodes: readonly PlacementNode[]
   readonly broker: BrokerConfigs
@@ -56,7 +56,7 @@ export function planEvacuation(
       if (!partition.replicas.some(leaves)) continue
       const key = { topic: topic.name, partition: partition.index }
       const group = membershipOf(partition)
-      const from = nodeIdsOf(targetOf(group))
+      const from = nodeIdsOf(targetVotersOf(group))
       const to = planner.targetFor(topic, partition)
       if (to === undefined) {
         const reason = `has ${from.length} replicas, and the remaining nodes can hold only ${machineCount(nodes)}`
@@ -75,14 +75,18 @@ export function planEvacuation(
 }
 
 /** The partitions whose target has to change, at most `limit`. Scans all partitions only if a node is leaving or has left. */
-export function planTargets(image: MetadataImage, context: TargetContext, limit: number): PlannedMove[] {
+export function planAutomaticReassignments(
+  image: MetadataImage,
+  context: AutomaticReassignmentContext,
+  limit: number,
+): PlannedMove[] {
   const planner = new TargetPlanner(image, context)
   const isShrinking = context.nodes.length < image.brokers.size || image.removedMembers.size > 0
   const moves: PlannedMove[] = []
   for (const topic of isShrinking ? image.topics.values() : internalTopicsIn(image)) {
     for (const partition of topic.partitions) {
       if (!topic.isInternal && planner.canStay(partition.replicas)) continue
-      const from = nodeIdsOf(targetOf(membershipOf(partition)))
+      const from = nodeIdsOf(targetVotersOf(membershipOf(partition)))
       const to = planner.targetFor(topic, partition)
       if (to === undefined || to.join() === from.join()) continue
       if (moves.push({ topic: topic.name, partition: partition.index, from, to }) >= limit) return moves
@@ -94,12 +98,12 @@ export function planTargets(image: MetadataImage, context: TargetContext, limit:
 /** Tracks the replicas that it assigns, so that successive partitions spread over the nodes. */
 class TargetPlanner {
   readonly #image: MetadataImage
-  readonly #context: TargetContext
+  readonly #context: AutomaticReassignmentContext
   readonly #nodes: ReadonlyMap<NodeId, PlacementNode>
   readonly #machines: number
   #loads: Map<NodeId, number> | undefined
 
-  constructor(image: MetadataImage, context: TargetContext) {
+  constructor(image: MetadataImage, context: AutomaticReassignmentContext) {
     this.#image = image
     this.#context = context
     this.#nodes = new Map(context.nodes.map((node) => [node.nodeId, node]))
@@ -128,7 +132,7 @@ class TargetPlanner {
   targetFor(topic: TopicImage, partition: PartitionImage): NodeId[] | undefined {
     const group = membershipOf(partition)
     const voters = nodeIdsOf(group.voters)
-    const target = nodeIdsOf(targetOf(group))
+    const target = nodeIdsOf(targetVotersOf(group))
     const sizeMin = this.#sizeMin(topic, target)
     // Replace a long-dead target node only in moves that the cluster needs. A reassignment that a user requested waits for the node.
     const isNeeded = voters.length < sizeMin || !voters.every((id) => this.#isStaying(id))
@@ -198,7 +202,7 @@ function replicasByNode(image: MetadataImage): Map<NodeId, number> {
   const counts = new Map<NodeId, number>()
   for (const { partitions } of image.topics.values()) {
     for (const { membership, replicas } of partitions) {
-      const target = membership === undefined ? replicas : nodeIdsOf(targetOf(membership))
+      const target = membership === undefined ? replicas : nodeIdsOf(targetVotersOf(membership))
       for (const nodeId of target) counts.set(nodeId, (counts.get(nodeId) ?? 0) + 1)
     }
   }

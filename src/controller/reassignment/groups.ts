@@ -1,16 +1,16 @@
 // Finds a group's membership in the metadata, and builds the record that changes it. Partitions and the metadata group are alike here.
 
 import type { LogId } from '../../base/brand.ts'
-import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { Voter } from '../../base/voter.ts'
-import { type CommandResult, failed } from '../commands.ts'
+import { type CommandResult, commandError } from '../commands.ts'
 import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { partitionOfLog } from '../records/tier.ts'
 import { type GroupMembership, replicaHoldersOf, membershipOf } from './membership.ts'
 
 /** Undefined for a deleted topic, and for the metadata group before its first change. */
-export function groupOf(image: MetadataImage, id: LogId): GroupMembership | undefined {
+export function raftMembershipOf(image: MetadataImage, id: LogId): GroupMembership | undefined {
   if (id === METADATA_LOG_ID) return image.metadataGroup
   const { topicId, partition } = partitionOfLog(id)
   const found = image.topicsById.get(topicId)?.partitions[partition]
@@ -48,10 +48,10 @@ export function votersForNodes(
 }
 
 export function reassignmentLevelError(image: MetadataImage): CommandResult | undefined {
-  if (levelOf(image) >= Level.MEMBERSHIP) return undefined
-  return failed(
+  if (levelOf(image) >= FeatureLevel.MEMBERSHIP) return undefined
+  return commandError(
     'UNSUPPORTED_VERSION',
-    `Reassigning partitions needs ${LEVEL_FEATURE} ${Level.MEMBERSHIP}, and the cluster is at ${levelOf(image)}: ` +
+    `Reassigning partitions needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.MEMBERSHIP}, and the cluster is at ${levelOf(image)}: ` +
       'upgrade every node, then run "chronik cluster upgrade".',
   )
 }

@@ -72,7 +72,7 @@ export const votersWithout = (voters: readonly Voter[], others: readonly Voter[]
   voters.filter((voter) => !hasVoter(others, voter))
 
 /** Keeps the order of first appearance. */
-export const unionOf = (...sets: readonly (readonly Voter[])[]): Voter[] =>
+export const unionOfVoters = (...sets: readonly (readonly Voter[])[]): Voter[] =>
   sets.reduce<Voter[]>((all, set) => [...all, ...votersWithout(set, all)], [])
 
 export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ nodeId }) => nodeId)
@@ -92,25 +92,26 @@ export function initialMembership(voters: readonly Voter[]): GroupMembership {
 /** The nodes that must keep a replica: the recorded voters, and any node that may have become a voter since. */
 export function replicaHoldersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
   if (reassignment?.step === undefined) return voters
-  return unionOf(voters, reassignment.step.voters, reassignment.superseded)
+  return unionOfVoters(voters, reassignment.step.voters, reassignment.superseded)
 }
 
 /** The voters that the group will have once any reassignment is complete. */
-export const targetOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] => reassignment?.target ?? voters
+export const targetVotersOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] =>
+  reassignment?.target ?? voters
 
 /** The size of the target. During a reassignment `replicas` is longer. */
 export const replicationFactorOf = ({ membership, replicas }: PartitionImage): number =>
-  membership === undefined ? replicas.length : targetOf(membership).length
+  membership === undefined ? replicas.length : targetVotersOf(membership).length
 
 /** Kafka's adding replicas: in the target, and not voters yet. */
 export function addingReplicas({ membership }: PartitionImage): NodeId[] {
-  return membership === undefined ? [] : nodeIdsOf(votersWithout(targetOf(membership), membership.voters))
+  return membership === undefined ? [] : nodeIdsOf(votersWithout(targetVotersOf(membership), membership.voters))
 }
 
 /** Kafka's removing replicas: they hold a replica and are not in the target. */
 export function removingReplicas({ membership }: PartitionImage): NodeId[] {
   if (membership === undefined) return []
-  return nodeIdsOf(votersWithout(replicaHoldersOf(membership), targetOf(membership)))
+  return nodeIdsOf(votersWithout(replicaHoldersOf(membership), targetVotersOf(membership)))
 }
 
 /** The partitions that are being reassigned, without a scan of the others. The metadata group is not among them. */

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineOf, oddQuorumSize, machineCount, type PlacementNode, rackOf } from '../placement.ts'
-import { type GroupMembership, initialMembership, nodeIdsOf, targetOf } from './membership.ts'
+import { type GroupMembership, initialMembership, nodeIdsOf, targetVotersOf } from './membership.ts'
 
 /** Whether nodes have joined or are leaving, or ever have. */
 export function hasMembershipChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
@@ -39,7 +39,7 @@ export interface QuorumContext {
 export function chooseMetadataVoters(group: GroupMembership, context: QuorumContext): NodeId[] {
   const { nodes, isGone, controllerId } = context
   const voters = nodeIdsOf(group.voters)
-  const target = nodeIdsOf(targetOf(group))
+  const target = nodeIdsOf(targetVotersOf(group))
   const rank = ({ nodeId, up }: PlacementNode): number =>
     (target.includes(nodeId) ? 0 : 4) + (up ? 0 : 2) + (nodeId === controllerId ? 0 : 1)
   const present = nodes

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { backupImage } from '../metadata/backup-image.ts'
+import { metadataImageForBackup } from '../metadata/backup-image.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../metadata/metadata-image.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from '../metadata/metadata-snapshot.ts'
 import { placeReplicas, type PlacementNode } from '../placement.ts'
@@ -19,19 +19,19 @@ import {
   removingReplicas,
 } from './membership.ts'
 import { chooseMetadataVoters } from './metadata-quorum.ts'
-import { MovingCluster, voterOn } from './testing/moving-cluster.ts'
+import { ReassignmentTestCluster, voterOn } from './testing/moving-cluster.ts'
 
 const sorted = (ids: readonly number[]): number[] => ids.toSorted((a, b) => a - b)
 
 async function withTopic(nodes: number, replicas: readonly number[]) {
-  const cluster = await MovingCluster.open(nodes)
+  const cluster = await ReassignmentTestCluster.open(nodes)
   await cluster.finish()
   await cluster.create('t', [replicas])
   const holders = (): number[] => sorted(nodeIdsOf(replicaHoldersOf(membershipOf(cluster.partition('t')))))
   return { cluster, id: cluster.idOf('t'), holders }
 }
 
-const leave = (cluster: MovingCluster, id: number) =>
+const leave = (cluster: ReassignmentTestCluster, id: number) =>
   cluster.settle(cluster.controller.changeMember({ kind: 'leave', nodeId: asNodeId(id) }))
 
 test('one replica is swapped per step, the preferred leader last, and a new controller resumes', async () => {
@@ -101,7 +101,7 @@ test('a configuration that no step asked for is adopted, and a stale report is i
 })
 
 test('only a few partitions per node move at a time, and those without a majority block no others', async () => {
-  const cluster = await MovingCluster.open(3, { 'chronik.reassignment.partitions.per.node.max': '2' })
+  const cluster = await ReassignmentTestCluster.open(3, { 'chronik.reassignment.partitions.per.node.max': '2' })
   await cluster.finish()
   await cluster.create('t', [[2], [2], [1], [1], [1]])
   for (const index of [0, 1, 2, 3, 4]) await cluster.reassign('t', [3], index)
@@ -134,7 +134,7 @@ test('bad targets are refused, and so is any target below the feature level', as
   )
   assert.equal(fixed!.errorCode, ErrorCode.INVALID_REPLICATION_FACTOR)
 
-  const old = await MovingCluster.open(3, {}, { min: 1, max: Level.MEMBERSHIP - 1 })
+  const old = await ReassignmentTestCluster.open(3, {}, { min: 1, max: FeatureLevel.MEMBERSHIP - 1 })
   await old.create('t', [[1]])
   assert.match((await old.reassign('t', [2])).errorMessage!, /chronik cluster upgrade/)
   assert.equal(old.image.metadataGroup, undefined)
@@ -161,7 +161,7 @@ test('a dead node that leaves is replaced, and so is a replacement that dies', a
 })
 
 test('the metadata quorum and the internal topics follow a cluster from 1 to 5 nodes and back to 3', async () => {
-  const cluster = await MovingCluster.open(1, { 'offsets.topic.num.partitions': '3' })
+  const cluster = await ReassignmentTestCluster.open(1, { 'offsets.topic.num.partitions': '3' })
   await cluster.settle(cluster.controller.autoCreateTopics([OFFSETS_TOPIC]))
   const sizes = async () => {
     await cluster.finish()
@@ -231,7 +231,7 @@ test('snapshots keep reassignments, and a backup sees only their targets', async
     [[...image.topics], [...image.reassignments], image.metadataGroup],
   )
 
-  const forBackup = encodeMetadataSnapshot(backupImage(image))
+  const forBackup = encodeMetadataSnapshot(metadataImageForBackup(image))
   assert.deepEqual(decodeMetadataSnapshot(forBackup, image.offset).topics.get('t')!.partitions[0]!.replicas, [3, 4])
   assert.deepEqual(
     recordsOfSnapshot(forBackup).filter(({ type }) => /Voters|member/.test(type)),

@@ -5,7 +5,7 @@ import type { Voter } from '../../base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
 import { type GroupMembership, movingPartitions, nodeIdsOf, votersWithout } from './membership.ts'
-import { withStep } from './transitions.ts'
+import { withReassignmentStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
 export interface NodeHealth {
@@ -17,7 +17,7 @@ export interface NodeHealth {
   isGone(node: NodeId): boolean
 }
 
-export interface StepContext {
+export interface ReassignmentStepContext {
   readonly health: NodeHealth
   /** How many steps may add or remove a replica of one node at a time. */
   readonly stepsPerNodeMax: number
@@ -30,9 +30,9 @@ export const hasMajority = (voters: readonly Voter[], isUp: (node: NodeId) => bo
   2 * voters.filter(({ nodeId }) => isUp(nodeId)).length > voters.length
 
 /** Returns the new membership of each group whose step must be set or withdrawn. */
-export function planSteps(
+export function planReassignmentSteps(
   image: MetadataImage,
-  { health, stepsPerNodeMax, stepId }: StepContext,
+  { health, stepsPerNodeMax, stepId }: ReassignmentStepContext,
 ): Map<LogId, GroupMembership> {
   const planned = new Map<LogId, GroupMembership>()
   const busy = new Map<NodeId, number>()
@@ -50,7 +50,7 @@ export function planSteps(
       const isWhole = voters.every(({ nodeId }) => health.isReachable(nodeId))
       ;(isWhole ? waiting : urgent).push(moving)
     } else if (nodeIdsOf(votersWithout(step.voters, voters)).some(health.isGone)) {
-      planned.set(moving.id, withStep(moving.membership, voters, stepId))
+      planned.set(moving.id, withReassignmentStep(moving.membership, voters, stepId))
     } else if (hasMajority(voters, health.isReachable)) {
       // Only steps that have a majority count against the per-node limit, so that stuck groups do not block the others.
       occupy(changedNodes(voters, step.voters))
@@ -64,7 +64,7 @@ export function planSteps(
     const next = nextVoters({ voters, target, image, health, canChange })
     if (next === undefined) continue
     occupy(changedNodes(voters, next))
-    planned.set(id, withStep(membership, next, stepId))
+    planned.set(id, withReassignmentStep(membership, next, stepId))
   }
   return planned
 }

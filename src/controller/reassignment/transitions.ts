@@ -11,11 +11,11 @@ import {
   type GroupMembership,
   hasVoter,
   replicaHoldersOf,
-  unionOf,
+  unionOfVoters,
   votersWithout,
 } from './membership.ts'
 
-export interface StepStamp {
+export interface ReassignmentStepStamp {
   /** The id for any step that this decision sets (`stepIdOf`). */
   readonly stepId: number
   readonly nowMs: number
@@ -31,7 +31,7 @@ export const stepIdOf = ({ offset }: Pick<MetadataImage, 'offset'>, era: number)
 export function withNewTarget(
   group: GroupMembership,
   target: readonly Voter[],
-  { stepId, nowMs }: StepStamp,
+  { stepId, nowMs }: ReassignmentStepStamp,
 ): GroupMembership {
   const running = group.reassignment
   const before = running?.target ?? group.voters
@@ -49,25 +49,33 @@ export function withNewTarget(
   const removed = votersWithout(group.voters, reassignment.step.voters)
   const isOnTheWay =
     added.every((voter) => hasVoter(target, voter)) && removed.every((voter) => !hasVoter(target, voter))
-  return isOnTheWay ? next : withStep(next, group.voters, stepId)
+  return isOnTheWay ? next : withReassignmentStep(next, group.voters, stepId)
 }
 
 /** Sets the next step of a running reassignment. Passing the group's current voters cancels the step in progress. */
-export function withStep(group: GroupMembership, voters: readonly Voter[], stepId: number): GroupMembership {
+export function withReassignmentStep(
+  group: GroupMembership,
+  voters: readonly Voter[],
+  stepId: number,
+): GroupMembership {
   const reassignment = group.reassignment!
-  const superseded = votersWithout(replicaHoldersOf(group), unionOf(group.voters, voters))
+  const superseded = votersWithout(replicaHoldersOf(group), unionOfVoters(group.voters, voters))
   const id = Math.max(stepId, (reassignment.step?.id ?? 0) + 1)
   return { ...group, reassignment: { ...reassignment, step: { voters, id }, superseded } }
 }
 
 /** Records what the leader has committed, even if no step asked for it. Returns its argument if the report says nothing new. */
-export function withReport(group: GroupMembership, report: ConfigurationReport, stepId: number): GroupMembership {
+export function withConfigurationReport(
+  group: GroupMembership,
+  report: ConfigurationReport,
+  stepId: number,
+): GroupMembership {
   const { epoch, startOffset } = report
   const isKnown = areSameVoters(group.voters, report.voters)
   // Ignore stale reports. A different voter set must come with a higher epoch, because each epoch has exactly one configuration.
   if (group.epoch !== undefined && epoch < group.epoch + (isKnown ? 0 : 1)) return group
   const kept = group.voters.filter((voter) => hasVoter(report.voters, voter))
-  const recorded = { ...group, voters: unionOf(kept, report.voters), epoch, startOffset }
+  const recorded = { ...group, voters: unionOfVoters(kept, report.voters), epoch, startOffset }
   const { reassignment } = group
   const step = reassignment?.step
   if (reassignment === undefined || step === undefined) {
@@ -75,7 +83,7 @@ export function withReport(group: GroupMembership, report: ConfigurationReport, 
   }
   if (!areSameVoters(step.voters, report.voters)) {
     // The group completed a step that had been cancelled. Cancel the current step too, because it was planned from the old voters.
-    if (!isKnown) return withStep(recorded, recorded.voters, stepId)
+    if (!isKnown) return withReassignmentStep(recorded, recorded.voters, stepId)
   } else if (report.stepId === step.id) {
     const confirmed = { ...reassignment, step: undefined, superseded: [] }
     return settled({ ...recorded, reassignment: confirmed })

@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { FeatureLevelRange } from '../../base/format-level.ts'
-import { decodeVersioned, encodeVersioned, type MessageFormat, versioned } from '../../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, type MessageFormat, defineVersionedRecord } from '../../protocol/message.ts'
 import type { Field, DecodedValue, struct, Type } from '../../protocol/schema.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
@@ -57,7 +57,7 @@ export function recordFormat<const F extends readonly Field[]>(
   }: { readonly read?: readonly [min: number, max: number]; readonly written?: number } = {},
 ): RecordFormat<FieldsOf<F>> {
   // Writers must supply every field, including those that the codec treats as optional.
-  const message = versioned({ name, versions: read, flexibleSince: 0, fields }) as unknown as MessageFormat<
+  const message = defineVersionedRecord({ name, versions: read, flexibleSince: 0, fields }) as unknown as MessageFormat<
     FieldsOf<F>,
     FieldsOf<F>
   >

@@ -1,6 +1,6 @@
 // The metadata record that sets a feature's level. From level 2 on, the cluster's feature level has its own record (`level.ts`).
 
-import { LEVEL_FEATURE } from '../../base/format-level.ts'
+import { CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { field, int16, string } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 
@@ -10,7 +10,7 @@ export const feature = defineRecord({
   apply: (state, { name, level }) => ({ ...state, features: state.features.with(name, level) }),
   snapshot: {
     ofCluster: ({ features }) =>
-      Array.from(features, ([name, level]) => ({ name, level })).filter(({ name }) => name !== LEVEL_FEATURE),
+      Array.from(features, ([name, level]) => ({ name, level })).filter(({ name }) => name !== CHRONIK_FEATURE_NAME),
   },
   changes: 'nothing',
 })

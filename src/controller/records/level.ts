@@ -2,7 +2,7 @@
 // feature levels stop here, instead of replaying on into formats that they cannot read.
 
 import { assert } from '../../base/assert.ts'
-import { Level, LEVEL_FEATURE, unsupportedLevelProblem } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME, unsupportedLevelProblem } from '../../base/format-level.ts'
 import { field, int16 } from '../../protocol/schema.ts'
 import { levelOf } from '../metadata/metadata-image.ts'
 import { defineRecord, recordFormat } from './definition.ts'
@@ -14,8 +14,8 @@ export const level = defineRecord({
     record.level > known.max ? unsupportedLevelProblem(known, record.level, "the cluster's metadata") : undefined,
   apply: (state, record) => {
     assert(record.level > levelOf(state), () => `level ${record.level} after ${levelOf(state)}`)
-    return { ...state, features: state.features.with(LEVEL_FEATURE, record.level) }
+    return { ...state, features: state.features.with(CHRONIK_FEATURE_NAME, record.level) }
   },
-  snapshot: { ofCluster: (state) => (levelOf(state) > Level.FIRST ? [{ level: levelOf(state) }] : []) },
+  snapshot: { ofCluster: (state) => (levelOf(state) > FeatureLevel.FIRST ? [{ level: levelOf(state) }] : []) },
   changes: 'nothing',
 })

@@ -4,7 +4,13 @@ import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { array, field, int32, int64, type DecodedValue, string, struct, uuid } from '../../protocol/schema.ts'
 import { logIdOf, type PartitionImage } from '../metadata/metadata-image.ts'
-import { type GroupMembership, replicaHoldersOf, nodeIdsOf, targetOf, unionOf } from '../reassignment/membership.ts'
+import {
+  type GroupMembership,
+  replicaHoldersOf,
+  nodeIdsOf,
+  targetVotersOf,
+  unionOfVoters,
+} from '../reassignment/membership.ts'
 import { defineRecord, type RecordFormat, recordFormat, nodeIdType } from './definition.ts'
 import { topicOf, withTopic } from './topics.ts'
 
@@ -112,7 +118,7 @@ export const partitionVoters = defineRecord<PartitionVoters>({
 
 function partitionWith(index: number, membership: GroupMembership): PartitionImage {
   assert(membership.voters.length > 0, 'a group without voters')
-  const shown = unionOf(targetOf(membership), replicaHoldersOf(membership))
+  const shown = unionOfVoters(targetVotersOf(membership), replicaHoldersOf(membership))
   const directories = shown.map(({ directoryId }) => directoryId)
   return { index, replicas: nodeIdsOf(shown), directories, membership }
 }

@@ -1,7 +1,7 @@
 // Test support: a real controller on an in-memory log that the test drives.
 
 import { asNodeId } from '../../base/brand.ts'
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Controller } from '../controller.ts'
 import { METADATA_LOG_ID } from '../metadata/metadata-image.ts'
@@ -29,7 +29,7 @@ export async function openController(
     nodeId: asNodeId(1),
     env: { ...fakeEnvOf(time), log: new FakeLogger() },
     staticConfigs: new Map(Object.entries(options.staticConfigs ?? {})),
-    levels: options.levels ?? KNOWN_LEVELS,
+    levels: options.levels ?? SUPPORTED_FEATURE_LEVELS,
   })
   await time.settle()
   const controller = await opening

@@ -1,7 +1,7 @@
 // Contract test for connections whose receiver supplies its own buffers through `room`.
 
 import assert from 'node:assert/strict'
-import { putBytes } from '../../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../../base/put-bytes.ts'
 import type { Connection } from '../network.ts'
 import type { NetworkSubject } from './network-contract.ts'
 
@@ -35,7 +35,7 @@ export async function sendIntoRoom(
       },
       onData: (chunk) => {
         assert.ok(!isPaused, 'data while paused')
-        putBytes(whole, filled, chunk)
+        copyBytesUnlessInPlace(whole, filled, chunk)
         filled += chunk.length
         chunks.push(chunk)
         if (chunk.buffer === whole.buffer) onPlaced?.()

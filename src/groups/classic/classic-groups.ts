@@ -11,10 +11,10 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from '../group-api.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { ClassicGroup } from './classic-group.ts'
-import { failedJoin, failedSync, newMemberId } from './classic-member.ts'
+import { joinGroupErrorFields, syncGroupErrorFields, newMemberId } from './classic-member.ts'
 import { JoinGroupHandler } from './join.ts'
 import { ClassicMembershipHandler } from './membership.ts'
 import { type ClassicGroupContext, Rebalancer } from './rebalance.ts'
@@ -24,12 +24,12 @@ export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
   readonly timers: ClassicGroupContext['timers']
   readonly log: ClassicGroupContext['log']
   readonly configs: ClassicGroupContext['configs']
-  readonly #host: GroupHost
+  readonly #host: CoordinatedGroups
   readonly #rebalancer: Rebalancer
   readonly #joins: JoinGroupHandler
   readonly #memberships: ClassicMembershipHandler
 
-  constructor(host: GroupHost) {
+  constructor(host: CoordinatedGroups) {
     this.#host = host
     this.clock = host.env.clock
     this.timers = host.env.timers
@@ -59,7 +59,7 @@ export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
   join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const { groupId, memberId } = request
     const fail = (errorCode: ErrorCode): Promise<JoinGroupResponse> =>
-      Promise.resolve({ ...failedJoin(memberId), errorCode })
+      Promise.resolve({ ...joinGroupErrorFields(memberId), errorCode })
     const known = this.#group(groupId)
     if (known === undefined && this.#host.groups.has(groupId)) {
       return fail(ErrorCode.INCONSISTENT_GROUP_PROTOCOL)
@@ -76,7 +76,7 @@ export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
   sync(request: SyncGroupRequest): Promise<SyncGroupResponse> {
     const group = this.#group(request.groupId)
     if (group !== undefined) return this.#memberships.sync(group, request)
-    return Promise.resolve({ ...failedSync(), errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
+    return Promise.resolve({ ...syncGroupErrorFields(), errorCode: ErrorCode.UNKNOWN_MEMBER_ID })
   }
 
   heartbeat(request: HeartbeatRequest): Promise<ErrorCode> {

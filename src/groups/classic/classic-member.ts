@@ -109,10 +109,10 @@ export function newMemberId(prefix: string, random: Pick<Random, 'bytes'>): stri
   return `${prefix.slice(0, MEMBER_ID_PREFIX_LENGTH_MAX)}-${uuid}`
 }
 
-export function failedJoin(memberId: string): Omit<JoinGroupResponse, 'errorCode'> {
+export function joinGroupErrorFields(memberId: string): Omit<JoinGroupResponse, 'errorCode'> {
   return { generationId: -1, protocolName: null, leader: '', memberId, members: [] }
 }
 
-export function failedSync(): Omit<SyncGroupResponse, 'errorCode'> {
+export function syncGroupErrorFields(): Omit<SyncGroupResponse, 'errorCode'> {
   return { assignment: NO_BYTES }
 }

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
-import { ClassicMember, failedJoin, type GroupProtocol } from './classic-member.ts'
+import { ClassicMember, joinGroupErrorFields, type GroupProtocol } from './classic-member.ts'
 import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '../group-api.ts'
 import { type ClassicGroupContext, joinGroupResponseFor, type Rebalancer } from './rebalance.ts'
 
@@ -50,12 +50,12 @@ export class JoinGroupHandler {
       }
       if (!this.#accepts(group, request.memberId)) {
         group.members.remove(request.memberId)
-        answer({ ...failedJoin(''), errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED })
+        answer({ ...joinGroupErrorFields(''), errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED })
       } else if (hasTooLargeProtocols(request)) {
-        answer({ ...failedJoin(request.memberId), errorCode: ErrorCode.MESSAGE_TOO_LARGE })
+        answer({ ...joinGroupErrorFields(request.memberId), errorCode: ErrorCode.MESSAGE_TOO_LARGE })
       } else if (!group.supportsProtocols(request.protocolType, request.protocols)) {
         const errorCode = ErrorCode.INCONSISTENT_GROUP_PROTOCOL
-        answer({ ...failedJoin(request.memberId), errorCode })
+        answer({ ...joinGroupErrorFields(request.memberId), errorCode })
       } else if (request.memberId === '') {
         this.#joinNew(group, join)
       } else {
@@ -97,7 +97,7 @@ export class JoinGroupHandler {
       if (group.members.isPending(memberId)) this.#rebalancer.removePending(group, memberId)
     })
     group.members.addPending(memberId, timer)
-    join.answer({ ...failedJoin(memberId), errorCode: ErrorCode.MEMBER_ID_REQUIRED })
+    join.answer({ ...joinGroupErrorFields(memberId), errorCode: ErrorCode.MEMBER_ID_REQUIRED })
   }
 
   #add(group: ClassicGroup, join: Join, memberId: string): void {
@@ -153,7 +153,7 @@ export class JoinGroupHandler {
   }
 
   #fail(join: Join, errorCode: ErrorCode): void {
-    join.answer({ ...failedJoin(join.request.memberId), errorCode })
+    join.answer({ ...joinGroupErrorFields(join.request.memberId), errorCode })
   }
 
   #replaceStatic(
@@ -182,7 +182,7 @@ export class JoinGroupHandler {
           group.members.completeJoin(member, this.#responseWithoutRebalance(group, join, ids.newId, leaderBefore))
           return
         }
-        group.members.completeJoin(member, { ...failedJoin(''), errorCode: error })
+        group.members.completeJoin(member, { ...joinGroupErrorFields(''), errorCode: error })
         // The write failed, so restore the old member, but only if the group is still stable. Members that joined during the write
         // may not support the old member's protocols.
         if (!group.is('Stable')) return

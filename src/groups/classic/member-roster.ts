@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
-import { ClassicMember, failedJoin, failedSync, type GroupProtocol } from './classic-member.ts'
+import { ClassicMember, joinGroupErrorFields, syncGroupErrorFields, type GroupProtocol } from './classic-member.ts'
 
 export class MemberRoster {
   leader: string | null = null
@@ -150,8 +150,8 @@ export class MemberRoster {
   ): ClassicMember {
     const old = this.require(oldId)
     const fenced = { errorCode: ErrorCode.FENCED_INSTANCE_ID }
-    this.completeJoin(old, { ...failedJoin(oldId), ...fenced })
-    old.completeSync({ ...failedSync(), ...fenced })
+    this.completeJoin(old, { ...joinGroupErrorFields(oldId), ...fenced })
+    old.completeSync({ ...syncGroupErrorFields(), ...fenced })
     const wasLeader = this.isLeader(oldId)
     this.remove(oldId)
     const member = new ClassicMember({ ...old, memberId: newId, clientId, clientHost })
@@ -205,15 +205,18 @@ export class MemberRoster {
     for (const timer of this.#pendingIds.values()) timer.cancel()
     for (const member of this.#byId.values()) {
       member.expiry?.cancel()
-      this.completeJoin(member, { ...failedJoin(member.memberId), errorCode })
-      member.completeSync({ ...failedSync(), errorCode })
+      this.completeJoin(member, { ...joinGroupErrorFields(member.memberId), errorCode })
+      member.completeSync({ ...syncGroupErrorFields(), errorCode })
     }
   }
 
   #setAwaitingJoin(member: ClassicMember, answer: ClassicMember['awaitingJoin']): void {
     if (member.awaitingJoin !== undefined) {
       // A new JoinGroup replaces the member's pending one. Fail the old request, because every request needs a response.
-      this.completeJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
+      this.completeJoin(member, {
+        ...joinGroupErrorFields(member.memberId),
+        errorCode: ErrorCode.REBALANCE_IN_PROGRESS,
+      })
     }
     member.awaitingJoin = answer
     if (answer !== undefined) this.#awaitingJoins++

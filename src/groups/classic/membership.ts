@@ -2,7 +2,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
-import { failedSync, NO_BYTES } from './classic-member.ts'
+import { syncGroupErrorFields, NO_BYTES } from './classic-member.ts'
 import type { LeavingMember, LeftMember } from '../group.ts'
 import type { HeartbeatRequest, SyncGroupRequest, SyncGroupResponse } from '../group-api.ts'
 import type { ClassicGroupContext, Rebalancer } from './rebalance.ts'
@@ -19,7 +19,7 @@ export class ClassicMembershipHandler {
   /** Resolves when the leader's assignment is committed. */
   sync(group: ClassicGroup, request: SyncGroupRequest): Promise<SyncGroupResponse> {
     const errorCode = this.#checkSync(group, request)
-    if (errorCode !== ErrorCode.NONE) return Promise.resolve({ ...failedSync(), errorCode })
+    if (errorCode !== ErrorCode.NONE) return Promise.resolve({ ...syncGroupErrorFields(), errorCode })
     const { memberId } = request
     const member = group.members.require(memberId)
     this.#rebalancer.synced(group, memberId)
@@ -30,7 +30,7 @@ export class ClassicMembershipHandler {
     }
     return new Promise((answer) => {
       // A repeated SyncGroup supersedes the pending one, which the client no longer awaits.
-      member.completeSync({ ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
+      member.completeSync({ ...syncGroupErrorFields(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
       member.awaitingSync = answer
       if (group.members.isLeader(memberId) && group.assignedGeneration !== group.generation) {
         this.#persistAssignment(group, request)

@@ -5,7 +5,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Clock, Logger, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
-import { type ClassicMember, failedJoin, failedSync, NO_BYTES } from './classic-member.ts'
+import { type ClassicMember, joinGroupErrorFields, syncGroupErrorFields, NO_BYTES } from './classic-member.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
 import type { GroupMetadata } from '../group-records.ts'
 
@@ -206,8 +206,8 @@ export class Rebalancer {
   /** Removes a member and fails its pending requests with UNKNOWN_MEMBER_ID. */
   dismiss(group: ClassicGroup, member: ClassicMember): void {
     const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
-    group.members.completeJoin(member, { ...failedJoin(''), errorCode })
-    member.completeSync({ ...failedSync(), errorCode })
+    group.members.completeJoin(member, { ...joinGroupErrorFields(''), errorCode })
+    member.completeSync({ ...syncGroupErrorFields(), errorCode })
     group.members.remove(member.memberId)
   }
 

@@ -4,7 +4,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
-import { failedJoin, failedSync, NO_BYTES } from '../classic/classic-member.ts'
+import { joinGroupErrorFields, syncGroupErrorFields, NO_BYTES } from '../classic/classic-member.ts'
 import { hasTooLargeProtocols, MEMBER_ID_REQUIRED_SINCE } from '../classic/join.ts'
 import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
 import type {
@@ -15,7 +15,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from '../group-api.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
 import {
   type ClassicSubscription,
   decodeConsumerProtocol,
@@ -26,7 +26,7 @@ import type { ConsumerGroup } from './consumer-group.ts'
 import { canDowngrade, downgradeToClassicGroup } from './downgrade.ts'
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
 import { type ConsumerMember, CONSUMER_MEMBER_DEFAULTS, ReconciliationState, sortedTopicNames } from './records.ts'
-import { updateTarget } from './target.ts'
+import { updateTargetAssignment } from './target.ts'
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 
@@ -44,13 +44,13 @@ export class ClassicMembers implements ClassicProtocol {
     const memberId = request.memberId || host.classic.newMemberId(request.groupInstanceId ?? context.clientId)
     const result = await host.write(groupId, (batch) => this.#join(batch, request, memberId, context))
     if (!(result instanceof GroupError)) return result
-    return { ...failedJoin(request.memberId), errorCode: result.errorCode }
+    return { ...joinGroupErrorFields(request.memberId), errorCode: result.errorCode }
   }
 
   async sync(request: SyncGroupRequest): Promise<SyncGroupResponse> {
     const { host, groupId } = this.#group
     const result = await host.write(groupId, (batch) => this.#sync(batch, request))
-    return result instanceof GroupError ? { ...failedSync(), errorCode: result.errorCode } : result
+    return result instanceof GroupError ? { ...syncGroupErrorFields(), errorCode: result.errorCode } : result
   }
 
   async heartbeat(request: HeartbeatRequest): Promise<ErrorCode> {
@@ -59,7 +59,7 @@ export class ClassicMembers implements ClassicProtocol {
     const result = await group.host.write(group.groupId, (batch) => {
       const member = this.#memberOf(request)
       if (member instanceof GroupError) return member
-      updateTarget(group, batch, { forNewcomer: false })
+      updateTargetAssignment(group, batch, { forNewcomer: false })
       batch.onAppended(() => group.touch(memberId))
       const { memberEpoch, state } = group.current(memberId)
       const mustRejoin =
@@ -98,11 +98,11 @@ export class ClassicMembers implements ClassicProtocol {
     const written = host.write(groupId, (batch) => batch.replace(classic))
     if (host.groups.get(groupId) === classic) return host.classic.join(request, context)
     const { errorCode } = (await written) ?? { errorCode: ErrorCode.NOT_COORDINATOR }
-    return { ...failedJoin(request.memberId), errorCode }
+    return { ...joinGroupErrorFields(request.memberId), errorCode }
   }
 
   #join(
-    batch: GroupBatch,
+    batch: GroupWriteBatch,
     request: JoinGroupRequest,
     memberId: string,
     context: GroupRequestContext,
@@ -113,13 +113,13 @@ export class ClassicMembers implements ClassicProtocol {
     if (subscription instanceof GroupError) return subscription
     const isNew = request.memberId === ''
     if (isNew && instanceId === null && context.apiVersion >= MEMBER_ID_REQUIRED_SINCE) {
-      return { ...failedJoin(memberId), errorCode: ErrorCode.MEMBER_ID_REQUIRED }
+      return { ...joinGroupErrorFields(memberId), errorCode: ErrorCode.MEMBER_ID_REQUIRED }
     }
     const oldId = isNew ? group.staticMember(instanceId) : undefined
     if (oldId !== undefined) replaceStaticMember(group, batch, { oldId, newId: memberId })
     const member = classicMember(request, subscription, context)
     const isResubscribed = updateMember(group, batch, memberId, member)
-    updateTarget(group, batch, { forNewcomer: isResubscribed })
+    updateTargetAssignment(group, batch, { forNewcomer: isResubscribed })
     const owned = withTopicIds(subscription.ownedPartitions, group.host.metadata)
     const knownEpoch = group.current(memberId).memberEpoch
     reconcileMember(group, batch, { memberId, knownEpoch, owned, isResubscribed })
@@ -168,7 +168,7 @@ export class ClassicMembers implements ClassicProtocol {
     return error === ErrorCode.NONE ? subscription : new GroupError(error)
   }
 
-  #sync(batch: GroupBatch, request: SyncGroupRequest): SyncGroupResponse | GroupError {
+  #sync(batch: GroupWriteBatch, request: SyncGroupRequest): SyncGroupResponse | GroupError {
     const group = this.#group
     const { memberId } = request
     const member = this.#memberOf(request)
@@ -185,7 +185,7 @@ export class ClassicMembers implements ClassicProtocol {
     const { memberEpoch, state, assignedPartitions } = group.current(memberId)
     // Make an outdated member rejoin, unless it must revoke partitions: it needs this response to learn which ones to revoke.
     if (memberEpoch < group.assignmentEpoch && state !== UNREVOKED_PARTITIONS) {
-      return { ...failedSync(), errorCode: this.#askToRejoin(batch, memberId, member) }
+      return { ...syncGroupErrorFields(), errorCode: this.#askToRejoin(batch, memberId, member) }
     }
     batch.onAppended(() => {
       group.touch(memberId)
@@ -204,7 +204,7 @@ export class ClassicMembers implements ClassicProtocol {
     return isCurrent ? member : new GroupError(ErrorCode.ILLEGAL_GENERATION)
   }
 
-  #askToRejoin(batch: GroupBatch, memberId: string, member: ConsumerMember): ErrorCode {
+  #askToRejoin(batch: GroupWriteBatch, memberId: string, member: ConsumerMember): ErrorCode {
     const timers = this.#group.rebalanceTimers
     batch.onAppended(() => {
       if (!timers.has(memberId)) timers.set(memberId, member.rebalanceTimeoutMs)

@@ -8,8 +8,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
 import type { CommittedEntry } from '../committed-offsets.ts'
 import type { ClassicProtocol, CommitterIdentity } from '../group.ts'
-import type { GroupBatch } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import type { OffsetRecord } from '../group-records.ts'
 import { adjustCount, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import type { MemberTimers } from '../heartbeat/member-timers.ts'
@@ -54,7 +54,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   #classicMemberCount = 0
   readonly #subscriptionKeys = new WeakMap<ConsumerMember, string>()
 
-  constructor(host: GroupHost, groupId: string) {
+  constructor(host: CoordinatedGroups, groupId: string) {
     super(host, groupId, CONSUMER_RECORDS)
     this.pacing = new HeartbeatPacing(host.env.clock)
     this.patterns = new PatternSubscriptions(this)
@@ -221,7 +221,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     }
   }
 
-  override deleteMember(batch: GroupBatch, memberId: string): void {
+  override deleteMember(batch: GroupWriteBatch, memberId: string): void {
     super.deleteMember(batch, memberId)
     batch.onAppended(() => {
       this.pacing.forget(memberId)
@@ -230,7 +230,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   }
 
   /** Downgrades to a classic group if only classic members remain. */
-  override removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
+  override removeMembers(batch: GroupWriteBatch, memberIds: Iterable<string>): void {
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.patterns.deleteUnused(batch)
     super.removeMembers(batch, [])

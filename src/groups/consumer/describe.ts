@@ -4,7 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
 import { GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
@@ -15,7 +15,10 @@ export type ConsumerGroupDescription = ResponseInputOf<typeof consumerGroupDescr
 const MEMBER_TYPE = { classic: 0, consumer: 1 }
 
 /** Returns GROUP_ID_NOT_FOUND for a group of another type, which makes admin clients fall back to DescribeGroups. */
-export async function describeConsumerGroup(host: GroupHost, groupId: string): Promise<ConsumerGroupDescription> {
+export async function describeConsumerGroup(
+  host: CoordinatedGroups,
+  groupId: string,
+): Promise<ConsumerGroupDescription> {
   const result = await host.read(groupId, (group) => {
     if (group instanceof ConsumerGroup) return descriptionOf(group)
     const message = group === undefined ? 'Group not found.' : 'The group is not a consumer group.'

@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
-import type { GroupBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { encodeClassicAssignment } from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
@@ -20,7 +20,7 @@ export function canDowngrade(group: ConsumerGroup): boolean {
  * The assignment epoch becomes the classic generation, so reconciled members can still commit before they rejoin. If the group is not
  * stable, its record is written without a leader, which makes any coordinator that loads the record start a rebalance.
  */
-export function downgradeToClassicGroup(group: ConsumerGroup, batch: GroupBatch): ClassicGroup {
+export function downgradeToClassicGroup(group: ConsumerGroup, batch: GroupWriteBatch): ClassicGroup {
   const { host, groupId } = group
   const [first] = group.members
   assert(first !== undefined, () => `group ${groupId} has no members to convert`)

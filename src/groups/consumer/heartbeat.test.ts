@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import { randomIntBelow, mulberry32 } from '../../protocol/testing/random.ts'
@@ -290,7 +290,7 @@ test('invalid heartbeats are rejected and create no group', async () => {
   }
   assert.equal(await a.beat({ serverAssignor: 'sticky' }), 'UNSUPPORTED_ASSIGNOR')
   assert.equal(await a.beat({ memberEpoch: 2 }), 'GROUP_ID_NOT_FOUND')
-  rig.level = Level.CONSUMER_GROUPS - 1
+  rig.level = FeatureLevel.CONSUMER_GROUPS - 1
   assert.equal(await a.beat(), 'UNSUPPORTED_VERSION')
   rig.metadataCaughtUp = () => Promise.resolve(false)
   assert.equal(await a.beat(), 'COORDINATOR_NOT_AVAILABLE')

@@ -1,20 +1,20 @@
 // ConsumerGroupHeartbeat: a member joins, reports what it owns, learns what it should own, or leaves. A heartbeat that changes nothing
 // writes nothing, and its cost does not depend on the size of the group.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
 import { checkGroupFeatureLevel } from '../feature-level.ts'
 import type { GroupRequestContext } from '../group-api.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { isSameAssignment, isSubset } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { checkHeartbeatRequest, type ConsumerHeartbeatRequest } from './heartbeat-request.ts'
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
-import { SETTLING_INTERVAL_MS, WAITING_INTERVAL_MS } from './pacing.ts'
-import type { PatternAccess } from './pattern-subscriptions.ts'
+import { POST_ASSIGNMENT_HEARTBEAT_MS, AWAITING_PARTITIONS_HEARTBEAT_MS } from './pacing.ts'
+import type { PatternResolutionContext } from './pattern-subscriptions.ts'
 import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
 import {
   CONSUMER_RECORDS,
@@ -26,11 +26,11 @@ import {
   sortedTopicNames,
   STATIC_LEAVE_EPOCH,
 } from './records.ts'
-import { updateTarget } from './target.ts'
+import { updateTargetAssignment } from './target.ts'
 import { consumerGroupToJoin } from './upgrade.ts'
 
 export type ConsumerHeartbeatResponse = ResponseInputOf<typeof consumerGroupHeartbeat>
-export type ConsumerHeartbeatContext = GroupRequestContext & PatternAccess
+export type ConsumerHeartbeatContext = GroupRequestContext & PatternResolutionContext
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 /** A member without partitions counts as new for this long after it joins or changes its subscription. */
@@ -42,13 +42,13 @@ const NEWCOMER_MS = 2_000
 const SMALL_GROUP_MEMBERS = 20
 
 export async function consumerHeartbeat(
-  host: GroupHost,
+  host: CoordinatedGroups,
   request: ConsumerHeartbeatRequest,
   context: ConsumerHeartbeatContext,
 ): Promise<ConsumerHeartbeatResponse> {
   const result =
     checkHeartbeatRequest(request, context.apiVersion, host.configs()) ??
-    (await checkGroupFeatureLevel(host.metadata, Level.CONSUMER_GROUPS, 'The consumer protocol')) ??
+    (await checkGroupFeatureLevel(host.metadata, FeatureLevel.CONSUMER_GROUPS, 'The consumer protocol')) ??
     (await checkPattern(host, request, context)) ??
     (await host.write(request.groupId, (batch) => decide(host, batch, request, context)))
   if (!(result instanceof GroupError)) return result
@@ -56,9 +56,9 @@ export async function consumerHeartbeat(
 }
 
 async function checkPattern(
-  host: GroupHost,
+  host: CoordinatedGroups,
   { groupId, subscribedTopicRegex: pattern }: ConsumerHeartbeatRequest,
-  { matcher }: PatternAccess,
+  { matcher }: PatternResolutionContext,
 ): Promise<GroupError | undefined> {
   if (pattern === null || pattern === '') return undefined
   const group = host.groups.get(groupId)
@@ -69,8 +69,8 @@ async function checkPattern(
 }
 
 function decide(
-  host: GroupHost,
-  batch: GroupBatch,
+  host: CoordinatedGroups,
+  batch: GroupWriteBatch,
   request: ConsumerHeartbeatRequest,
   context: ConsumerHeartbeatContext,
 ): ConsumerHeartbeatResponse | GroupError {
@@ -105,7 +105,7 @@ function memberError(errorCode: ErrorCode = ErrorCode.UNKNOWN_MEMBER_ID): GroupE
 
 function admit(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { memberId, instanceId }: ConsumerHeartbeatRequest,
 ): GroupError | undefined {
   if (group.isFullFor(memberId, instanceId)) {
@@ -127,7 +127,7 @@ function admit(
 
 function checkEpoch(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { memberId, memberEpoch, topicPartitions: owned }: ConsumerHeartbeatRequest,
 ): GroupError | undefined {
   const current = group.current(memberId)
@@ -149,7 +149,7 @@ function checkEpoch(
 
 function leave(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { memberId, memberEpoch }: ConsumerHeartbeatRequest,
 ): ConsumerHeartbeatResponse {
   if (memberEpoch === LEAVE_EPOCH) {
@@ -175,7 +175,7 @@ function leave(
 
 function updateAndReconcileMember(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   request: ConsumerHeartbeatRequest,
   context: ConsumerHeartbeatContext,
 ): ConsumerHeartbeatResponse {
@@ -186,7 +186,7 @@ function updateAndReconcileMember(
   const isResubscribed = updateMember(group, batch, memberId, member)
   const isRecent = isResubscribed || group.pacing.sinceChangeMs(memberId) < NEWCOMER_MS
   const forNewcomer = isRecent && group.target(memberId).length === 0
-  const targetInMs = updateTarget(group, batch, { forNewcomer })
+  const targetInMs = updateTargetAssignment(group, batch, { forNewcomer })
   const before = group.current(memberId)
   const isChanged = reconcileMember(group, batch, { memberId, knownEpoch, owned, isResubscribed })
   const { memberEpoch, state, assignedPartitions } = group.current(memberId)
@@ -195,7 +195,7 @@ function updateAndReconcileMember(
   const heartbeatIntervalMs = Math.ceil(
     Math.min(
       intervalMsOf(group, memberId, isFresh ? 0 : group.pacing.sinceChangeMs(memberId)),
-      awaitsTarget ? Math.max(WAITING_INTERVAL_MS, targetInMs ?? Infinity) : Infinity,
+      awaitsTarget ? Math.max(AWAITING_PARTITIONS_HEARTBEAT_MS, targetInMs ?? Infinity) : Infinity,
     ),
   )
   // Resend the assignment until the member reports owning it. librdkafka gives up on a response after one heartbeat interval, and
@@ -250,14 +250,14 @@ function updatedMember(
 /** Returns the member's next heartbeat interval. See `pacing.ts`. */
 function intervalMsOf(group: ConsumerGroup, memberId: string, sinceChangeMs: number): number {
   const pattern = group.members.get(memberId)?.subscribedTopicRegex ?? null
-  const firstMs = group.patterns.isUnresolved(pattern) ? WAITING_INTERVAL_MS : SETTLING_INTERVAL_MS
+  const firstMs = group.patterns.isUnresolved(pattern) ? AWAITING_PARTITIONS_HEARTBEAT_MS : POST_ASSIGNMENT_HEARTBEAT_MS
   let intervalMs = Math.max(firstMs, sinceChangeMs)
   if (group.current(memberId).state === UNRELEASED_PARTITIONS) {
     let releaseInMs = Infinity
     for (const owner of group.awaitedOwners(memberId)) {
       releaseInMs = Math.min(releaseInMs, expectedReleaseMs(group, owner) ?? intervalMs)
     }
-    intervalMs = WAITING_INTERVAL_MS + releaseInMs
+    intervalMs = AWAITING_PARTITIONS_HEARTBEAT_MS + releaseInMs
   }
   return Math.min(intervalMs, group.configs['consumer.heartbeat.interval.ms'])
 }

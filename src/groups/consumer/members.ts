@@ -1,16 +1,16 @@
 // Member updates shared by the classic and consumer protocols: updating the member's record, and reconciling its assignment with the
 // target.
 
-import type { GroupBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
-import { reconcile } from './reconcile.ts'
+import { reconcileAssignment } from './reconcile.ts'
 import { CONSUMER_RECORDS, type ConsumerMember, JOIN_EPOCH, ReconciliationState } from './records.ts'
 
 /** Lets a restarted static member take over its predecessor's partitions without a rebalance (KIP-345). */
 export function replaceStaticMember(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { oldId, newId }: { readonly oldId: string; readonly newId: string },
 ): void {
   const member = group.members.get(oldId)!
@@ -28,7 +28,7 @@ export function replaceStaticMember(
 /** Adds or updates the member, and bumps the group epoch if that affects the target. Returns true if its subscription changed. */
 export function updateMember(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   memberId: string,
   member: ConsumerMember,
 ): boolean {
@@ -42,7 +42,7 @@ export function updateMember(
   return isResubscribed
 }
 
-export interface MemberReport {
+export interface ReportedMemberState {
   readonly memberId: string
   /** The member epoch in the request. It is still accepted until the member's assignment changes again, in case the response is lost. */
   readonly knownEpoch: number
@@ -54,15 +54,15 @@ export interface MemberReport {
 /** Moves the member towards its target assignment. Returns true if its assigned partitions changed. */
 export function reconcileMember(
   group: ConsumerGroup,
-  batch: GroupBatch,
-  { memberId, knownEpoch, owned, isResubscribed }: MemberReport,
+  batch: GroupWriteBatch,
+  { memberId, knownEpoch, owned, isResubscribed }: ReportedMemberState,
 ): boolean {
   const { STABLE } = ReconciliationState
   const before = group.current(memberId)
   const targetEpoch = group.assignmentEpoch
   if (before.state === STABLE && before.memberEpoch === targetEpoch && !isResubscribed) return false
   const member = group.members.get(memberId)!
-  const next = reconcile(before, {
+  const next = reconcileAssignment(before, {
     target: group.target(memberId),
     targetEpoch,
     owned,

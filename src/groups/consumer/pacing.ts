@@ -5,12 +5,12 @@
 import type { Clock } from '../../env/env.ts'
 
 /** The first interval of a member that waits for partitions. */
-export const WAITING_INTERVAL_MS = 100
+export const AWAITING_PARTITIONS_HEARTBEAT_MS = 100
 /**
  * The first heartbeat interval after a member's assignment changed. It is short because more changes tend to follow, as in a rolling
  * restart.
  */
-export const SETTLING_INTERVAL_MS = 500
+export const POST_ASSIGNMENT_HEARTBEAT_MS = 500
 /** A member whose heartbeat is later than this is treated as possibly dead. */
 const OVERDUE_MS = 1_000
 

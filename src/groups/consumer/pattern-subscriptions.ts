@@ -1,14 +1,14 @@
 // The regex subscriptions of a consumer group. Each pattern is resolved to topics in the background, using the ACLs of the member
 // whose heartbeat triggered the resolution. The result is stored in the log, so a new coordinator continues with the same topics.
 
-import type { GroupBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
 import { adjustCount } from '../heartbeat/heartbeat-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import type { PatternMatcher } from './pattern-matcher.ts'
 import { CONSUMER_RECORDS, sortedTopicNames } from './records.ts'
 
 /** What a heartbeat supplies for resolving its member's regex subscription. */
-export interface PatternAccess {
+export interface PatternResolutionContext {
   readonly matcher: PatternMatcher
   /** Whether the member's principal may describe the topic. */
   readonly mayDescribe: (topic: string) => boolean
@@ -55,7 +55,7 @@ export class PatternSubscriptions {
   }
 
   /** Deletes the records of patterns that no member subscribes to any more. */
-  deleteUnused(batch: GroupBatch): void {
+  deleteUnused(batch: GroupWriteBatch): void {
     for (const pattern of this.#abandoned) {
       if (this.has(pattern)) continue
       batch.put(this.#group.table, CONSUMER_RECORDS.pattern, pattern, null)
@@ -65,7 +65,7 @@ export class PatternSubscriptions {
   }
 
   /** Starts a resolution unless the last one is up to date. */
-  refresh(pattern: string | null, access: PatternAccess): void {
+  refresh(pattern: string | null, access: PatternResolutionContext): void {
     if (pattern === null || !this.has(pattern)) return
     const { env, metadata, isMetadataCurrent } = this.#group.host
     const last = this.#resolutions.get(pattern)
@@ -90,7 +90,7 @@ export class PatternSubscriptions {
       })
   }
 
-  async #resolve(pattern: string, resolution: Resolution, access: PatternAccess): Promise<void> {
+  async #resolve(pattern: string, resolution: Resolution, access: PatternResolutionContext): Promise<void> {
     const group = this.#group
     const { host } = group
     const version = host.metadata.topicsVersion()

@@ -25,7 +25,7 @@ export interface PartitionWithEpoch {
 }
 
 /** Returns `current` itself if nothing changes. Leaves `previousMemberEpoch` to the caller. */
-export function reconcile(current: CurrentAssignment, input: ReconciliationInput): CurrentAssignment {
+export function reconcileAssignment(current: CurrentAssignment, input: ReconciliationInput): CurrentAssignment {
   const next = nextAssignment(current, input)
   const isSame =
     next.memberEpoch === current.memberEpoch &&

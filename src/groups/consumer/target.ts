@@ -1,6 +1,6 @@
 // Keeps a consumer group's target assignment up to date, running the assignor at most once per assignment interval.
 
-import type { GroupBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
 import type { AssignableMember, AssignableTopic, ServerAssignor } from './assignors/assignor.ts'
 import { assignByRange } from './assignors/range.ts'
 import { assignUniformly } from './assignors/uniform.ts'
@@ -13,9 +13,9 @@ const ASSIGNORS: Readonly<Record<string, ServerAssignor>> = { uniform: assignUni
 const NEWCOMER_INTERVAL_SHARE = 1 / 4
 
 /** Recomputes a stale target assignment if it is due. Returns the delay until it is due, or undefined if the target is now current. */
-export function updateTarget(
+export function updateTargetAssignment(
   group: ConsumerGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { forNewcomer }: { readonly forNewcomer: boolean },
 ): number | undefined {
   if (group.haveTopicsChanged) group.bumpEpoch(batch)

@@ -5,8 +5,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
 import { type ClassicMember, NO_BYTES } from '../classic/classic-member.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { partitionKey } from '../in-flight-offsets.ts'
 import { type ClassicSubscription, decodeConsumerProtocol, withTopicIds } from './classic-protocol.ts'
 import { ConsumerGroup } from './consumer-group.ts'
@@ -27,7 +27,11 @@ interface Converted {
   readonly assigned: NamedPartitions
 }
 
-export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId: string): ConsumerGroup | GroupError {
+export function consumerGroupToJoin(
+  host: CoordinatedGroups,
+  batch: GroupWriteBatch,
+  groupId: string,
+): ConsumerGroup | GroupError {
   const before = batch.group
   if (before instanceof ConsumerGroup) return before
   if (before !== undefined && !(before instanceof ClassicGroup)) {
@@ -52,7 +56,7 @@ export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId:
 }
 
 /** Returns the members to convert, or the reason why the group can't be converted. */
-function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[] | string {
+function convertibleMembers(host: CoordinatedGroups, classic: ClassicGroup): Converted[] | string {
   const configs = host.configs()
   const policy = configs['group.consumer.migration.policy']
   if (policy !== 'bidirectional' && policy !== 'upgrade') {
@@ -87,7 +91,7 @@ function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[]
  * Adds the classic members to the consumer group. A cooperative member keeps reading the partitions that it reported as owned, even
  * those missing from its assignment. These are marked as pending revocation, so no other member gets them until the member rejoins.
  */
-function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly Converted[], epoch: number): void {
+function addMembers(group: ConsumerGroup, batch: GroupWriteBatch, members: readonly Converted[], epoch: number): void {
   const taken = new Set<string>()
   const take = (topics: NamedPartitions): PartitionsWithEpochs =>
     groupedByTopic(

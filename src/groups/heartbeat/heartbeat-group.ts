@@ -1,25 +1,25 @@
 // What consumer groups (KIP-848) and share groups (KIP-932) have in common: members that send heartbeats, a group epoch that rises
 // whenever members, subscriptions or topics change, and a target assignment that the coordinator computes for an epoch.
 //
-// All durable state is in `table`, and changes only through a `GroupBatch`. Other fields are indexes of the table, or timers.
+// All durable state is in `table`, and changes only through a `GroupWriteBatch`. Other fields are indexes of the table, or timers.
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { CommittedEntry } from '../committed-offsets.ts'
 import type { CommitterIdentity, Group, GroupType } from '../group.ts'
-import type { GroupBatch } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { GroupWriteBatch } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import type { OffsetRecord } from '../group-records.ts'
 import { type Assignment, isSameAssignment, NO_PARTITIONS } from './assignment.ts'
 import { MemberTimers } from './member-timers.ts'
-import { type KeyedRecord, RecordTable, type RecordType } from './record-table.ts'
+import { type GroupStateRecord, RecordTable, type RecordType } from './record-table.ts'
 
 /** A type of group, as `kinds.ts` registers it. */
 export interface GroupKind {
   /** All record types that groups of this kind write. */
   readonly recordTypes: readonly RecordType<unknown>[]
   /** Creates a group without records. The coordinator then loads its table and starts it. */
-  create(host: GroupHost, groupId: string): Group & { readonly table: RecordTable }
+  create(host: CoordinatedGroups, groupId: string): Group & { readonly table: RecordTable }
 }
 
 export interface HeartbeatRecordTypes<Member, Current> {
@@ -45,7 +45,7 @@ export abstract class HeartbeatGroup<
   abstract readonly protocolType: string
   abstract readonly isExpirable: boolean
   readonly groupId: string
-  readonly host: GroupHost
+  readonly host: CoordinatedGroups
   readonly table: RecordTable
   readonly #types: HeartbeatRecordTypes<Member, Current>
   readonly #timers: MemberTimers[] = []
@@ -57,7 +57,7 @@ export abstract class HeartbeatGroup<
   /** When this coordinator last computed a target assignment, on the monotonic clock. */
   #assignedAtMs = -Infinity
 
-  constructor(host: GroupHost, groupId: string, types: HeartbeatRecordTypes<Member, Current>) {
+  constructor(host: CoordinatedGroups, groupId: string, types: HeartbeatRecordTypes<Member, Current>) {
     this.groupId = groupId
     this.host = host
     this.table = new RecordTable(groupId)
@@ -128,10 +128,10 @@ export abstract class HeartbeatGroup<
   }
 
   /** Returns the group's tombstones in an order that Kafka can replay, with the group epoch last. */
-  tombstones(): KeyedRecord[] {
+  tombstones(): GroupStateRecord[] {
     const { current, target, targetEpoch, epoch } = this.#types
     const first: readonly RecordType<unknown>[] = [current, target, targetEpoch]
-    const rankOf = ({ recordType }: KeyedRecord): number => {
+    const rankOf = ({ recordType }: GroupStateRecord): number => {
       if (recordType === epoch) return first.length + 1
       return first.includes(recordType) ? first.indexOf(recordType) : first.length
     }
@@ -141,7 +141,7 @@ export abstract class HeartbeatGroup<
   }
 
   /** Bumps the group epoch, which makes the target assignment stale. */
-  bumpEpoch(batch: GroupBatch, epoch = this.epoch + 1): void {
+  bumpEpoch(batch: GroupWriteBatch, epoch = this.epoch + 1): void {
     batch.put(this.table, this.#types.epoch, '', { epoch, metadataHash: this.#metadataHash() })
   }
 
@@ -163,7 +163,7 @@ export abstract class HeartbeatGroup<
   }
 
   /** Sets the target assignment of the group epoch. Only the members whose target changes get a record. */
-  setTarget(batch: GroupBatch, targets: ReadonlyMap<string, Assignment>): void {
+  setTarget(batch: GroupWriteBatch, targets: ReadonlyMap<string, Assignment>): void {
     const { target, targetEpoch } = this.#types
     const { clock } = this.host.env
     for (const [memberId, topicPartitions] of targets) {
@@ -177,7 +177,7 @@ export abstract class HeartbeatGroup<
   }
 
   /** Deletes the member's records and timers, and leaves the group epoch as it is. */
-  deleteMember(batch: GroupBatch, memberId: string): void {
+  deleteMember(batch: GroupWriteBatch, memberId: string): void {
     const { current, target, member } = this.#types
     batch.put(this.table, current, memberId, null)
     batch.put(this.table, target, memberId, null)
@@ -188,7 +188,7 @@ export abstract class HeartbeatGroup<
   }
 
   /** Removes members that left or timed out, and bumps the group epoch. */
-  removeMembers(batch: GroupBatch, memberIds: Iterable<string>): void {
+  removeMembers(batch: GroupWriteBatch, memberIds: Iterable<string>): void {
     for (const memberId of memberIds) this.deleteMember(batch, memberId)
     this.bumpEpoch(batch)
     if (this.isEmpty) this.setTarget(batch, new Map())

@@ -14,7 +14,7 @@ export interface RecordType<Value> {
   decodeValue(value: Uint8Array): Value
 }
 
-export interface KeyedRecord<Value = unknown> {
+export interface GroupStateRecord<Value = unknown> {
   readonly type: 'keyed'
   readonly recordType: RecordType<Value>
   readonly group: string
@@ -76,7 +76,7 @@ export class RecordTable {
     return (this.#values.get(type) as Map<string, Value> | undefined) ?? NO_VALUES
   }
 
-  *records(): Generator<KeyedRecord, void, void> {
+  *records(): Generator<GroupStateRecord, void, void> {
     for (const [type, values] of this.#values) {
       for (const [subject, value] of values) {
         yield { type: 'keyed', recordType: type, group: this.group, subject, value }
@@ -90,7 +90,7 @@ export class RecordTable {
   }
 
   /** Applies the record and returns its inverse, for rollback. */
-  apply(record: KeyedRecord): KeyedRecord {
+  apply(record: GroupStateRecord): GroupStateRecord {
     const { recordType: type, subject, value } = record
     const values = this.#values.get(type) ?? new Map<string, unknown>()
     const before = values.get(subject)

@@ -4,13 +4,16 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { shareGroupDescribe } from '../../protocol/messages/share-group-describe.ts'
 import { GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { asShareGroup } from './share-group.ts'
 import { SHARE_ASSIGNOR_NAME } from './simple-assignor.ts'
 
 export type DescribedShareGroup = ResponseInputOf<typeof shareGroupDescribe>['groups'][number]
 
-export function describeShareGroup(host: GroupHost, groupId: string): Promise<DescribedShareGroup | GroupError> {
+export function describeShareGroup(
+  host: CoordinatedGroups,
+  groupId: string,
+): Promise<DescribedShareGroup | GroupError> {
   return host.read(groupId, (found) => {
     const group = asShareGroup(groupId, found)
     if (group instanceof GroupError) return group

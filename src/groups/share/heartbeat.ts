@@ -7,8 +7,8 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import type { GroupRequestContext } from '../group-api.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { isSameAssignment, NO_PARTITIONS } from '../heartbeat/assignment.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
@@ -65,7 +65,7 @@ export function validateShareHeartbeat(
 
 /** The request must have passed `validateShareHeartbeat`. */
 export function heartbeatShareGroup(
-  host: GroupHost,
+  host: CoordinatedGroups,
   request: ShareHeartbeatRequest,
   context: GroupRequestContext,
 ): Promise<ShareHeartbeatResponse | GroupError> {
@@ -105,7 +105,7 @@ function memberRefusal(group: ShareGroup, { memberId, memberEpoch }: ShareHeartb
 
 function updateAndAssignMember(
   group: ShareGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   request: ShareHeartbeatRequest,
   context: GroupRequestContext,
 ): ShareHeartbeatResponse {
@@ -156,7 +156,7 @@ function heartbeatIntervalMs(group: ShareGroup, configs: GroupConfigs): number {
 /** Adds or updates the member. Returns true if it is new or its subscription changed. */
 function updateMember(
   group: ShareGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   { memberId, memberEpoch, rackId, subscribedTopicNames: asked }: ShareHeartbeatRequest,
   { clientId, clientHost }: GroupRequestContext,
 ): boolean {
@@ -181,7 +181,7 @@ function updateMember(
 /** Gives the member its target assignment, minus any topics that it has unsubscribed from since the target was computed. */
 function moveToTarget(
   group: ShareGroup,
-  batch: GroupBatch,
+  batch: GroupWriteBatch,
   memberId: string,
   before: ShareMemberAssignment,
 ): ShareMemberAssignment {

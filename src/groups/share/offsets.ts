@@ -2,11 +2,11 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
 import { firstStateError } from './state-reconciler.ts'
 import { type NamedTopic, topicsWithState } from './state-partitions.ts'
-import { deleteState, initializeState, type TopicErrors } from './state-steps.ts'
+import { deleteShareState, initializeShareState, type TopicErrors } from './state-steps.ts'
 
 export interface TopicStartOffsets extends NamedTopic {
   /** Start offsets by partition. Must be non-empty and contain only existing partitions. */
@@ -18,7 +18,7 @@ export interface TopicStartOffsets extends NamedTopic {
  * exist. With `isOfRestore` the group may have members, because they receive nothing from topics that are being restored.
  */
 export async function alterShareOffsets(
-  host: GroupHost,
+  host: CoordinatedGroups,
   groupId: string,
   topics: readonly TopicStartOffsets[],
   { isOfRestore }: { readonly isOfRestore: boolean },
@@ -38,9 +38,9 @@ export async function alterShareOffsets(
   return group.keeper.run(async () => {
     // Finish any interrupted deletion of these topics first. If it were resumed later, it would remove the new offsets.
     const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) => offsets.has(topicId))
-    const error = deleting.length > 0 ? firstStateError(await deleteState(group, deleting)) : undefined
+    const error = deleting.length > 0 ? firstStateError(await deleteShareState(group, deleting)) : undefined
     if (error !== undefined) return error
-    return initializeState(group, {
+    return initializeShareState(group, {
       topics: topics.map(({ topicId, topicName, startOffsets }) => ({
         topicId,
         topicName,
@@ -55,7 +55,7 @@ export async function alterShareOffsets(
 
 /** Deletes the group's state for whole topics. A member that subscribes to one later starts where `share.auto.offset.reset` says. */
 export async function deleteShareOffsets(
-  host: GroupHost,
+  host: CoordinatedGroups,
   groupId: string,
   topics: readonly NamedTopic[],
 ): Promise<TopicErrors | GroupError> {
@@ -64,7 +64,7 @@ export async function deleteShareOffsets(
   return group.keeper.run(async () => {
     const known = new Set(topicsWithState(group.statePartitions).map(({ topicId }) => topicId))
     const deleted = topics.filter(({ topicId }) => known.has(topicId))
-    const errors = await deleteState(group, deleted, () => nonEmpty(group))
+    const errors = await deleteShareState(group, deleted, () => nonEmpty(group))
     if (errors instanceof GroupError) return errors
     const none = new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The group has no offsets for this topic.')
     const unknown = topics.filter(({ topicId }) => !known.has(topicId))

@@ -4,15 +4,20 @@
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Group } from '../group.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
-import type { GroupHost } from '../group-host.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import type { CoordinatedGroups } from '../group-host.ts'
 import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
-import { assignShares } from './simple-assignor.ts'
+import { assignSharePartitions } from './simple-assignor.ts'
 import { firstStateError, ShareStateReconciler } from './state-reconciler.ts'
-import { assertDisjoint, NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
-import { deleteState } from './state-steps.ts'
+import {
+  assertDisjoint,
+  NO_SHARE_STATE_PARTITIONS,
+  type ShareStatePartitions,
+  topicsWithState,
+} from './state-partitions.ts'
+import { deleteShareState } from './state-steps.ts'
 
 export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignment> {
   readonly type = 'share'
@@ -23,7 +28,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   /** The number of DeleteGroups requests in progress. */
   #deletions = 0
 
-  constructor(host: GroupHost, groupId: string) {
+  constructor(host: CoordinatedGroups, groupId: string) {
     super(host, groupId, SHARE_RECORD_TYPES)
   }
 
@@ -36,12 +41,12 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     return this.#deletions > 0
   }
 
-  get statePartitions(): StatePartitions {
-    return this.table.get(SHARE_RECORD_TYPES.statePartitions) ?? NO_STATE_PARTITIONS
+  get statePartitions(): ShareStatePartitions {
+    return this.table.get(SHARE_RECORD_TYPES.statePartitions) ?? NO_SHARE_STATE_PARTITIONS
   }
 
   /** Records the partitions that have share state. Also bumps the group epoch, because only initialized partitions are assigned. */
-  setStatePartitions(batch: GroupBatch, state: StatePartitions, epoch = this.epoch + 1): void {
+  setStatePartitions(batch: GroupWriteBatch, state: ShareStatePartitions, epoch = this.epoch + 1): void {
     assert(epoch > this.epoch, 'two changes of share state have one state epoch')
     assertDisjoint(state)
     this.bumpEpoch(batch, epoch)
@@ -50,7 +55,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   }
 
   /** Computes the target assignment of the group epoch. */
-  assign(batch: GroupBatch): void {
+  assign(batch: GroupWriteBatch): void {
     const { metadata, isMetadataCurrent } = this.host
     const topics = this.statePartitions.initializedTopics.filter(
       ({ topicId }) => !isMetadataCurrent || metadata.topicName(topicId) !== undefined,
@@ -60,7 +65,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
       subscribedTopicNames,
       previous: this.target(memberId),
     }))
-    const targets = assignShares(members, topics)
+    const targets = assignSharePartitions(members, topics)
     const isInitialized = assignmentPredicate(topics)
     for (const [memberId, target] of targets) {
       assert(this.members.has(memberId), 'partitions are assigned to an unknown member')
@@ -85,7 +90,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   async prepareDeletion(): Promise<ErrorCode> {
     this.#deletions++
     try {
-      const outcome = await this.keeper.run(() => deleteState(this, topicsWithState(this.statePartitions)))
+      const outcome = await this.keeper.run(() => deleteShareState(this, topicsWithState(this.statePartitions)))
       return firstStateError(outcome)?.errorCode ?? ErrorCode.NONE
     } finally {
       this.#deletions--
@@ -132,7 +137,11 @@ export function asShareGroup(groupId: string, group: Group | undefined): ShareGr
 }
 
 /** Returns the share group, creating it if no group has this id. For a new group, the caller must write the group epoch record. */
-export function ensureShareGroup(host: GroupHost, groupId: string, batch: GroupBatch): ShareGroup | GroupError {
+export function ensureShareGroup(
+  host: CoordinatedGroups,
+  groupId: string,
+  batch: GroupWriteBatch,
+): ShareGroup | GroupError {
   if (batch.group === undefined) batch.replace(new ShareGroup(host, groupId))
   return asShareGroup(groupId, batch.group)
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Assignment, isSubset, partitionCountOf } from '../heartbeat/assignment.ts'
-import { assignShares } from './simple-assignor.ts'
+import { assignSharePartitions } from './simple-assignor.ts'
 
 const topic = (topicName: string, length: number) => ({
   topicName,
@@ -26,22 +26,22 @@ test('partitions have equally many members, and members equally many partitions,
     const steps = [...all.map((i) => all.slice(0, i + 1)), ...all.map((i) => all.slice(i))]
     let last = new Map<string, Assignment>()
     for (const ids of steps) {
-      last = assignShares(members(ids, last), topics)
+      last = assignSharePartitions(members(ids, last), topics)
       const sizes = Array.from(last.values(), partitionCountOf)
       assert.ok(Math.min(...sizes) >= 1 && Math.max(...sizes) - Math.min(...sizes) <= 1)
       const held = [...last.values()].flat().flatMap((one) => one.partitions.map((p) => `${one.topicId}-${p}`))
       const holders = Map.groupBy(held, (key) => key)
       assert.equal(holders.size, count)
       for (const { length } of holders.values()) assert.equal(length, Math.ceil(ids.length / count))
-      assert.deepEqual(assignShares(members(ids, last), topics), last)
+      assert.deepEqual(assignSharePartitions(members(ids, last), topics), last)
     }
   }
 })
 
 test('a new member takes partitions from the others, and nothing else moves', () => {
   const topics = [topic('a', 12)]
-  const before = assignShares(members([1, 2, 3], new Map()), topics)
-  const after = assignShares(members([0, 1, 2, 3], before), topics)
+  const before = assignSharePartitions(members([1, 2, 3], new Map()), topics)
+  const after = assignSharePartitions(members([0, 1, 2, 3], before), topics)
   for (const [memberId, previous] of before) assert.ok(isSubset(after.get(memberId)!, previous))
 })
 
@@ -52,7 +52,7 @@ test('members get only topics that they subscribe to', () => {
     previous: [{ topicId: 'id-b', partitions: [0] }],
   }))
   assert.deepEqual(
-    [...assignShares(subscribed, [topic('a', 1), topic('b', 2), topic('c', 1)]).values()],
+    [...assignSharePartitions(subscribed, [topic('a', 1), topic('b', 2), topic('c', 1)]).values()],
     [
       [{ topicId: 'id-a', partitions: [0] }],
       [

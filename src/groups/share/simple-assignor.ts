@@ -5,7 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
-import type { NamedPartitions } from './state-partitions.ts'
+import type { NamedTopicPartitions } from './state-partitions.ts'
 
 export const SHARE_ASSIGNOR_NAME = 'simple'
 
@@ -26,13 +26,13 @@ interface Slot {
 /** Topics with the same subscribers, whose partitions are balanced together. */
 interface Pool {
   readonly members: readonly AssignableShareMember[]
-  readonly topics: NamedPartitions[]
+  readonly topics: NamedTopicPartitions[]
 }
 
 /** Computes the target assignment. The result has an entry for every member. */
-export function assignShares(
+export function assignSharePartitions(
   members: readonly AssignableShareMember[],
-  topics: readonly NamedPartitions[],
+  topics: readonly NamedTopicPartitions[],
 ): Map<string, Assignment> {
   const assigned = new Map(members.map((member) => [member, new Array<Slot>()]))
   for (const pool of poolsOf(members, topics)) {
@@ -43,7 +43,7 @@ export function assignShares(
   return new Map(Array.from(assigned, ([{ memberId }, slots]) => [memberId, byTopic(slots)]))
 }
 
-function poolsOf(members: readonly AssignableShareMember[], topics: readonly NamedPartitions[]): Iterable<Pool> {
+function poolsOf(members: readonly AssignableShareMember[], topics: readonly NamedTopicPartitions[]): Iterable<Pool> {
   const subscribers = new Map(topics.map(({ topicName }) => [topicName, new Array<number>()]))
   for (const [index, { subscribedTopicNames }] of members.entries()) {
     for (const name of new Set(subscribedTopicNames)) subscribers.get(name)?.push(index)
@@ -61,7 +61,7 @@ function poolsOf(members: readonly AssignableShareMember[], topics: readonly Nam
 function balance({ members, topics }: Pool): Map<AssignableShareMember, Set<Slot>> {
   const count = topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
   const sharing = Math.ceil(members.length / count)
-  const slotsOf = ({ topicId, partitions }: NamedPartitions) =>
+  const slotsOf = ({ topicId, partitions }: NamedTopicPartitions) =>
     new Map(partitions.map((partition) => [partition, { topicId, partition, vacancies: sharing }]))
   const slots = new Map(topics.map((topic) => [topic.topicId, slotsOf(topic)]))
   const quota = Math.floor((sharing * count) / members.length)

@@ -10,18 +10,18 @@ import type { ValueOf } from '../../protocol/message.ts'
 import type { shareGroupStatePartitionMetadataValue } from '../../protocol/persisted/share-group.ts'
 import { assignmentPredicate } from '../heartbeat/assignment.ts'
 
-export type StatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
-export type NamedPartitions = StatePartitions['initializedTopics'][number]
-export type NamedTopic = StatePartitions['deletingTopics'][number]
+export type ShareStatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
+export type NamedTopicPartitions = ShareStatePartitions['initializedTopics'][number]
+export type NamedTopic = ShareStatePartitions['deletingTopics'][number]
 
-export const NO_STATE_PARTITIONS: StatePartitions = {
+export const NO_SHARE_STATE_PARTITIONS: ShareStatePartitions = {
   initializingTopics: [],
   initializedTopics: [],
   deletingTopics: [],
 }
 
 /** Asserts that each partition is in at most one stage. */
-export function assertDisjoint(state: StatePartitions): void {
+export function assertDisjoint(state: ShareStatePartitions): void {
   const isInitialized = assignmentPredicate(state.initializedTopics)
   const isTwice = state.initializingTopics.some(({ topicId, partitions }) =>
     partitions.some((partition) => isInitialized(topicId, partition)),
@@ -33,12 +33,18 @@ export function assertDisjoint(state: StatePartitions): void {
 }
 
 /** Marks partitions as initializing, except those already initialized, because a reset replaces their state in one step. */
-export function withInitializing(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
+export function markInitializing(
+  state: ShareStatePartitions,
+  topics: readonly NamedTopicPartitions[],
+): ShareStatePartitions {
   const added = subtractPartitions(topics, state.initializedTopics)
   return { ...state, initializingTopics: unionOfPartitions(state.initializingTopics, added) }
 }
 
-export function withInitialized(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
+export function markInitialized(
+  state: ShareStatePartitions,
+  topics: readonly NamedTopicPartitions[],
+): ShareStatePartitions {
   return {
     ...state,
     initializingTopics: subtractPartitions(state.initializingTopics, topics),
@@ -46,13 +52,13 @@ export function withInitialized(state: StatePartitions, topics: readonly NamedPa
   }
 }
 
-export function withDeleting(state: StatePartitions, topics: readonly NamedTopic[]): StatePartitions {
+export function markDeleting(state: ShareStatePartitions, topics: readonly NamedTopic[]): ShareStatePartitions {
   const rest = withoutTopics(state, topics)
   const added = new Map(topics.map(({ topicId, topicName }) => [topicId, { topicId, topicName }]))
   return { ...rest, deletingTopics: [...rest.deletingTopics, ...added.values()] }
 }
 
-export function withoutTopics(state: StatePartitions, topics: readonly NamedTopic[]): StatePartitions {
+export function withoutTopics(state: ShareStatePartitions, topics: readonly NamedTopic[]): ShareStatePartitions {
   const ids = new Set(topics.map(({ topicId }) => topicId))
   const stays = ({ topicId }: NamedTopic): boolean => !ids.has(topicId)
   return {
@@ -63,11 +69,14 @@ export function withoutTopics(state: StatePartitions, topics: readonly NamedTopi
 }
 
 /** Lists the topics in all three stages. A topic may appear twice. */
-export function topicsWithState(state: StatePartitions): NamedTopic[] {
+export function topicsWithState(state: ShareStatePartitions): NamedTopic[] {
   return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
 }
 
-export function unionOfPartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
+export function unionOfPartitions(
+  a: readonly NamedTopicPartitions[],
+  b: readonly NamedTopicPartitions[],
+): NamedTopicPartitions[] {
   const united = new Map(a.map((topic) => [topic.topicId, topic]))
   for (const { topicId, topicName, partitions } of b) {
     const all = new Set([...(united.get(topicId)?.partitions ?? []), ...partitions])
@@ -77,7 +86,10 @@ export function unionOfPartitions(a: readonly NamedPartitions[], b: readonly Nam
 }
 
 /** Returns the partitions of `a` that are not in `b`, omitting topics that become empty. */
-export function subtractPartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
+export function subtractPartitions(
+  a: readonly NamedTopicPartitions[],
+  b: readonly NamedTopicPartitions[],
+): NamedTopicPartitions[] {
   const removed = new Map(b.map(({ topicId, partitions }) => [topicId, partitions]))
   return a.flatMap(({ topicId, topicName, partitions: all }) => {
     const gone = new Set(removed.get(topicId))

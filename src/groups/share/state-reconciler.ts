@@ -10,15 +10,21 @@ import { GroupError } from '../group-batch.ts'
 import { SHARE_RECORD_TYPES } from './records.ts'
 import type { ShareGroup } from './share-group.ts'
 import {
-  type NamedPartitions,
+  type NamedTopicPartitions,
   type NamedTopic,
-  type StatePartitions,
+  type ShareStatePartitions,
   subtractPartitions,
   topicsWithState,
   unionOfPartitions,
   withoutTopics,
 } from './state-partitions.ts'
-import { deleteState, initializeState, type TopicErrors, allPartitionsOfTopic, writeToGroup } from './state-steps.ts'
+import {
+  deleteShareState,
+  initializeShareState,
+  type TopicErrors,
+  allPartitionsOfTopic,
+  writeToGroup,
+} from './state-steps.ts'
 
 const BACKOFF = { firstMs: 200, maxMs: 10_000 }
 /** The maximum number of running and queued operations per group. */
@@ -34,7 +40,7 @@ export class ShareStateReconciler {
   #failures = 0
   #isStopped = false
   /** The state and metadata version at which the last check found no work. Cached so that a heartbeat need not check every partition. */
-  #settledAt: { readonly state: StatePartitions; readonly inputs: string } | undefined
+  #settledAt: { readonly state: ShareStatePartitions; readonly inputs: string } | undefined
 
   constructor(group: ShareGroup) {
     this.#group = group
@@ -120,12 +126,13 @@ export class ShareStateReconciler {
       if (error instanceof GroupError) return error
     }
     const { deletingTopics } = group.statePartitions
-    const deletion = deletingTopics.length > 0 ? firstStateError(await deleteState(group, deletingTopics)) : undefined
+    const deletion =
+      deletingTopics.length > 0 ? firstStateError(await deleteShareState(group, deletingTopics)) : undefined
     const deleting = new Set(group.statePartitions.deletingTopics.map(({ topicId }) => topicId))
     const topics = this.#uninitialized().filter(({ topicId }) => !deleting.has(topicId))
     if (topics.length === 0) return deletion
     const known = new Set(group.statePartitions.initializedTopics.map(({ topicId }) => topicId))
-    const initialization = await initializeState(group, {
+    const initialization = await initializeShareState(group, {
       topics,
       // A partition added to a topic that the group already consumes starts at offset 0, so that its first records are not skipped.
       startOffsetOf: ({ topicId }) => (known.has(topicId) ? 0 : UNSET_START_OFFSET),
@@ -146,7 +153,7 @@ export class ShareStateReconciler {
     return hasWork
   }
 
-  #uninitialized(): NamedPartitions[] {
+  #uninitialized(): NamedTopicPartitions[] {
     const group = this.#group
     const { initializingTopics, initializedTopics } = group.statePartitions
     const subscribed = [...group.subscribedTopics()].flatMap((name) => allPartitionsOfTopic(group, name))

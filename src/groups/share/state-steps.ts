@@ -8,15 +8,15 @@
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
-import { type GroupBatch, GroupError } from '../group-batch.ts'
+import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
 import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
 import {
-  type NamedPartitions,
+  type NamedTopicPartitions,
   type NamedTopic,
-  withDeleting,
-  withInitialized,
-  withInitializing,
+  markDeleting,
+  markInitialized,
+  markInitializing,
   withoutTopics,
 } from './state-partitions.ts'
 
@@ -24,7 +24,7 @@ import {
 export type TopicErrors = ReadonlyMap<string, GroupError>
 
 export interface ShareStateInitialization {
-  readonly topics: readonly NamedPartitions[]
+  readonly topics: readonly NamedTopicPartitions[]
   readonly startOffsetOf: (partition: ShareTopicPartition) => number
   /**
    * True for an offset reset, which overwrites existing state. If false, state left by an interrupted attempt is kept, because that
@@ -36,7 +36,7 @@ export interface ShareStateInitialization {
 }
 
 /** Returns per-topic errors, or a GroupError if the group coordinator rejected the operation or failed (outcome unknown). */
-export async function initializeState(
+export async function initializeShareState(
   group: ShareGroup,
   { topics: wanted, startOffsetOf, replaces, refusal }: ShareStateInitialization,
 ): Promise<TopicErrors | GroupError> {
@@ -51,7 +51,7 @@ export async function initializeState(
     if (refused !== undefined) return refused
     // Choose an epoch above every stored state epoch, because a deleted group with the same id may have left state behind.
     const highest = summaries.reduce((max, one) => Math.max(max, one.stateEpoch), group.epoch)
-    group.setStatePartitions(batch, withInitializing(group.statePartitions, topics), highest + 1)
+    group.setStatePartitions(batch, markInitializing(group.statePartitions, topics), highest + 1)
     return group.epoch
   })
   if (stateEpoch instanceof GroupError) return stateEpoch
@@ -66,16 +66,16 @@ export async function initializeState(
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
   return writeToGroup(group, (batch) => {
-    group.setStatePartitions(batch, withInitialized(group.statePartitions, done))
+    group.setStatePartitions(batch, markInitialized(group.statePartitions, done))
     return errors
   })
 }
 
 /**
- * Deletes the group's share state for the topics, and returns errors like `initializeState`. This node's metadata must be current,
+ * Deletes the group's share state for the topics, and returns errors like `initializeShareState`. This node's metadata must be current,
  * because the partition counts come from it.
  */
-export async function deleteState(
+export async function deleteShareState(
   group: ShareGroup,
   wanted: readonly NamedTopic[],
   refusal?: () => GroupError | undefined,
@@ -92,7 +92,7 @@ export async function deleteState(
   const stateEpoch = await writeToGroup(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
-    if (topics.length > 0) group.setStatePartitions(batch, withDeleting(group.statePartitions, topics))
+    if (topics.length > 0) group.setStatePartitions(batch, markDeleting(group.statePartitions, topics))
     return group.epoch
   })
   if (stateEpoch instanceof GroupError) return stateEpoch
@@ -112,7 +112,7 @@ export async function deleteState(
 }
 
 /** Returns all partitions of the topic as a one-element list, or an empty list if the topic does not exist. */
-export function allPartitionsOfTopic({ host }: ShareGroup, topicName: string): NamedPartitions[] {
+export function allPartitionsOfTopic({ host }: ShareGroup, topicName: string): NamedTopicPartitions[] {
   const length = host.metadata.partitionCount(topicName)
   if (length === undefined) return []
   const partitions = Array.from({ length }, (_, partition) => partition)
@@ -122,7 +122,7 @@ export function allPartitionsOfTopic({ host }: ShareGroup, topicName: string): N
 /** Writes only if `group` is still the live instance, that is, it was neither deleted nor reloaded in a later leader epoch. */
 export function writeToGroup<Response>(
   group: ShareGroup,
-  decide: (batch: GroupBatch) => Response | GroupError,
+  decide: (batch: GroupWriteBatch) => Response | GroupError,
 ): Promise<Response | GroupError> {
   return group.host.write(group.groupId, (batch) =>
     batch.group === group ? decide(batch) : new GroupError(ErrorCode.COORDINATOR_NOT_AVAILABLE),
@@ -134,7 +134,7 @@ function portOf({ host }: ShareGroup): ShareStatePort {
   return host.shareState()
 }
 
-function partitionsOf(topics: readonly NamedPartitions[]): ShareTopicPartition[] {
+function partitionsOf(topics: readonly NamedTopicPartitions[]): ShareTopicPartition[] {
   return topics.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition })))
 }
 

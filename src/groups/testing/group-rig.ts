@@ -1,7 +1,7 @@
 // Test support: a coordinator on in-memory logs and virtual time, called the way the broker calls it. Every response goes through its
 // codec, so a response that is invalid for its version fails the test.
 
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { resolveBrokerConfigs, resolveGroupConfigs } from '../../base/config/resolve.ts'
 import { asLogId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
@@ -42,7 +42,7 @@ export class GroupRig {
   /** Stands in for `GroupMetadataPort.caughtUp`. */
   metadataCaughtUp: () => Promise<boolean> = () => Promise.resolve(true)
   hasController = true
-  level = KNOWN_LEVELS.max
+  level = SUPPORTED_FEATURE_LEVELS.max
   /** Increment this after changing `topics` directly. */
   topicsVersion = 0
   /** Config overrides that apply to every group. */
@@ -149,7 +149,7 @@ export class GroupRig {
       rebalanceTimeoutMs: version === 0 ? -1 : 60_000,
       memberId: '',
       protocolType: 'consumer',
-      protocols: [{ name: 'range', metadata: subscription('t') }],
+      protocols: [{ name: 'range', metadata: encodeSubscription('t') }],
       ...input,
     }
     return this.call(joinGroup, version, request, (r, c) => this.coordinator.joinGroup(r, c))
@@ -249,7 +249,7 @@ export class GroupRig {
 }
 
 /** Encodes a version 0 consumer protocol subscription without user data. */
-export function subscription(...topics: string[]): Uint8Array {
+export function encodeSubscription(...topics: string[]): Uint8Array {
   const parts: Buffer[] = [Buffer.from([0, 0, 0, 0, 0, topics.length])]
   for (const topic of topics) parts.push(Buffer.from([0, topic.length]), Buffer.from(topic))
   parts.push(Buffer.from([0xff, 0xff, 0xff, 0xff]))

@@ -8,11 +8,11 @@ import type { RequestLane } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
-import { isOperatingError, type LinkOptions } from '../link-types.ts'
+import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
 /** The number of groups copied concurrently. Their requests are pipelined to hide the round trips. */
@@ -37,7 +37,7 @@ const BEHIND =
 const groupReason = (error: unknown): string =>
   error instanceof KafkaError ? `${error.error}: ${errorMessage(error.code)}` : messageOfError(error)
 
-export const unreadableReason = (error: unknown): string =>
+export const groupOffsetsErrorReason = (error: unknown): string =>
   error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED'
     ? "the link's user lacks the Describe ACL on it in the source"
     : `the source does not return its offsets (${groupReason(error)})`
@@ -114,7 +114,7 @@ export class OffsetCopier {
       return [{ of, group, offsets }]
     })
     this.#groups = new Map(work.map(({ of, group }) => [of.group, group]))
-    await retrying(destination, { timeoutMs }, () =>
+    await retryKafkaRequest(destination, { timeoutMs }, () =>
       Coordinator.findAll(
         destination,
         work.map(({ group }) => group.coordinator),
@@ -178,7 +178,7 @@ export class OffsetCopier {
       const hasMembers = errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
       group.isBehind = hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
     } catch (error) {
-      if (!isOperatingError(error)) throw error
+      if (!isExpectedLinkError(error)) throw error
       if (error instanceof KafkaError && !error.retriable) errors.add(error.code)
       else failure = `this cluster does not take its offsets (${groupReason(error)})`
     }

@@ -3,13 +3,13 @@
 
 import type { FetchablePartition } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
-import { Level } from '../../base/format-level.ts'
-import { cutToLength } from '../../base/link-report.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
+import { truncateWithEllipsis } from '../../base/link-report.ts'
 import {
   isLinkStoppedPermanently,
   type PartitionLink,
   STOP_REASON_LENGTH_MAX,
-  TRANSIENT_STOP_PREFIX,
+  TRANSIENT_STOP_REASON_PREFIX,
 } from '../../base/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
@@ -19,7 +19,7 @@ import { SourceCursor } from './source-cursor.ts'
 import type { TopicCopy } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
 
-export const STOPPED_ADVICE =
+export const STOPPED_PARTITION_ADVICE =
   'Nothing was deleted here. Keep the copy with "chronik link failover --topic", or delete the topic here to copy it again'
 const GOALS_MAX = 16
 
@@ -84,7 +84,8 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   get state(): PartitionLink {
     const { delay } = this
     const stopped =
-      this.#stopped ?? (delay === undefined ? null : cutToLength(TRANSIENT_STOP_PREFIX + delay, STOP_REASON_LENGTH_MAX))
+      this.#stopped ??
+      (delay === undefined ? null : truncateWithEllipsis(TRANSIENT_STOP_REASON_PREFIX + delay, STOP_REASON_LENGTH_MAX))
     if (!this.isOpen) return { ...this.#before, stopped }
     const { end, epochsToStore: epochs, anchor } = this.queue
     const isKnown = this.confirmedMs > -Infinity
@@ -110,7 +111,7 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   }
 
   stop(reason: string): void {
-    this.#stopped ??= `${reason}. ${STOPPED_ADVICE}`
+    this.#stopped ??= `${reason}. ${STOPPED_PARTITION_ADVICE}`
   }
 
   place(leaderEpoch: number): SessionFetchPosition {
@@ -147,7 +148,7 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   cut(bytesMax: number): BatchesToWrite {
     if (!this.isOpen) return { from: 0, to: 0, parts: [] }
     // Clamp out-of-range max timestamps below this feature level, because they would crash a leader that runs an earlier version.
-    const isWide = this.owner.level.has(Level.WIDE_BATCH_HEADERS)
+    const isWide = this.owner.level.has(FeatureLevel.WIDE_BATCH_HEADERS)
     return this.queue.cut(bytesMax, isWide ? undefined : withClampedMaxTimestamp)
   }
 

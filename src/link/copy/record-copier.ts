@@ -10,14 +10,14 @@ import type { SessionFetchResult } from '../../client/consumer/fetch-session.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
-import { writeLinked } from '../../protocol/messages/link.ts'
+import { writeLinkedApi } from '../../protocol/messages/link.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { RecordSender, type PartitionWrites } from '../../restore/record-sender.ts'
 import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import { PartitionHealth } from './partition-health.ts'
 import type { TopicCopy } from './topic-copy.ts'
-import { TransferSize } from './transfer-size.ts'
+import { AdaptiveRequestSize } from './transfer-size.ts'
 
 const MIB = 1024 * 1024
 /** Fetching pauses above this many queued bytes. Each source broker may still add one response. */
@@ -31,7 +31,7 @@ const LOG_INTERVAL_MS = 60_000
 /** The delay before retrying a write that the destination rejected with a non-retriable error. */
 const REFUSED_RETRY_MS = 5_000
 
-type Result = ResponseOf<typeof writeLinked>['results'][number]
+type Result = ResponseOf<typeof writeLinkedApi>['results'][number]
 
 interface CopierEvents {
   /** Called when progress must be stored in the destination's metadata soon. */
@@ -54,8 +54,8 @@ export class RecordCopier {
   readonly #quietLog: QuietLog
   readonly #queueSpace = new Condition()
   readonly #health: PartitionHealth
-  readonly #fetchSize: TransferSize
-  readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)
+  readonly #fetchSize: AdaptiveRequestSize
+  readonly #writeSize = new AdaptiveRequestSize(2 * PARTITION_BYTES)
   /** Partitions that are not fetched until the destination takes a write again. */
   readonly #parked = new Set<PartitionCopy>()
   /** The bytes queued in all partitions, except those in `#parked`. */
@@ -70,7 +70,7 @@ export class RecordCopier {
     const { source, destination, log, bytesPerSecondMax = Infinity } = options
     const failed = (error: unknown): void => events.failed(error)
     const fetchBytesMax = Math.ceil(Math.min(FETCH_BYTES_MAX, bytesPerSecondMax / 4))
-    const fetchSize = new TransferSize(fetchBytesMax)
+    const fetchSize = new AdaptiveRequestSize(fetchBytesMax)
     const writeSize = this.#writeSize
     this.#fetchSize = fetchSize
     this.#health = new PartitionHealth(options)
@@ -314,5 +314,5 @@ async function write(connection: BrokerConnection, sent: PartitionWrites<Partiti
     logStart: sourceLogStart,
     records: parts.length === 0 ? null : parts,
   }))
-  return (await connection.request(writeLinked, () => ({ writes }))).results
+  return (await connection.request(writeLinkedApi, () => ({ writes }))).results
 }

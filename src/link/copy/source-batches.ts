@@ -1,25 +1,25 @@
 // Checks the batches of a fetch response before they are copied.
 
 import { crc32c } from '../../base/crc32c.ts'
-import type { BatchAnchor } from '../../base/topic-link.ts'
+import type { LinkBatchFingerprint } from '../../base/topic-link.ts'
 import * as header from '../../records/batch-header.ts'
-import { uncopyableProblem } from '../../records/copied-batches.ts'
+import { copiedBatchHeaderProblem } from '../../records/copied-batches.ts'
 import { isFillerAt } from '../../records/filler.ts'
 import { BadBatchError } from '../../records/read.ts'
 
 /** Consecutive batches of one leader epoch of the source. */
-export interface EpochRun {
+export interface SameEpochBatches {
   readonly epoch: number
   /** Exclusive. */
   readonly to: number
   readonly bytes: Uint8Array
   readonly records: number
   /** The last batch that has records. */
-  readonly anchor: BatchAnchor | null
+  readonly anchor: LinkBatchFingerprint | null
 }
 
 export interface ScannedBatches {
-  readonly runs: readonly EpochRun[]
+  readonly runs: readonly SameEpochBatches[]
   /** Why the batch after the runs can't be copied. */
   readonly problem?: string | undefined
 }
@@ -28,10 +28,10 @@ export interface ScannedBatches {
  * Splits fetched batches into runs by leader epoch. Offsets below `end` were read before. A truncated last batch is left out. Throws
  * BadBatchError.
  */
-export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
-  const runs: { -readonly [K in keyof EpochRun]: EpochRun[K] }[] = []
+export function splitBatchesByEpoch(bytes: Uint8Array, end: number): ScannedBatches {
+  const runs: { -readonly [K in keyof SameEpochBatches]: SameEpochBatches[K] }[] = []
   let runAt = 0
-  for (let at = 0, next = end; at + header.MAGIC_AT < bytes.length;) {
+  for (let at = 0, next = end; at + header.MAGIC_FIELD_POS < bytes.length;) {
     const offset = header.baseOffsetAt(bytes, at)
     const magic = header.magicAt(bytes, at)
     if (magic !== header.MAGIC_V2) {
@@ -40,13 +40,13 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
         problem: `offset ${offset} has record format v${magic}, but only v2 (Kafka 0.11 and later) can be linked`,
       }
     }
-    const length = header.wholeBatchBytesAt(bytes, at)
+    const length = header.completeBatchSizeAt(bytes, at)
     if (length === undefined) break
     const crc = header.crcAt(bytes, at)
-    if (crc32c(bytes.subarray(at + header.ATTRIBUTES_AT, at + length)) !== crc) {
+    if (crc32c(bytes.subarray(at + header.ATTRIBUTES_FIELD_POS, at + length)) !== crc) {
       throw new BadBatchError(`the batch at offset ${offset} has a wrong CRC`)
     }
-    const problem = uncopyableProblem(bytes, at)
+    const problem = copiedBatchHeaderProblem(bytes, at)
     if (problem !== undefined) return { runs, problem }
     // A batch that overlaps copied offsets means divergence, unless it is a filler batch: compaction in a Chronik source may merge those.
     if (offset < next && !isFillerAt(bytes, at)) {
@@ -70,7 +70,7 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
 }
 
 /** Whether the first fetched batch is the already copied batch `anchor`, allowing for changes by compaction. */
-export function matchesAnchor(bytes: Uint8Array, anchor: BatchAnchor): boolean {
+export function matchesAnchor(bytes: Uint8Array, anchor: LinkBatchFingerprint): boolean {
   const offset = header.baseOffsetAt(bytes, 0)
   if (offset > anchor.offset || isFillerAt(bytes, 0)) return true
   if (offset < anchor.offset) return false

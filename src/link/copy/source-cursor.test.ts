@@ -62,7 +62,7 @@ test('a deposed leader with a shorter log does not stop the partition, but a new
 
 test('an old record format, an overlapping batch and a wrong CRC are not copied', () => {
   for (const [batch, problem] of [
-    [batchAt(10).with(header.MAGIC_AT, 1).subarray(0, 34), /format v1/],
+    [batchAt(10).with(header.MAGIC_FIELD_POS, 1).subarray(0, 34), /format v1/],
     [batchAt(9), /diverged/],
   ] as const) {
     const { queue, cursor, take } = resumed()

@@ -5,13 +5,13 @@
 // and old brokers fetch by topic name. So at startup, and with such brokers after every interruption, the cursor first refetches an
 // already copied batch (the anchor) and compares it.
 
-import type { BatchAnchor } from '../../base/topic-link.ts'
+import type { LinkBatchFingerprint } from '../../base/topic-link.ts'
 import type { SessionFetchResult, SessionFetchPosition } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
-import { matchesAnchor, scanFetched } from './source-batches.ts'
+import { matchesAnchor, splitBatchesByEpoch } from './source-batches.ts'
 import type { WriteQueue } from './write-queue.ts'
 
 /** A pause between two responses that counts as an interruption. */
@@ -40,7 +40,7 @@ export class SourceCursor {
   readonly #queue: WriteQueue
   readonly #pauseMs: number
   /** The batch that is being fetched for comparison. */
-  #verifying: BatchAnchor | null
+  #verifying: LinkBatchFingerprint | null
   /** The offset to skip to, set while the source's log start offset is beyond the last copied record. */
   #skipTo: number | undefined
   #heardMs = Infinity
@@ -124,7 +124,7 @@ export class SourceCursor {
     this.problem = problem
   }
 
-  #verify({ bytes, highWatermark }: SessionFetchResult, anchor: BatchAnchor): void {
+  #verify({ bytes, highWatermark }: SessionFetchResult, anchor: LinkBatchFingerprint): void {
     if (bytes.length < BATCH_HEADER_BYTES) {
       // An empty response below the high watermark only means that the response was full, so keep verifying. Otherwise stop: the next
       // fetch detects a truncated log.
@@ -152,7 +152,7 @@ export class SourceCursor {
       this.#skipTo = undefined
       return false
     }
-    const { runs, problem } = scanFetched(bytes, next)
+    const { runs, problem } = splitBatchesByEpoch(bytes, next)
     const present = runs.reduce((sum, { records }) => sum + records, 0)
     this.mayLackTombstones ||=
       this.isOverdue && next > 0 && skipTo === undefined && next + present < (runs.at(-1)?.to ?? next)

@@ -3,8 +3,8 @@
 import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { retrying } from '../../client/retrying.ts'
-import { unreadableReason } from './offset-copier.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
+import { groupOffsetsErrorReason } from './offset-copier.ts'
 
 export interface SourceGroups {
   readonly committed: GroupCommittedOffsets[]
@@ -23,13 +23,13 @@ export async function readAllGroups(source: Cluster, { requireStable = false } =
       onFailure: (group, error) => failures.set(group, error),
     })
     if (failures.has(null)) throw failures.get(null)
-    const unreadable = new Map(Array.from(failures, ([group, error]) => [group!, unreadableReason(error)]))
+    const unreadable = new Map(Array.from(failures, ([group, error]) => [group!, groupOffsetsErrorReason(error)]))
     const transient = [...failures.values()].find(isTransient)
     if (transient === undefined) return { committed, unreadable }
     partial = { committed, unreadable }
     throw transient
   }
-  return retrying(source, { timeoutMs: source.requestTimeoutMs }, attempt).catch((error: unknown) => {
+  return retryKafkaRequest(source, { timeoutMs: source.requestTimeoutMs }, attempt).catch((error: unknown) => {
     if (partial === undefined) throw error
     return partial
   })

@@ -5,7 +5,7 @@
 import type { Clock } from '../../env/env.ts'
 import type { LinkedTopic } from '../link-types.ts'
 
-export class TopicClaims {
+export class TopicTakeoverPolicy {
   readonly #clock: Clock
   /** For each topic that this process has held, by id: its last report, and when that was first seen (monotonic). */
   readonly #seen = new Map<string, { readonly report: string; readonly sinceMs: number }>()

@@ -2,9 +2,9 @@
 
 import { initialPartitionLink } from '../../base/topic-link.ts'
 import type { Clock } from '../../env/env.ts'
-import type { DestinationLevel } from '../destination-level.ts'
+import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkChangeRequest } from '../link-state.ts'
-import type { LinkedTopic, TopicPlan } from '../link-types.ts'
+import type { LinkedTopic, DestinationTopicSettings } from '../link-types.ts'
 import { PartitionCopy } from './partition-copy.ts'
 
 /** Kafka's default of `delete.retention.ms`. */
@@ -16,12 +16,12 @@ export class TopicCopy {
   /** Differs from the stored id if the source has since been upgraded to topic ids. */
   readonly sourceTopicId: string
   readonly clock: Clock
-  readonly level: DestinationLevel
+  readonly level: DestinationFeatureLevel
   /** The monotonic time since which source records may have been waiting to be copied. */
   readonly behindSinceMs: number
   readonly partitions: PartitionCopy[] = []
   /** The last plan that the destination accepted. */
-  plan: TopicPlan | undefined
+  plan: DestinationTopicSettings | undefined
   /** True if the source has partitions that the destination lacks. */
   lacksPartitions = false
   /** True once this process has stopped copying the topic. */
@@ -30,7 +30,7 @@ export class TopicCopy {
   #sequence = 0
   #copiedUpToMs = -Infinity
 
-  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock, level: DestinationLevel) {
+  constructor(link: LinkedTopic, sourceTopicId: string, clock: Clock, level: DestinationFeatureLevel) {
     this.level = level
     this.link = link
     this.sourceTopicId = sourceTopicId
@@ -40,7 +40,7 @@ export class TopicCopy {
   }
 
   /** Reads the source's topic configs that the record path needs. */
-  learn({ configs }: TopicPlan): void {
+  learn({ configs }: DestinationTopicSettings): void {
     this.deleteRetentionMs = Number(configs['delete.retention.ms'] ?? DELETE_RETENTION_MS)
   }
 

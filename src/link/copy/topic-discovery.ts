@@ -8,14 +8,14 @@ import type { TopicInfo } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import type { DestinationLevel } from '../destination-level.ts'
+import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkCompletion } from '../link-completion.ts'
 import { alterLinks, readLinkStates } from '../link-state.ts'
-import { type LinkedTopic, LinkError, type LinkOptions, type TopicPlan } from '../link-types.ts'
+import { type LinkedTopic, LinkError, type LinkOptions, type DestinationTopicSettings } from '../link-types.ts'
 import type { RecordCopier } from './record-copier.ts'
 import { isSameTopic, readSourceTopics, type SourceTopics, TOPIC_MISSING, TOPIC_RECREATED } from './source-topics.ts'
 import type { LinkStateWriter } from './state-writer.ts'
-import { TopicClaims } from './topic-claims.ts'
+import { TopicTakeoverPolicy } from './topic-claims.ts'
 import { TopicCopy } from './topic-copy.ts'
 
 const PLAN_INTERVAL_MS = 10_000
@@ -33,10 +33,10 @@ interface LinkParts {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
   readonly completion: LinkCompletion
-  readonly level: DestinationLevel
+  readonly level: DestinationFeatureLevel
 }
 
-type Planned = readonly (readonly [TopicInfo, TopicPlan])[]
+type Planned = readonly (readonly [TopicInfo, DestinationTopicSettings])[]
 
 export class TopicDiscovery {
   /** By topic name: why it is not copied, or why its partitions or configs are not. */
@@ -46,11 +46,11 @@ export class TopicDiscovery {
   readonly #options: DiscoveryOptions
   readonly #copier: RecordCopier
   readonly #writer: LinkStateWriter
-  readonly #level: DestinationLevel
+  readonly #level: DestinationFeatureLevel
   readonly #completion: LinkCompletion
   /** The source configs that were not copied, by topic name. */
   readonly #dropped = new Map<string, readonly string[]>()
-  readonly #claims: TopicClaims
+  readonly #claims: TopicTakeoverPolicy
   readonly #goneRounds = new WeakMap<TopicCopy, number>()
   #clusterId: string | undefined
   #plannedMs = -Infinity
@@ -61,7 +61,7 @@ export class TopicDiscovery {
     this.#copier = copier
     this.#writer = writer
     this.#completion = completion
-    this.#claims = new TopicClaims(options.source.env.clock)
+    this.#claims = new TopicTakeoverPolicy(options.source.env.clock)
   }
 
   /** The source's cluster id, or undefined before its first response. */
@@ -296,7 +296,7 @@ function isRecognized({ link, partitions }: TopicCopy): boolean {
   )
 }
 
-function layoutOf({ partitions }: TopicInfo, { configs }: TopicPlan) {
+function layoutOf({ partitions }: TopicInfo, { configs }: DestinationTopicSettings) {
   return {
     partitionCount: partitions.length,
     configs: Object.entries(configs).map(([name, value]) => ({ name, value })),

@@ -7,7 +7,7 @@ const BYTES_MIN = 128 * 1024
 const FAST_MS = 1_500
 const SLOW_MS = 4_000
 
-export class TransferSize {
+export class AdaptiveRequestSize {
   readonly #bytesMax: number
   #bytes = BYTES_FIRST
   /** The most recently observed transfer. */

@@ -4,11 +4,16 @@
 // truncation. So a batch is written only after the start of its epoch is stored in the destination's metadata.
 
 import { assert } from '../../base/assert.ts'
-import { type BatchAnchor, type PartitionLink, SOURCE_EPOCHS_MAX, type SourceEpoch } from '../../base/topic-link.ts'
-import { BatchWriteBuilder, type BatchesToWrite, type BufferedPiece } from '../../restore/batch-cut.ts'
-import type { EpochRun } from './source-batches.ts'
+import {
+  type LinkBatchFingerprint,
+  type PartitionLink,
+  SOURCE_EPOCHS_MAX,
+  type SourceEpoch,
+} from '../../base/topic-link.ts'
+import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from '../../restore/batch-cut.ts'
+import type { SameEpochBatches } from './source-batches.ts'
 
-interface Queued extends BufferedPiece, Pick<EpochRun, 'records' | 'anchor'> {
+interface Queued extends BufferedRecordRange, Pick<SameEpochBatches, 'records' | 'anchor'> {
   readonly epoch: SourceEpoch
 }
 
@@ -20,7 +25,7 @@ export class WriteQueue {
   #epochs: SourceEpoch[]
   #stored: readonly SourceEpoch[] = []
   #end: number
-  #anchor: BatchAnchor | null
+  #anchor: LinkBatchFingerprint | null
   #bytes = 0
 
   /** Ignores epochs stored beyond `end`: their batches were never written, and the source may have other records there by now. */
@@ -46,7 +51,7 @@ export class WriteQueue {
   }
 
   /** The last committed batch, or else one that is about to be written. */
-  get anchor(): BatchAnchor | null {
+  get anchor(): LinkBatchFingerprint | null {
     return this.#anchor ?? this.#queue[0]?.anchor ?? null
   }
 
@@ -76,7 +81,7 @@ export class WriteQueue {
     this.#stored = epochs
   }
 
-  push({ epoch, to, bytes, records, anchor }: EpochRun): void {
+  push({ epoch, to, bytes, records, anchor }: SameEpochBatches): void {
     assert(Number.isSafeInteger(to) && to >= this.next, 'a link queues batches out of order')
     // Start a new epoch at the end of the previous batch, so that any offset gap before this batch belongs to the new epoch.
     if (this.#epochs.at(-1)?.epoch !== epoch) this.#epochs.push({ epoch, startOffset: this.next })

@@ -1,22 +1,22 @@
 // Reads the batches of one partition as they are stored, with the outcome of their transactions.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-filter.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
 import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
 import { groupByLeader, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import {
-  ATTRIBUTES_AT,
+  ATTRIBUTES_FIELD_POS,
   crcAt,
-  MAGIC_AT,
+  MAGIC_FIELD_POS,
   MAGIC_V2,
   nextOffsetAt,
   recordCountAt,
-  wholeBatchBytesAt,
+  completeBatchSizeAt,
 } from '../../records/batch-header.ts'
 import { BadBatchError } from '../../records/read.ts'
 
@@ -40,16 +40,16 @@ export async function* storedBatches(
   for (let next = offset; ;) {
     const from = next
     const fetched = await fetchAt(cluster, { ...partition, offset: from }, fetchBytes)
-    const filter = new AbortedFilter(fetched.aborted)
-    for (let rest = fetched.bytes; rest.length > MAGIC_AT;) {
-      if (rest[MAGIC_AT] !== MAGIC_V2) {
+    const filter = new AbortedBatchFilter(fetched.aborted)
+    for (let rest = fetched.bytes; rest.length > MAGIC_FIELD_POS;) {
+      if (rest[MAGIC_FIELD_POS] !== MAGIC_V2) {
         throw new BadBatchError(`the records at offset ${next} have the format of a Kafka before 0.11`)
       }
-      const length = wholeBatchBytesAt(rest, 0)
+      const length = completeBatchSizeAt(rest, 0)
       if (length === undefined) break
       const bytes = rest.subarray(0, length)
       rest = rest.subarray(length)
-      if (crc32c(bytes.subarray(ATTRIBUTES_AT)) !== crcAt(bytes, 0)) {
+      if (crc32c(bytes.subarray(ATTRIBUTES_FIELD_POS)) !== crcAt(bytes, 0)) {
         throw new BadBatchError(`the batch at offset ${next} has a wrong CRC`)
       }
       next = nextOffsetAt(bytes, 0)
@@ -66,7 +66,7 @@ function fetchAt(
 ): Promise<FetchedBatches> {
   // Keep the default fetch wait, which gives the broker time to read from tiered storage.
   const options = { ...CONSUMER_DEFAULTS, partitionBytesMax }
-  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const [node] = (await groupByLeader(cluster, [wanted])).keys()
     for (;;) {
       const response = await fetchBatches(

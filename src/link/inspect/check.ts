@@ -1,6 +1,6 @@
 // A dry run of a link: reports what it would copy and what would not work in the destination. It writes to neither cluster.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { isLinked, isLinkStoppedPermanently } from '../../base/topic-link.ts'
 import { createTopic, listTopics } from '../../client/admin/topics.ts'
 import { listUsers } from '../../client/admin/users.ts'
@@ -15,9 +15,9 @@ import { BadBatchError } from '../../records/read.ts'
 import { levelOfCluster } from '../../restore/required-level.ts'
 import { readAllGroups } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
-import { COMPLETE_ADVICE, LinkCompletion } from '../link-completion.ts'
+import { LINK_COMPLETE_ADVICE, LinkCompletion } from '../link-completion.ts'
 import { describeLinks, readLinkStates } from '../link-state.ts'
-import { LinkError, type TopicPlan } from '../link-types.ts'
+import { LinkError, type DestinationTopicSettings } from '../link-types.ts'
 import { readAcls } from '../metadata/acls.ts'
 import type { LinkClusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
@@ -32,7 +32,7 @@ export interface LinkCheckFinding {
   readonly message: string
 }
 
-export interface CheckedTopic {
+export interface LinkCheckTopicResult {
   readonly topic: string
   readonly partitions: number
   /** Counted in offsets, so transaction markers and compacted records are included. */
@@ -40,7 +40,7 @@ export interface CheckedTopic {
   /** The size of one replica in the source, or null if the source does not report it. */
   readonly bytes: number | null
   /** The config overrides that the topic gets in the destination. */
-  readonly configs: TopicPlan['configs']
+  readonly configs: DestinationTopicSettings['configs']
 }
 
 /** Runs a step, and reports a rejection as a finding instead of ending the check. */
@@ -73,13 +73,13 @@ export class LinkCheck {
     this.#scope = scope
   }
 
-  async topics(): Promise<CheckedTopic[]> {
+  async topics(): Promise<LinkCheckTopicResult[]> {
     const { source, destination, includesTopic } = this.#scope
     const topics = await listTopicsAwaitingLeaders(source, includesTopic)
     const existing = await this.#existing(topics)
-    if ((await levelOfCluster(destination)) < Level.LINK) {
+    if ((await levelOfCluster(destination)) < FeatureLevel.LINK) {
       this.problem(
-        `this cluster is below feature level ${Level.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
+        `this cluster is below feature level ${FeatureLevel.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
       )
     } else await this.#permissions(topics)
     if (topics.length === 0) this.warn("the source has no matching topic that the link's user may describe")
@@ -87,7 +87,7 @@ export class LinkCheck {
     const sizes = await refusalOr(describePartitionSizes(source, topics.flatMap(availablePartitions)), (why) =>
       this.warn(`the sizes are not known: ${why}`),
     )
-    const checked = await mapConcurrently(topics, async (info): Promise<CheckedTopic> => {
+    const checked = await mapConcurrently(topics, async (info): Promise<LinkCheckTopicResult> => {
       const { name: topic, partitions } = info
       const plan =
         info.errorCode === ErrorCode.NONE
@@ -158,7 +158,7 @@ export class LinkCheck {
       this.problem("the link's user lacks the Write ACL on it in this cluster", topic)
   }
 
-  async #capacity(topics: readonly CheckedTopic[]): Promise<void> {
+  async #capacity(topics: readonly LinkCheckTopicResult[]): Promise<void> {
     const warning = await refusalOr(checkCapacity(this.#scope.destination, topics), (why) =>
       this.problem(`this cluster can't take all topics together: ${why}`),
     )
@@ -172,7 +172,7 @@ export class LinkCheck {
     const links = new Map(states.topics.map((link) => [link.name, link]))
     const existing = new Set((await listTopics(destination)).map(({ name }) => name))
     if (new LinkCompletion(this.#scope).note(states, sourceClusterId)) {
-      for (const { name } of topics) if (!existing.has(name)) this.problem(COMPLETE_ADVICE, name)
+      for (const { name } of topics) if (!existing.has(name)) this.problem(LINK_COMPLETE_ADVICE, name)
     }
     for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
       const link = links.get(name)

@@ -16,7 +16,7 @@ import { mapConcurrently, storedBatches } from './batch-reader.ts'
 import { compareLogs, type LogComparison } from './compare-logs.ts'
 import { lateWritesMessage } from './left-behind.ts'
 
-export interface VerifiedTopic {
+export interface TopicComparison {
   readonly topic: string
   readonly equalRecords: number
   /** Offsets of the source that are not copied yet, or lie behind an open transaction. */
@@ -39,7 +39,7 @@ const ATTEMPTS_MAX = 5
 export async function verifyLink(
   scope: LinkScope,
   onProgress: (done: number, total: number) => void,
-): Promise<VerifiedTopic[]> {
+): Promise<TopicComparison[]> {
   const links = (await describeLinks(scope.destination)).filter(
     ({ sourceClusterId }) => sourceClusterId === scope.sourceClusterId,
   )

@@ -22,7 +22,7 @@ import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../securi
 import { normalizeAclHost } from '../../security/acl-host.ts'
 import { LinkError } from '../link-types.ts'
 import { changeInBatches, type SendItems } from './batch-changes.ts'
-import { LinkLedger } from './ledger.ts'
+import { LinkOwnershipLedger } from './ledger.ts'
 import { type LinkScope, withAclHint, NOT_YET_COPIED_MESSAGE, type SyncOptions, type SyncResult } from './scope.ts'
 
 const EVERY_ACL = {
@@ -136,7 +136,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
         'set authorizer.class.name here (docs/operations/acls.md)',
     )
   }
-  const ledger = await LinkLedger.read(scope, 'acl')
+  const ledger = await LinkOwnershipLedger.read(scope, 'acl')
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))

@@ -20,7 +20,7 @@ const NEEDED_ACL = `Create, Read and Write on the topic ${LINK_LEDGER_TOPIC} of 
 const RECORDS_AT_ONCE = 10_000
 
 /** The methods throw LinkError and the client's errors. */
-export class LinkLedger {
+export class LinkOwnershipLedger {
   readonly #cluster: Cluster
   readonly #prefix: string
   readonly #keys = new Set<string>()
@@ -34,8 +34,8 @@ export class LinkLedger {
   static async read(
     { destination, sourceClusterId }: Pick<LinkScope, 'destination' | 'sourceClusterId'>,
     kind: LedgerKind,
-  ): Promise<LinkLedger> {
-    const ledger = new LinkLedger(destination, `${FORMAT_VERSION} ${kind} ${sourceClusterId} `)
+  ): Promise<LinkOwnershipLedger> {
+    const ledger = new LinkOwnershipLedger(destination, `${FORMAT_VERSION} ${kind} ${sourceClusterId} `)
     await withAclHint(NEEDED_ACL, ledger.#load())
     return ledger
   }

@@ -6,8 +6,8 @@ import { configsOfTopics } from '../../client/admin/configs.ts'
 import { createTopic } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { retrying } from '../../client/retrying.ts'
-import type { TopicPlan } from '../link-types.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
+import type { DestinationTopicSettings } from '../link-types.ts'
 import {
   type DestinationSettings,
   usesTiering,
@@ -33,7 +33,7 @@ export class TopicPlanner {
    */
   async plan(
     topics: readonly { readonly name: string }[],
-  ): Promise<Map<string, (TopicPlan & TranslatedTopicConfigs) | string>> {
+  ): Promise<Map<string, (DestinationTopicSettings & TranslatedTopicConfigs) | string>> {
     const { source, destination } = this.#clusters
     const described = await configsOfTopics(
       source,
@@ -57,7 +57,7 @@ export class TopicPlanner {
     const { destination } = this.#clusters
     const nowMs = destination.env.clock.monotonicMs()
     if (this.#known === undefined || nowMs >= this.#known.untilMs) {
-      const read = retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
+      const read = retryKafkaRequest(destination, { timeoutMs: destination.requestTimeoutMs }, async () => {
         const { nodes } = await destination.refresh([])
         const asked = nodes.map((node) => readTopicDefaults(destination, node))
         // Succeed if any node responds, so that a node that is down does not block linking.

@@ -6,14 +6,14 @@ import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { LinkRun } from '../link-run.ts'
 import { type LinkedTopic, type PromotionObstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
-import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watch.ts'
+import { groupOffsetsCopyError, type SourceOffsetsSample, stoppedObstacle } from './source-watch.ts'
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000
 /** The minimum time to wait without progress. Longer than an election in either cluster. */
 const TIMEOUT_MS_MIN = 15_000
 
-export class Drain {
+export class PromotionCatchUp {
   readonly #options: PromoteOptions
   readonly #run: LinkRun
   readonly #ended: Promise<void>
@@ -31,7 +31,7 @@ export class Drain {
   }
 
   /** Resolves when the destination has the sample's records and group offsets. Throws PromotionRefused, LinkError and client errors. */
-  async copyUpTo(sample: SourceSample): Promise<void> {
+  async copyUpTo(sample: SourceOffsetsSample): Promise<void> {
     const { copier, writer } = this.#run
     for (;;) {
       await this.untilEqual(sample.ends)
@@ -48,11 +48,11 @@ export class Drain {
     return this.#run.problems.all.filter(({ name }) => name !== null)
   }
 
-  async copyOffsets({ committed }: SourceSample): Promise<void> {
+  async copyOffsets({ committed }: SourceOffsetsSample): Promise<void> {
     const { requestTimeoutMs } = this.#options.destination
     await this.#run.offsets.copy(committed, this.#run.copier.partitions, requestTimeoutMs)
     const { failed } = this.groups
-    if (failed.size > 0) throw groupsFailure(failed)
+    if (failed.size > 0) throw groupOffsetsCopyError(failed)
   }
 
   async untilEqual(ends: readonly FoundOffset[]): Promise<void> {

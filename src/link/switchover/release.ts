@@ -7,11 +7,11 @@ import { LinkPhase, type PartitionLink, initialPartitionLink, QUERY_LOG_END_OFFS
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { groupByLeader, clientPartitionKey } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
-import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
+import { LinkAction, writeLinkedApi } from '../../protocol/messages/link.ts'
 import { alterLinks, type LinkChangeRequest, describeLinks } from '../link-state.ts'
-import { isOperatingError, type LinkedTopic, type PromotionResult } from '../link-types.ts'
+import { isExpectedLinkError, type LinkedTopic, type PromotionResult } from '../link-types.ts'
 
 export type ReleasedTopics = Pick<PromotionResult, 'promoted' | 'aborted' | 'unfinished'>
 
@@ -41,7 +41,10 @@ const SEAL: Step = {
  * Makes the topics writable. A topic that is rejected or has an unavailable partition does not block the others. Throws LinkError,
  * KafkaError, RequestError.
  */
-export async function releaseTopics(destination: Cluster, chosen: readonly LinkedTopic[]): Promise<ReleasedTopics> {
+export async function makeLinkedTopicsWritable(
+  destination: Cluster,
+  chosen: readonly LinkedTopic[],
+): Promise<ReleasedTopics> {
   const unfinished = new Map<string, string>()
   if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
   const begun = await change(destination, chosen, unfinished, () => ({ action: LinkAction.beginPromotion }))
@@ -75,7 +78,7 @@ async function runStep(
   const ends: LogEnds = new Map()
   const errors = new Map<string, number>()
   const failure = await findLogEnds(destination, topics, seals, { ends, errors }).catch((error: unknown) => {
-    if (!isOperatingError(error)) throw error
+    if (!isExpectedLinkError(error)) throw error
     return error
   })
   const done = topics.flatMap((topic) => {
@@ -126,7 +129,7 @@ function findLogEnds(
     }),
   )
   const unanswered = () => all.filter((one) => !ends.has(clientPartitionKey(one)))
-  return retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async (progressed) => {
+  return retryKafkaRequest(destination, { timeoutMs: destination.requestTimeoutMs }, async (progressed) => {
     const known = ends.size
     await destination.refresh([...new Set(unanswered().map(({ topic }) => topic))])
     const led = unanswered().filter(({ topic, partition }) => destination.leaderOf(topic, partition) !== undefined)
@@ -134,7 +137,7 @@ function findLogEnds(
     for (const one of led) errors.delete(clientPartitionKey(one))
     const requests = Array.from(await groupByLeader(destination, led), async ([node, writes]) => {
       const connection = await destination.connectionTo(node)
-      const { results } = await connection.request(writeLinked, () => ({ writes }))
+      const { results } = await connection.request(writeLinkedApi, () => ({ writes }))
       for (const [i, result] of results.entries()) {
         const write = writes[i]!
         if (result.errorCode === ErrorCode.NONE) ends.set(clientPartitionKey(write), result.end)

@@ -7,9 +7,9 @@ import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { describeGroupsAt } from '../../client/admin/group-descriptions.ts'
 import { findOffsets, type FoundOffset, clientPartitionKey } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
+import { STOPPED_PARTITION_ADVICE } from '../copy/partition-copy.ts'
 import { MISSED_TOMBSTONES_MESSAGE } from '../copy/source-cursor.ts'
 import { readAllGroups } from '../copy/source-groups.ts'
 import {
@@ -32,7 +32,7 @@ import {
 const PAUSE_MS_MIN = 100
 const GROUPS_AT_ONCE = 100
 
-export interface SourceSample {
+export interface SourceOffsetsSample {
   /** The high watermarks of all partitions. */
   readonly ends: readonly FoundOffset[]
   /** The last stable offsets, in the same order. */
@@ -42,7 +42,7 @@ export interface SourceSample {
 }
 
 /** Every method throws PromotionRefused, LinkError, KafkaError or RequestError. */
-export class SourceWatch {
+export class SourceActivityMonitor {
   readonly #options: PromoteOptions
   readonly #links: readonly LinkedTopic[]
 
@@ -52,7 +52,7 @@ export class SourceWatch {
     this.#links = links
   }
 
-  async untilQuiet(): Promise<SourceSample> {
+  async untilQuiet(): Promise<SourceOffsetsSample> {
     const { source, quietMs, timeoutMs, onWaiting } = this.#options
     const { timers } = source.env
     let before = await this.sample()
@@ -70,14 +70,14 @@ export class SourceWatch {
     }
   }
 
-  async sample(): Promise<SourceSample> {
+  async sample(): Promise<SourceOffsetsSample> {
     const { source, includesGroup, copiesGroups = true } = this.#options
     const names = new Set(this.#links.map(({ name }) => name))
     const all = copiesGroups ? await this.#committed() : []
     const committed = all
       .filter(({ group }) => includesGroup(group))
       .map((group) => ({ ...group, topics: group.topics.filter(({ name }) => names.has(name)) }))
-    const places = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () => this.#partitions())
+    const places = await retryKafkaRequest(source, { timeoutMs: source.requestTimeoutMs }, () => this.#partitions())
     const ends = await findOffsets(source, places)
     const stableEnds = await findOffsets(source, places, source.requestTimeoutMs, 'read_committed')
     return { ends, stableEnds, committed }
@@ -87,12 +87,12 @@ export class SourceWatch {
   async #committed(): Promise<GroupCommittedOffsets[]> {
     const { source } = this.#options
     const { committed, unreadable } = await readAllGroups(source, { requireStable: true })
-    if (unreadable.size > 0) throw groupsFailure(unreadable)
+    if (unreadable.size > 0) throw groupOffsetsCopyError(unreadable)
     return committed
   }
 
   /** Returns the signs that the source was in use between two samples. */
-  compare(before: SourceSample, after: SourceSample): PromotionObstacle[] {
+  compare(before: SourceOffsetsSample, after: SourceOffsetsSample): PromotionObstacle[] {
     const obstacles: PromotionObstacle[] = []
     const ends = new Map(before.ends.map((end) => [clientPartitionKey(end), end.offset]))
     for (const [i, { topic, partition, offset }] of after.ends.entries()) {
@@ -131,7 +131,7 @@ export class SourceWatch {
    * Finds groups with lag on partitions that their members still hold. Such a member may be consuming without having committed yet,
    * and would reprocess records in the destination.
    */
-  async #unfinishedReaders(sample: SourceSample): Promise<PromotionObstacle[]> {
+  async #unfinishedReaders(sample: SourceOffsetsSample): Promise<PromotionObstacle[]> {
     const ends = new Map(sample.ends.map((end) => [clientPartitionKey(end), end.offset]))
     const behind = offsetsOf(sample).filter((one) => one.offset < (ends.get(clientPartitionKey(one)) ?? 0))
     const byGroup = await mapConcurrently(
@@ -174,7 +174,7 @@ export class SourceWatch {
 }
 
 /** Builds the error for groups whose offsets could not be copied. `failed` maps group ids to reasons. */
-export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
+export function groupOffsetsCopyError(failed: ReadonlyMap<string, string>): LinkError {
   const lines = Array.from(
     Map.groupBy(failed, ([, reason]) => reason),
     ([reason, same]) => `  ${same.map(([group]) => escapeControlCharacters(group)).join(', ')}: ${reason}`,
@@ -198,7 +198,7 @@ export function persistentObstacles(
   if (reason !== undefined) return [{ kind: 'behind', topic, partition: null, message: reason }]
   const info = topics.get(topic)
   if (info === undefined || !isSameTopic(link.sourceTopicId, info)) {
-    const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_ADVICE}`
+    const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_PARTITION_ADVICE}`
     return Array.from({ length: link.partitionCount }, (_, partition) => ({
       kind: 'stopped',
       topic,
@@ -214,11 +214,11 @@ export function stoppedObstacle(topic: string, state: PartitionLink): PromotionO
   const obstacle = { kind: 'stopped', topic, partition: state.index } as const
   if (isLinkStoppedPermanently(state)) return { ...obstacle, message: state.stopped! }
   return state.mayLackTombstones
-    ? { ...obstacle, message: `${MISSED_TOMBSTONES_MESSAGE}. ${STOPPED_ADVICE}` }
+    ? { ...obstacle, message: `${MISSED_TOMBSTONES_MESSAGE}. ${STOPPED_PARTITION_ADVICE}` }
     : undefined
 }
 
-function offsetsOf({ committed }: SourceSample) {
+function offsetsOf({ committed }: SourceOffsetsSample) {
   return committed.flatMap(({ group, topics }) =>
     topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partition, offset }) => ({ group, topic, partition, offset })),

@@ -13,11 +13,11 @@ import {
 } from '../object-store.ts'
 
 /** Runs `body` with an empty store that lists `CONTRACT_PAGE_OBJECTS` objects per page, and resolves when `body` has settled. */
-export type WithStore = (body: (store: ObjectStore) => Promise<void>) => Promise<void>
+export type WithEmptyObjectStore = (body: (store: ObjectStore) => Promise<void>) => Promise<void>
 
 export const CONTRACT_PAGE_OBJECTS = 10
 
-export function objectStoreContract(name: string, withStore: WithStore): void {
+export function objectStoreContract(name: string, withStore: WithEmptyObjectStore): void {
   const check = (what: string, body: (store: ObjectStore) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withStore(body))
   }
@@ -28,7 +28,7 @@ export function objectStoreContract(name: string, withStore: WithStore): void {
 
 type Check = (what: string, body: (store: ObjectStore) => Promise<void>) => void
 
-export async function failsAs(code: ObjectStoreErrorCode, promise: Promise<unknown>): Promise<void> {
+export async function assertObjectStoreError(code: ObjectStoreErrorCode, promise: Promise<unknown>): Promise<void> {
   await assert.rejects(promise, (error) => {
     assert.ok(error instanceof ObjectStoreError, `expected ${code}, got ${String(error)}`)
     assert.equal(error.code, code, error.message)
@@ -82,7 +82,7 @@ function contentContract(check: Check): void {
           : Promise.reject(new RangeError('the log begins later')),
     }
     await assert.rejects(store.put('a/b', failing), RangeError)
-    await failsAs('not-found', store.get('a/b'))
+    await assertObjectStoreError('not-found', store.get('a/b'))
     assert.deepEqual(await store.list(''), { objects: [], more: false })
   })
 
@@ -91,8 +91,8 @@ function contentContract(check: Check): void {
     await store.delete(['a/b/1', 'a/b/2', 'never/there'])
     await store.delete(['a/b/1'])
     await store.delete([])
-    await failsAs('not-found', store.get('a/b/1'))
-    await failsAs('not-found', store.get('a/b/1', { from: 0, to: 1 }))
+    await assertObjectStoreError('not-found', store.get('a/b/1'))
+    await assertObjectStoreError('not-found', store.get('a/b/1', { from: 0, to: 1 }))
     assert.equal(text(await store.get('a/c')), 'a/c')
     await store.put('a/b/3', objectBody(Buffer.from('anew')))
     assert.equal(text(await store.get('a/b/3')), 'anew')
@@ -141,9 +141,9 @@ function nameContract(check: Check): void {
   check('names that lead elsewhere are refused', async (store) => {
     const names = ['', '/', '/a', 'a/', 'a//b', '.', '..', '../a', 'a/../b', 'a/./b', '.a', 'a b', 'ä']
     for (const name of [...names, 'a\0b', 'a\\b', 'a?b', 'a%2fb', 'x'.repeat(251)]) {
-      await failsAs('refused', store.put(name, objectBody(new Uint8Array(1))))
-      await failsAs('refused', store.get(name))
-      await failsAs('refused', store.delete([name]))
+      await assertObjectStoreError('refused', store.put(name, objectBody(new Uint8Array(1))))
+      await assertObjectStoreError('refused', store.get(name))
+      await assertObjectStoreError('refused', store.delete([name]))
     }
     assert.deepEqual(await store.list(''), { objects: [], more: false })
   })

@@ -10,7 +10,7 @@ import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { compactOnce } from './compaction.ts'
 import { type PartitionFetchResult, readForFetch, type FetchableRecords } from '../fetch.ts'
-import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
+import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
 import { at } from '../testing/partition-requests.ts'
 
 /** Wraps the log as a leader that has committed everything below `highWatermark`. */
@@ -54,7 +54,7 @@ interface Reading {
 }
 
 /** All offsets that a client receives until it is caught up. */
-async function readToEnd(machine: Machine, reading: Reading): Promise<number[]> {
+async function readToEnd(machine: CompactionTestMachine, reading: Reading): Promise<number[]> {
   const { log, maxBytes, goesOnBehind } = reading
   const found: number[] = []
   for (let { from } = reading; ;) {
@@ -72,7 +72,7 @@ async function readToEnd(machine: Machine, reading: Reading): Promise<number[]> 
   }
 }
 
-async function compact(machine: Machine, log: StoredLog): Promise<void> {
+async function compact(machine: CompactionTestMachine, log: StoredLog): Promise<void> {
   const upTo = log.end.offset
   const options = { upTo, now: COMPACTION_NOW, deleteRetentionMs: 1, segmentBytes: 600 }
   assert.notEqual((await machine.do(compactOnce(log, options))).kind, 'interrupted')
@@ -95,13 +95,13 @@ test('a consumer reaches the end from every offset, whatever was compacted and t
   })
   await fc.assert(
     fc.asyncProperty(given, async (how) => {
-      const machine = new Machine()
+      const machine = new CompactionTestMachine()
       const log = await machine.open()
       for (const [i, entries] of how.batches.entries()) {
         const producer = { producerId: 4, producerEpoch: 0, baseSequence: i }
         append(log, entries, { codec: how.codec, ...(how.idempotent ? { producer } : {}) })
       }
-      await seal(machine, log)
+      await sealSegments(machine, log)
       const trim = (): void => log.advanceLogStart(asOffset(Math.floor(how.trim * log.end.offset)))
       if (how.trimFirst) trim()
       await compact(machine, log)
@@ -123,7 +123,7 @@ test('a consumer reaches the end from every offset, whatever was compacted and t
 })
 
 /** The offsets of the records that the store still has. */
-async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
+async function kept(machine: CompactionTestMachine, log: StoredLog): Promise<number[]> {
   const found: number[] = []
   for (let from = log.logStart; from < log.end.offset;) {
     const stored = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))())
@@ -140,10 +140,10 @@ async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
 }
 
 test('if no record is left below the high watermark, the consumer waits there', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   await compact(machine, log)
   const [newest = 0] = await kept(machine, log)
   assert.equal(newest, 11)
@@ -152,7 +152,7 @@ test('if no record is left below the high watermark, the consumer waits there', 
 })
 
 test('a log that was truncated below its high watermark is not searched for ever', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   append(log, [{ key: 'k', value: value(1) }])
   const ahead = asOffset(log.end.offset + 3)

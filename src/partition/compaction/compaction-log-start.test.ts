@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { compactOnce } from './compaction.ts'
 import { logStartAfterRetention } from '../retention/retention.ts'
-import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
+import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
 
 test('a log that starts in a later epoch than its first segment is read from its start after compaction', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   append(log, [{ key: 'k', value: 'v0' }])
   append(log, [{ key: 'k', value: 'v1' }])
   log.startEpoch(asLeaderEpoch(log.end.epoch + 1))
   for (let i = 2; i < 6; i++) append(log, [{ key: 'k', value: 'vi' }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   assert.ok(log.segments()[0]!.endOffset >= 6)
   log.advanceLogStart(asOffset(3))
   const result = await machine.do(
@@ -26,10 +26,10 @@ test('a log that starts in a later epoch than its first segment is read from its
 })
 
 test('an emptied first segment does not block the deletion of records older than retention.ms', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   await machine.do(
     compactOnce(log, { upTo: log.end.offset, now: COMPACTION_NOW, deleteRetentionMs: 1000, segmentBytes: 400 }),
   )

@@ -4,7 +4,7 @@ import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch } from '../../records/filler.ts'
 
 const WRITE_BYTES = 256 * 1024
-export const NO_HORIZON = -1
+export const NO_DELETE_HORIZON = -1
 
 /** The result of compacting one batch. */
 export interface CompactedBatch {
@@ -18,7 +18,7 @@ export interface CompactedBatch {
   readonly kept: number
   /** The offset after the last removed tombstone; 0 if none was removed. */
   readonly tombstonesRemovedBelow: Offset
-  /** When the retained tombstones may be removed, or `NO_HORIZON`. */
+  /** When the retained tombstones may be removed, or `NO_DELETE_HORIZON`. */
   readonly deleteHorizonMs: number
   /** True if this pass added the delete horizon to the batch. */
   readonly saysMore: boolean
@@ -36,7 +36,7 @@ export class CompactionOutput {
   kept = 0
   bytes = 0
   tombstonesRemovedBelow = asOffset(0)
-  deleteHorizonMs = NO_HORIZON
+  deleteHorizonMs = NO_DELETE_HORIZON
   saysMore = false
 
   constructor(from: Offset, write: (bytes: Uint8Array) => Promise<void>) {

@@ -8,8 +8,8 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import { KeyOffsets } from './key-offsets.ts'
-import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
+import { KeyOffsetMap } from './key-offsets.ts'
+import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
 import {
   compactOnce,
   compactionVerdictOf,
@@ -27,7 +27,7 @@ interface Found {
 }
 
 /** Returns all records, and checks that the batches cover every offset. */
-async function contents(machine: Machine, log: StoredLog): Promise<Found[]> {
+async function contents(machine: CompactionTestMachine, log: StoredLog): Promise<Found[]> {
   const found: Found[] = []
   let next: number = log.logStart
   for (let from = log.logStart; from < log.end.offset;) {
@@ -59,7 +59,7 @@ const latest = (found: readonly Found[]): Map<string, string> => {
 }
 
 function compact(
-  machine: Machine,
+  machine: CompactionTestMachine,
   log: StoredLog,
   options: Partial<CompactionOptions> = {},
 ): Promise<CompactionResult> {
@@ -69,10 +69,10 @@ function compact(
 }
 
 test('the newest record of each key stays at its offset', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 20; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   const before = await contents(machine, log)
   const result = await compact(machine, log)
   assert.ok(result.kind === 'compacted')
@@ -91,11 +91,11 @@ test('the newest record of each key stays at its offset', async () => {
 })
 
 test('an idle log and uncommitted records are left alone', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   assert.deepEqual(await compact(machine, log), { kind: 'nothing' })
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   const sealed = log.segments().slice(0, -1)
   const upTo = asOffset(sealed[1]!.endOffset + 1)
   const result = await compact(machine, log, { upTo })
@@ -107,7 +107,7 @@ test('an idle log and uncommitted records are left alone', async () => {
 })
 
 test('a tombstone deletes older values, stays for delete.retention.ms, and its removal is journaled', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   append(log, [{ key: 'old', value: value(1) }])
   append(log, [{ key: 'young', value: value(2) }])
@@ -115,7 +115,7 @@ test('a tombstone deletes older values, stays for delete.retention.ms, and its r
   append(log, [{ key: 'old', value: null, timestampMs: NOW - 1001 }])
   append(log, [{ key: 'young', value: null, timestampMs: NOW - 1000 }])
   append(log, [{ key: 'bound', value: null, timestampMs: 5 }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   await compact(machine, log, { tombstonesUpTo: asOffset(5) })
   const after = (await contents(machine, log)).filter(({ value: text }) => text === null)
   assert.deepEqual(
@@ -132,7 +132,7 @@ test('a tombstone deletes older values, stays for delete.retention.ms, and its r
 })
 
 test('the last batches of a producer keep their sequences', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   const producer = (baseSequence: number) => ({ producerId: 4, producerEpoch: 0, baseSequence })
   for (let i = 0; i < 7; i++) append(log, [{ key: 'k', value: value(i) }], { producer: producer(i) })
@@ -140,7 +140,7 @@ test('the last batches of a producer keep their sequences', async () => {
   append(log, [{ key: null, value: value(3) }])
   append(log, [{ key: 't', value: value(4) }])
   append(log, [{ key: 'k', value: value(5) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   await compact(machine, log)
   const offsets = (await contents(machine, log)).map(({ offset }) => offset)
   assert.deepEqual(offsets, [7, 9, 10, 11, 12])
@@ -162,7 +162,7 @@ test('the last batches of a producer keep their sequences', async () => {
 })
 
 test('a filler stays within one epoch, and a single one covers everything below the log start', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   append(
     log,
@@ -171,7 +171,7 @@ test('a filler stays within one epoch, and a single one covers everything below 
   for (let i = 4; i < 6; i++) append(log, [{ key: 'k', value: value(i) }])
   log.startEpoch(asLeaderEpoch(2))
   for (let i = 6; i < 9; i++) append(log, [{ key: 'k', value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   log.advanceLogStart(asOffset(2))
   await machine.settle()
   const result = await compact(machine, log, { segmentBytes: 10_000 })
@@ -192,12 +192,12 @@ test('a filler stays within one epoch, and a single one covers everything below 
 })
 
 test('with little memory, compaction takes more passes and gives the same result', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 60; i++) {
     append(log, [{ key: `k${i % 7}`, value: i % 9 === 0 ? null : value(i), timestampMs: 1 }])
   }
-  await seal(machine, log)
+  await sealSegments(machine, log)
   const wanted = latest(await contents(machine, log))
   let dirtyFrom: Offset | undefined
   let calls = 0
@@ -216,10 +216,10 @@ test('with little memory, compaction takes more passes and gives the same result
 })
 
 test('an interrupted compaction does no harm', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 30; i++) append(log, [{ key: `k${i % 5}`, value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   const wanted = latest(await contents(machine, log))
   let calls = 0
   const stopped = await compact(machine, log, { isCurrent: () => ++calls < 3 })
@@ -246,14 +246,14 @@ test('an interrupted compaction does no harm', async () => {
 test('a power cut at any step leaves each key its newest value, and no other', async () => {
   let through = false
   for (let step = 0; !through; step += 11) {
-    const machine = new Machine(step)
+    const machine = new CompactionTestMachine(step)
     const log = await machine.open()
     for (let i = 0; i < 24; i++) {
       const tombstone = i % 6 === 5
       append(log, [{ key: `k${i % 6}`, value: tombstone ? null : value(i), timestampMs: 1 }])
       append(log, [{ key: `gone${i % 4}`, value: i < 16 ? value(i) : null, timestampMs: 1 }])
     }
-    await seal(machine, log)
+    await sealSegments(machine, log)
     const wanted = latest(await contents(machine, log))
     let taken = 0
     machine.host.onDiskStep = () => {
@@ -285,10 +285,10 @@ test('any history compacts to its latest values', async () => {
       fc.array(fc.array(entry, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 25 }),
       fc.constantFrom('none' as const, 'lz4' as const),
       async (batches, codec) => {
-        const machine = new Machine()
+        const machine = new CompactionTestMachine()
         const log = await machine.open()
         for (const entries of batches) append(log, entries, { codec })
-        await seal(machine, log)
+        await sealSegments(machine, log)
         const before = await contents(machine, log)
         await compact(machine, log)
         const after = await contents(machine, log)
@@ -304,7 +304,7 @@ test('any history compacts to its latest values', async () => {
 })
 
 test('the rules for retaining a record', () => {
-  const offsets = new KeyOffsets()
+  const offsets = new KeyOffsetMap()
   offsets.set(Buffer.from('k'), asOffset(5))
   const newest = { offsets, lastOfProducer: new Map(), upTo: asOffset(10) }
   const fate = (offset: number, key: string | null, hasValue: boolean, timestampMs = 0): string =>

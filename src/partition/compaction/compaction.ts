@@ -17,13 +17,13 @@ import {
   deleteHorizonAt,
   emptiedBatch,
   filterBatch,
-  type FilterRecord,
+  type CompactionCandidateRecord,
   markerWithDeleteHorizon,
 } from '../../records/filter.ts'
 import { StoreError, type SegmentInfo, type StoredLog } from '../../storage/store.ts'
 import { recordsWithoutHeaders } from '../../records/read.ts'
-import { type CompactedBatch, CompactionOutput, NO_HORIZON } from './compaction-output.ts'
-import { KeyOffsets } from './key-offsets.ts'
+import { type CompactedBatch, CompactionOutput, NO_DELETE_HORIZON } from './compaction-output.ts'
+import { KeyOffsetMap } from './key-offsets.ts'
 import { BATCHES_PER_PRODUCER } from '../producers/producer-state.ts'
 import { type CompactedTransactions, TransactionCleaner } from '../transactions/cleaner.ts'
 
@@ -102,7 +102,7 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
   const sealedTo = sealed.at(-1)?.endOffset
   if (sealedTo === undefined) return { kind: 'nothing' }
   const totals = { records: 0, kept: 0, bytesBefore: 0, bytesAfter: 0 }
-  let deleteHorizonMs = NO_HORIZON
+  let deleteHorizonMs = NO_DELETE_HORIZON
   const cleaner = new TransactionCleaner(options.transactions ?? NO_TRANSACTIONS)
   const pass = { ...options, cleaner }
   try {
@@ -122,7 +122,7 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
       cleanedTo: newest.upTo,
       sealedTo,
       ...totals,
-      ...(deleteHorizonMs === NO_HORIZON ? {} : { deleteHorizonMs }),
+      ...(deleteHorizonMs === NO_DELETE_HORIZON ? {} : { deleteHorizonMs }),
       ...(cleaner.abortsKept.length === 0 ? {} : { abortsKept: cleaner.abortsKept }),
     }
   } catch (error) {
@@ -133,7 +133,7 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
 
 /** The result of the key scan: the offset of each key's newest record below `upTo`. */
 export interface NewestOffsets {
-  readonly offsets: Pick<KeyOffsets, 'get'>
+  readonly offsets: Pick<KeyOffsetMap, 'get'>
   /**
    * Per producer, the base offsets of the last batches that it may still retry. These keep their sequences even if all their records
    * are removed.
@@ -148,7 +148,7 @@ export interface NewestOffsets {
  * newest record, and is old enough and below `tombstones.upTo`.
  */
 export function compactionVerdictOf(
-  record: FilterRecord,
+  record: CompactionCandidateRecord,
   newest: NewestOffsets,
   tombstones: { readonly upTo: Offset; readonly before: number },
 ): 'stays' | 'outlived' | 'expired' {
@@ -164,7 +164,7 @@ export function compactionVerdictOf(
 }
 
 async function findNewest(log: CompactableLog, end: Offset, options: Pass): Promise<NewestOffsets> {
-  const offsets = new KeyOffsets()
+  const offsets = new KeyOffsetMap()
   const lastOfProducer = new Map<number, Offset[]>()
   const bytesMax = options.keyBytesMax ?? KEY_BYTES_MAX
   const from = asOffset(Math.max(log.localStart, options.dirtyFrom ?? 0))
@@ -222,7 +222,7 @@ interface GroupTotals {
   readonly kept: number
   readonly bytesBefore: number
   readonly bytesAfter: number
-  /** The latest delete horizon, or `NO_HORIZON`. */
+  /** The latest delete horizon, or `NO_DELETE_HORIZON`. */
   readonly deleteHorizonMs: number
 }
 
@@ -277,7 +277,7 @@ function compactBatch(
       ? horizonOf(options.now, options.deleteRetentionMs)
       : undefined
   let tombstonesRemovedBelow = 0
-  const keep = (record: FilterRecord): boolean => {
+  const keep = (record: CompactionCandidateRecord): boolean => {
     const fate = compactionVerdictOf(record, newest, tombstones)
     if (fate === 'expired') tombstonesRemovedBelow = record.offset + 1
     return fate === 'stays'
@@ -305,7 +305,7 @@ function compactBatch(
     records,
     kept,
     tombstonesRemovedBelow: removed,
-    deleteHorizonMs: left > 0 ? (after ?? NO_HORIZON) : NO_HORIZON,
+    deleteHorizonMs: left > 0 ? (after ?? NO_DELETE_HORIZON) : NO_DELETE_HORIZON,
     saysMore: before === undefined && after !== undefined,
   }
 }
@@ -341,7 +341,7 @@ function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
     records,
     kept: records,
     tombstonesRemovedBelow: asOffset(0),
-    deleteHorizonMs: NO_HORIZON,
+    deleteHorizonMs: NO_DELETE_HORIZON,
     saysMore: false,
   }
 }

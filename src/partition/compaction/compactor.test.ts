@@ -9,7 +9,7 @@ import { dataRecordsIn } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { CompactionResult } from './compaction.ts'
 import { Compactor } from './compactor.ts'
-import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
+import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
 
 const CONFIG = {
   'delete.retention.ms': 1000,
@@ -20,7 +20,7 @@ const CONFIG = {
 }
 
 interface Rig {
-  readonly machine: Machine
+  readonly machine: CompactionTestMachine
   readonly log: StoredLog
   readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset }
   readonly compactor: Compactor
@@ -31,7 +31,7 @@ interface Rig {
 }
 
 async function rig(): Promise<Rig> {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   const replica = {
     highWatermark: asOffset(0),
@@ -65,7 +65,7 @@ async function rig(): Promise<Rig> {
 
 async function write({ machine, log, replica }: Rig, count: number): Promise<void> {
   for (let i = 0; i < count; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
-  await seal(machine, log)
+  await sealSegments(machine, log)
   replica.highWatermark = log.end.offset
 }
 
@@ -97,7 +97,7 @@ test('a dirty ratio below one half is not enough', async () => {
   const world = await rig()
   // Use distinct keys, so that compaction removes nothing.
   for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: value(i) }])
-  await seal(world.machine, world.log)
+  await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal((await world.run())?.kind, 'compacted')
   await write(world, 3)
@@ -154,12 +154,12 @@ test('recent records are not compacted, and exceeding the maximum compaction lag
   for (let i = 0; i < 40; i++) {
     append(world.log, [{ key: `unique ${i}`, value: value(i), timestampMs: COMPACTION_NOW - 500 }])
   }
-  await seal(world.machine, world.log)
+  await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run({ 'min.compaction.lag.ms': 501 }), undefined)
   assert.equal((await world.run({ 'min.compaction.lag.ms': 499 }))?.kind, 'compacted')
   append(world.log, [{ key: 'one', value: value(1), timestampMs: COMPACTION_NOW - 100 }])
-  await seal(world.machine, world.log)
+  await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run(), undefined)
   assert.equal(await world.run({ 'max.compaction.lag.ms': 1_000 }), undefined)

@@ -4,7 +4,7 @@
 
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Env } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
@@ -92,7 +92,7 @@ export class Compactor {
       upTo,
       now,
       deleteRetentionMs: config['delete.retention.ms'],
-      deleteHorizons: this.#formatLevel() >= Level.DELETE_HORIZONS,
+      deleteHorizons: this.#formatLevel() >= FeatureLevel.DELETE_HORIZONS,
       segmentBytes: config['segment.bytes'],
       ...(this.#resumeFrom === undefined ? {} : { dirtyFrom: this.#resumeFrom }),
       tombstonesUpTo: this.#tombstonesUpTo(),

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
-import { KeyOffsets } from './key-offsets.ts'
+import { KeyOffsetMap } from './key-offsets.ts'
 
 test('every key maps to the offset that was set last', () => {
   const bytes = fc.uint8Array({ maxLength: 40 })
@@ -16,7 +16,7 @@ test('every key maps to the offset that was set last', () => {
   })
   fc.assert(
     fc.property(fc.array(fc.oneof(bytes, alike), { maxLength: 300 }), (keys) => {
-      const table = new KeyOffsets()
+      const table = new KeyOffsetMap()
       const wanted = new Map<string, number>()
       for (const [offset, key] of keys.entries()) {
         table.set(key, asOffset(offset))
@@ -32,7 +32,7 @@ test('every key maps to the offset that was set last', () => {
 })
 
 test('a hundred thousand keys that differ in a few digits', () => {
-  const table = new KeyOffsets()
+  const table = new KeyOffsetMap()
   const keyOf = (i: number): Buffer => Buffer.from(`customer-${i}`)
   for (let i = 0; i < 100_000; i++) table.set(keyOf(i), asOffset(i))
   assert.equal(table.size, 100_000)

@@ -61,7 +61,7 @@ class Table {
   }
 }
 
-export class KeyOffsets {
+export class KeyOffsetMap {
   readonly #tables = Array.from({ length: TABLES }, () => new Table())
   readonly #digest = new Int32Array(KEY_DIGEST_WORDS)
   #size = 0

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { stampBatches } from '../../records/batch-header.ts'
-import { produced, producer, refusal } from '../testing/partition-requests.ts'
+import { expectAccepted, producer, refusal } from '../testing/partition-requests.ts'
 import { batchOf, fixture, request } from '../testing/fixture.ts'
 
 test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {
@@ -18,16 +18,16 @@ test('a producer without state may start at any sequence, but not skip a rejecte
   clock.stall(31_000)
   assert.equal(early(8), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   log.autoCommit = false
-  assert.equal(produced(partition, batchOf(['a'], producer(7))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['a'], producer(7))).baseOffset, 0)
   log.loseLeadership()
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(0) })
   log.lead()
   await partition.producers.settled()
   assert.equal(early(8), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(31_000)
-  assert.equal(produced(partition, batchOf(['a'], producer(7))).baseOffset, 0)
-  assert.equal(produced(partition, batchOf(['b'], producer(8))).baseOffset, 1)
-  assert.equal(produced(partition, batchOf(['c'], producer(0, 1))).baseOffset, 2)
+  assert.equal(expectAccepted(partition, batchOf(['a'], producer(7))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['b'], producer(8))).baseOffset, 1)
+  assert.equal(expectAccepted(partition, batchOf(['c'], producer(0, 1))).baseOffset, 2)
 })
 
 test('batches after a rejected one get the same error until it is appended or abandoned, or 30 s have passed', () => {
@@ -105,24 +105,24 @@ test('a batch that a former leader rejected is awaited even if its successors ar
 
 test('an expired producer continues at once; another producer without state only after 30 s', () => {
   const { log, clock, partition } = fixture()
-  produced(partition, batchOf(['a'], producer(0)))
+  expectAccepted(partition, batchOf(['a'], producer(0)))
   log.loseLeadership()
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // An expired producer still may not skip a sequence, because another node may just have rejected that batch.
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(produced(partition, batchOf(['b'], producer(1))).baseOffset, 1)
+  assert.equal(expectAccepted(partition, batchOf(['b'], producer(1))).baseOffset, 1)
   const stamp = { producerId: 6, producerEpoch: 0, baseSequence: 3 }
   const other = () => batchOf(['c'], { producer: stamp })
   assert.equal(refusal(partition, other()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(30_001)
-  assert.equal(produced(partition, other()).baseOffset, 2)
+  assert.equal(expectAccepted(partition, other()).baseOffset, 2)
 })
 
 test('an expired producer also continues at once after a restart', async () => {
   const { log, clock, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // From now on the producer is recorded only in a snapshot.
@@ -133,7 +133,7 @@ test('an expired producer also continues at once after a restart', async () => {
   log.lead()
   await next.producers.settled()
   assert.equal(refusal(next, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(produced(next, batchOf(['b'], producer(1))).baseOffset, 1)
+  assert.equal(expectAccepted(next, batchOf(['b'], producer(1))).baseOffset, 1)
 })
 
 test('however many producers without state arrive at once, each is eventually accepted', () => {
@@ -157,7 +157,7 @@ test('however many producers without state arrive at once, each is eventually ac
 test("a new epoch of an expired producer starts at 0, whatever the previous epoch's sequence", () => {
   const { log, clock, partition } = fixture()
   for (let sequence = 0; sequence < 9; sequence++) {
-    produced(partition, batchOf(['a'], producer(sequence)))
+    expectAccepted(partition, batchOf(['a'], producer(sequence)))
   }
   log.loseLeadership()
   log.lead()
@@ -166,7 +166,7 @@ test("a new epoch of an expired producer starts at 0, whatever the previous epoc
   // Another node rejected sequences 0 to 2.
   const third = () => batchOf(['b'], producer(3, 1))
   assert.equal(refusal(partition, third()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(produced(partition, batchOf(['b'], producer(0, 1))).baseOffset, 9)
+  assert.equal(expectAccepted(partition, batchOf(['b'], producer(0, 1))).baseOffset, 9)
 })
 
 test('a batch that was rejected here but accepted by another leader is not missing', async () => {
@@ -178,5 +178,5 @@ test('a batch that was rejected here but accepted by another leader is not missi
   log.replicate(batch, asLeaderEpoch(2))
   log.lead()
   partition.producers.expire(0)
-  assert.equal(produced(partition, batchOf(['b'], producer(6))).baseOffset, 1)
+  assert.equal(expectAccepted(partition, batchOf(['b'], producer(6))).baseOffset, 1)
 })

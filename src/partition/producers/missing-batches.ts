@@ -44,7 +44,7 @@ interface Missing {
   readonly error: ErrorCode | undefined
 }
 
-export class MissingBatches {
+export class MissingBatchTracker {
   /** Oldest first. */
   readonly #byProducer = new Map<number, Missing>()
 

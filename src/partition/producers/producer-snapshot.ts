@@ -6,15 +6,15 @@
 //   from version 2 on: int64 log append time in ms, -1 without LogAppendTime)) · in version 3: transactions · uint32 CRC-32C of all
 //   preceding bytes
 //
-// Version 3 is written only for a log that has had a transaction (`Level.TRANSACTIONS`); see `../transactions/snapshot-section.ts`.
+// Version 3 is written only for a log that has had a transaction (`FeatureLevel.TRANSACTIONS`); see `../transactions/snapshot-section.ts`.
 
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { int16At, int32At, int64At, int8At, putInt16, putInt32, putInt64 } from '../../records/batch-header.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../../replication/group/transaction-level.ts'
 import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry, type ProducerState } from './producer-state.ts'
-import type { LedgerImage } from '../transactions/ledger.ts'
+import type { TransactionLedgerSnapshot } from '../transactions/ledger.ts'
 import { decodeTransactions, encodeTransactions } from '../transactions/snapshot-section.ts'
 
 const VERSION_WITHOUT_TIMES = 1
@@ -28,13 +28,13 @@ const CRC_BYTES = 4
 export interface ProducerImage {
   readonly entries: ProducerEntry[]
   /** Undefined: the log never had a transaction. */
-  readonly ledger: LedgerImage | undefined
+  readonly ledger: TransactionLedgerSnapshot | undefined
 }
 
 /** `level` is the feature level, which decides the snapshot version. */
 export function encodeProducerSnapshot(state: ProducerState, level: number): Uint8Array {
   const isTransactional = !state.ledger.isUnused
-  const timed = isTransactional || level >= Level.PRODUCERS_APPEND_TIMES
+  const timed = isTransactional || level >= FeatureLevel.PRODUCERS_APPEND_TIMES
   const batchBytes = timed ? BATCH_BYTES : BATCH_BYTES_WITHOUT_TIMES
   const entries = [...state.snapshotEntries()]
   const section = isTransactional ? encodeTransactions(entries, state.ledger.image()) : undefined

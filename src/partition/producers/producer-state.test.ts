@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { batchOf, NOW_MS } from '../testing/fixture.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
@@ -128,7 +128,7 @@ test('a snapshot round-trips the state, and any corruption is detected', () => {
           append(batch(sequence, 1, epoch, producerId))
           sequences.set(key, sequence + 1)
         }
-        const bytes = encodeProducerSnapshot(state, KNOWN_LEVELS.max)
+        const bytes = encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max)
         assert.deepEqual(decodeProducerSnapshot(bytes), [...state.entries()])
         bytes[damageAt % bytes.length]! ^= 0x10
         assert.equal(decodeProducerSnapshot(bytes), undefined)
@@ -140,8 +140,8 @@ test('a snapshot round-trips the state, and any corruption is detected', () => {
 
 /** Each fixture with the first feature level that writes its format. */
 const FIXTURES = [
-  { name: 'producer-snapshot-v1', level: Level.FIRST, logAppendTimeMs: undefined },
-  { name: 'producer-snapshot-v2', level: Level.PRODUCERS_APPEND_TIMES, logAppendTimeMs: NOW_MS },
+  { name: 'producer-snapshot-v1', level: FeatureLevel.FIRST, logAppendTimeMs: undefined },
+  { name: 'producer-snapshot-v2', level: FeatureLevel.PRODUCERS_APPEND_TIMES, logAppendTimeMs: NOW_MS },
 ] as const
 
 const fileOf = (name: string): string => join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)

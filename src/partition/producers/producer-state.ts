@@ -22,7 +22,7 @@ import {
   incrementSequence,
 } from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
-import { emptyLedger, TransactionLedger } from '../transactions/ledger.ts'
+import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
 
 /** Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`: as many as a client may have in flight. */
 export const BATCHES_PER_PRODUCER = 5
@@ -301,7 +301,7 @@ export class ProducerState {
     this.#forgottenBelow = 0
     this.#entries.clear()
     this.#earlier.clear()
-    this.ledger.restore(emptyLedger(asOffset(0)))
+    this.ledger.restore(emptyTransactionLedger(asOffset(0)))
   }
 }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { stampBatches } from '../../records/batch-header.ts'
@@ -13,21 +13,21 @@ import { MemoryStore } from '../../storage/testing/memory-store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { encodeProducerSnapshot } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
-import { at, completed, produced, producer, refusal, values } from '../testing/partition-requests.ts'
+import { at, completed, expectAccepted, producer, refusal, values } from '../testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS, request } from '../testing/fixture.ts'
 
 test('producer state rolls back with the log', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   log.autoCommit = false
-  produced(partition, batchOf(['b'], producer(1)))
+  expectAccepted(partition, batchOf(['b'], producer(1)))
   log.loseLeadership()
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
   assert.equal(partition.producers.isLoaded, false)
   await partition.producers.settled()
   log.autoCommit = true
   log.lead()
-  const again = produced(partition, batchOf(['b'], producer(1)))
+  const again = expectAccepted(partition, batchOf(['b'], producer(1)))
   assert.equal(again.baseOffset, 1)
   assert.equal(await again.completed, ErrorCode.NONE)
   assert.deepEqual(await values(partition.fetch(at(0))), ['0:a', '1:b'])
@@ -36,7 +36,7 @@ test('producer state rolls back with the log', async () => {
 test('the retry of a batch that is no longer cached waits for the commit, like other duplicates', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  for (let i = 0; i < 6; i++) produced(partition, batchOf([`${i}`], producer(i)))
+  for (let i = 0; i < 6; i++) expectAccepted(partition, batchOf([`${i}`], producer(i)))
   const again = partition.produce(request(batchOf(['0'], producer(0))))
   assert.ok(again.kind === 'accepted')
   assert.equal(again.baseOffset, undefined)
@@ -55,10 +55,10 @@ test('producer state follows batches that another leader appended', async () => 
   stampBatches(foreign, asOffset(0), asLeaderEpoch(1))
   log.replicate(foreign, asLeaderEpoch(1))
   log.lead()
-  const duplicate = produced(partition, batchOf(['a', 'b'], producer(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
   assert.equal(duplicate.baseOffset, 0)
   assert.equal(await duplicate.completed, ErrorCode.NONE)
-  assert.equal(produced(partition, batchOf(['c'], producer(2))).baseOffset, 2)
+  assert.equal(expectAccepted(partition, batchOf(['c'], producer(2))).baseOffset, 2)
 })
 
 test('a restart rebuilds producer state from a snapshot and what came after it', async () => {
@@ -66,46 +66,46 @@ test('a restart rebuilds producer state from a snapshot and what came after it',
   const filler = 'x'.repeat(900_000)
   let sequence = 0
   for (let i = 0; i < 20; i++) {
-    await produced(partition, batchOf([filler], producer(sequence++))).completed
+    await expectAccepted(partition, batchOf([filler], producer(sequence++))).completed
   }
   const snapshot = await log.snapshots.latest(log.logEnd.offset)
   assert.ok(snapshot !== undefined && snapshot.at.offset >= 15 && snapshot.at.offset < 20)
   const restarted = fixture({ log }).partition
   assert.equal(refusal(restarted, batchOf(['y'], producer(sequence))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   await restarted.producers.settled()
-  const duplicate = produced(restarted, batchOf([filler], producer(sequence - 3)))
+  const duplicate = expectAccepted(restarted, batchOf([filler], producer(sequence - 3)))
   assert.equal(duplicate.baseOffset, sequence - 3)
-  assert.equal(produced(restarted, batchOf(['y'], producer(sequence))).baseOffset, sequence)
+  assert.equal(expectAccepted(restarted, batchOf(['y'], producer(sequence))).baseOffset, sequence)
 })
 
 test('the retry of a batch from before a snapshot returns its original log append time', async () => {
   const config = { 'message.timestamp.type': 'LogAppendTime' } as const
   const { log, partition } = fixture({ config })
-  const original = produced(partition, batchOf(['a'], producer(0)))
+  const original = expectAccepted(partition, batchOf(['a'], producer(0)))
   await original.completed
   assert.equal(original.logAppendTimeMs, NOW_MS)
-  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
+  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max))
   const { partition: restarted, clock } = fixture({ log, config })
   clock.stall(1000)
   await restarted.producers.settled()
-  const retry = produced(restarted, batchOf(['a'], producer(0)))
+  const retry = expectAccepted(restarted, batchOf(['a'], producer(0)))
   assert.deepEqual([retry.baseOffset, retry.logAppendTimeMs], [0, NOW_MS])
 })
 
 test('without a usable snapshot the whole log is replayed', async () => {
   const { log, partition } = fixture()
-  for (let i = 0; i < 7; i++) await produced(partition, batchOf(['a'], producer(i))).completed
+  for (let i = 0; i < 7; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
   await log.snapshots.save(log.logEnd, Uint8Array.of(9, 9, 9))
   const { partition: restarted, logger } = fixture({ log })
   await restarted.producers.settled()
   assert.deepEqual(logger.messages, ['a corrupt producer snapshot was skipped'])
-  assert.equal(produced(restarted, batchOf(['a'], producer(6))).baseOffset, 6)
-  assert.equal(produced(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(6))).baseOffset, 6)
+  assert.equal(expectAccepted(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
 })
 
 test('producer state is rebuilt once the damaged data is readable again', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   partition.close()
   const { partition: again, clock } = fixture({ log })
   const { read } = log
@@ -119,7 +119,7 @@ test('producer state is rebuilt once the damaged data is readable again', async 
   log.read = read
   clock.stall(2_000)
   await again.producers.settled()
-  assert.equal(produced(again, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again, batchOf(['a'], producer(0))).baseOffset, 0)
 })
 
 test('the log start can move past damage once a committed snapshot at or after it exists', async () => {
@@ -139,7 +139,7 @@ test('the log start can move past damage once a committed snapshot at or after i
   const { partition: again, clock } = fixture({ log })
   let isMoved = false
   const moved = log.beforeLogStart(asOffset(2))?.then(() => (isMoved = true))
-  const nobody = encodeProducerSnapshot(new ProducerState(), KNOWN_LEVELS.max)
+  const nobody = encodeProducerSnapshot(new ProducerState(), SUPPORTED_FEATURE_LEVELS.max)
   const saveAt = async (offset: number): Promise<void> => {
     await log.snapshots.adopt({ epoch: asLeaderEpoch(1), offset: asOffset(offset) }, nobody)
     again.producers.onSnapshot()
@@ -161,7 +161,7 @@ test('the log start can move past damage once a committed snapshot at or after i
 
 test('a deletion interrupted by shutdown keeps the records, and with them the producer state', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   const deleting = partition.deleteRecords(-1)
   partition.close()
   assert.equal((await deleting).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -178,7 +178,7 @@ test('the log start does not move once producer state can no longer be saved', a
     voters: soleVoterOf(store),
   })
   const { partition } = fixture({ log: opened })
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   partition.close()
   void opened.advanceLogStart(asOffset(1))
   await new Promise((resolve) => setImmediate(resolve))
@@ -187,27 +187,30 @@ test('the log start does not move once producer state can no longer be saved', a
 
 test('producers do not expire because the clock jumps forward', async () => {
   const { log, clock, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   clock.jump(10_000)
   partition.producers.expire(5_000)
-  assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['a'], producer(0))).baseOffset, 0)
   clock.stall(10_000)
   partition.producers.expire(5_000)
-  assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, log.highWatermark)
+  assert.equal(expectAccepted(partition, batchOf(['a'], producer(0))).baseOffset, log.highWatermark)
 })
 
 for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
   const when = new Date(lastSeenMs).getUTCFullYear()
   test(`a retry is recognised after a restart although the clock said ${when} before; later it expires`, async () => {
     const { log, partition } = fixture()
-    await produced(partition, batchOf(['a'], producer(0))).completed
+    await expectAccepted(partition, batchOf(['a'], producer(0))).completed
     for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
-    await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
+    await log.snapshots.save(
+      log.logEnd,
+      encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max),
+    )
     const { partition: restarted, clock } = fixture({ log })
     await restarted.producers.settled()
     clock.stall(60_000)
     restarted.producers.expire(86_400_000)
-    assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+    assert.equal(expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
     clock.stall(86_400_000)
     restarted.producers.expire(86_400_000)
     assert.equal(restarted.producers.state.size, 0)
@@ -216,20 +219,20 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
 
 test('a retry is recognised after its records were deleted and the node restarted', async () => {
   const { log, partition } = fixture()
-  for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
-  await produced(partition, batchOf(['other'])).completed
+  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
+  await expectAccepted(partition, batchOf(['other'])).completed
   assert.deepEqual(await partition.deleteRecords(-1), { error: ErrorCode.NONE, logStart: 4 })
   const { partition: restarted } = fixture({ log })
   await restarted.producers.settled()
-  assert.equal(produced(restarted, batchOf(['a'], producer(2))).baseOffset, 2)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(2))).baseOffset, 2)
   assert.equal(log.logEnd.offset, 4)
-  assert.equal(produced(restarted, batchOf(['b'], producer(3))).baseOffset, 4)
+  assert.equal(expectAccepted(restarted, batchOf(['b'], producer(3))).baseOffset, 4)
 })
 
 test('an idle partition gets a snapshot, a busy one does not', async () => {
   const { log, partition } = fixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
-  const append = () => produced(partition, batchOf(['x'.repeat(700_000)])).completed
+  const append = () => expectAccepted(partition, batchOf(['x'.repeat(700_000)])).completed
   await append()
   partition.producers.snapshotIfIdle()
   await append()
@@ -257,7 +260,7 @@ test("the group coordinator's log also gets snapshots, so that a restart replays
 
 test('a node limits its concurrent rebuilds', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   const rebuilds = new Limiter(1)
   let release = (): void => {}
   rebuilds.run(() => (release = () => rebuilds.release()))
@@ -266,7 +269,7 @@ test('a node limits its concurrent rebuilds', async () => {
   assert.equal(restarted.producers.isLoaded, false)
   release()
   await restarted.producers.settled()
-  assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
 })
 
 /** A follower with two batches of the producer, the first committed. Snapshots become durable only when `written` is called. */
@@ -302,7 +305,7 @@ async function retryAfterRestart(log: ReplicatedLogDouble): Promise<number> {
   await log.advanceLogStart(asOffset(1))
   const { partition: restarted } = fixture({ log })
   await restarted.producers.settled()
-  return produced(restarted, batchOf(['a'], producer(0))).baseOffset
+  return expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset
 }
 
 test('the log start waits for a new snapshot if the log was truncated while one was written', async () => {
@@ -334,7 +337,7 @@ test('a deletion interrupted by a leader change leaves no valid snapshot', async
   const { log, partition, replicate, write } = followerWithSlowDisk()
   log.autoCommit = false
   log.lead()
-  produced(partition, batchOf(['lost']))
+  expectAccepted(partition, batchOf(['lost']))
   const deleting = partition.deleteRecords(1)
   await new Promise((resolve) => setImmediate(resolve))
   log.loseLeadership()
@@ -355,7 +358,7 @@ test('the log start moves once the disk has space again, even without appends', 
     voters: soleVoterOf(store),
   })
   const { partition } = fixture({ log })
-  for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
+  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
   const { snapshots } = log
   const save = snapshots.save.bind(snapshots)
   let isFull = true
@@ -381,10 +384,10 @@ test('log reads for moving the log start share the concurrency limit of rebuilds
   const deletions: Promise<{ readonly error: ErrorCode }>[] = []
   for (let i = 0; i < 5; i++) {
     const { log, partition } = fixture({ rebuilds })
-    await produced(partition, batchOf(['a'], producer(0))).completed
+    await expectAccepted(partition, batchOf(['a'], producer(0))).completed
     // Simulate load, under which some batch is always uncommitted.
     log.autoCommit = false
-    produced(partition, batchOf(['b'], producer(1)))
+    expectAccepted(partition, batchOf(['b'], producer(1)))
     const read = log.read.bind(log)
     log.read = ((...request: Parameters<typeof read>) => {
       most = Math.max(most, ++reading)
@@ -401,7 +404,7 @@ test('log reads for moving the log start share the concurrency limit of rebuilds
 
 test('a deletion writes one snapshot', async () => {
   const { log, partition } = fixture()
-  await produced(partition, batchOf(['a'], producer(0))).completed
+  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
   const save = log.snapshots.save.bind(log.snapshots)
   let saved = 0
   log.snapshots.save = (...snapshot) => {

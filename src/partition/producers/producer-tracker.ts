@@ -15,10 +15,10 @@ import type { Clock, Logger } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import { nextOffsetAt } from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { runLimited } from '../background.ts'
+import { runWithLimiter } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
-import { readOrSkip, ProducerSnapshots } from './snapshot-store.ts'
+import { readUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
 /** A snapshot is saved after this many appended bytes, which limits how much a restart has to replay. */
@@ -250,7 +250,7 @@ export class ProducerTracker {
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
     if (to < this.#log.logEnd.offset) {
-      const state = await runLimited(this.#rebuilds, () => this.#snapshots.stateAt(to, this.#nowMs()))
+      const state = await runWithLimiter(this.#rebuilds, () => this.#snapshots.stateAt(to, this.#nowMs()))
       if (state !== undefined) return this.#snapshots.save(to, state)
     }
     return this.#isLoaded && this.#saveSnapshot()
@@ -317,7 +317,7 @@ export class ProducerTracker {
       this.#finish()
       return
     }
-    const replayed = runLimited(this.#rebuilds, () => this.#replay(rebuild))
+    const replayed = runWithLimiter(this.#rebuilds, () => this.#replay(rebuild))
     this.#rebuilding = replayed.catch((error: unknown) => {
       if (rebuild !== this.#rebuild) return
       // The log stays readable; idempotent produce and `read_committed` reads of transactions are refused until a rebuild succeeds.
@@ -370,7 +370,7 @@ export class ProducerTracker {
 
   async #replayFrom(from: Offset, rebuild: number): Promise<Offset> {
     const below = this.#log.logEnd.offset
-    const read = await readOrSkip(this.#log, from, below)
+    const read = await readUnlessDeleted(this.#log, from, below)
     if (rebuild !== this.#rebuild) return from
     if (read === undefined) return asOffset(Math.max(from, this.#log.localStart))
     assert(read.next > from, () => `a read from ${from} below ${below} returned nothing`)

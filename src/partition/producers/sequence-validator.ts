@@ -5,7 +5,7 @@ import type { Offset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { baseSequenceAt, isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { MissingBatches } from './missing-batches.ts'
+import { MissingBatchTracker } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
 
 /** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
@@ -26,7 +26,7 @@ export interface SequenceValidatorOptions {
 
 export class SequenceValidator {
   readonly #options: SequenceValidatorOptions
-  readonly #missing = new MissingBatches()
+  readonly #missing = new MissingBatchTracker()
 
   constructor(options: SequenceValidatorOptions) {
     this.#options = options

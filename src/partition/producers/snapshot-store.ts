@@ -13,7 +13,7 @@ import {
   type ProducerImage,
 } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
-import { emptyLedger } from '../transactions/ledger.ts'
+import { emptyTransactionLedger } from '../transactions/ledger.ts'
 
 export type ProducerSnapshotLookup =
   | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
@@ -57,7 +57,7 @@ export class ProducerSnapshots {
     for (const entry of image.entries) {
       state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
     }
-    const ledger = image.ledger ?? emptyLedger(offset)
+    const ledger = image.ledger ?? emptyTransactionLedger(offset)
     const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
     state.ledger.restore({ ...ledger, open })
     // Compaction has passed this snapshot, so its open transactions have ended. End them here, because their markers may have been removed.
@@ -100,7 +100,7 @@ export class ProducerSnapshots {
     if (image !== undefined) this.restore(state, image, next, nowMs)
     try {
       while (next < end) {
-        const read = await readOrSkip(this.#log, next, end)
+        const read = await readUnlessDeleted(this.#log, next, end)
         if (read === undefined) return undefined
         for (const bytes of read.chunks) eachBatch(bytes, (at) => state.observe(bytes, at, nowMs))
         next = read.next
@@ -118,7 +118,11 @@ export class ProducerSnapshots {
 }
 
 /** Reads complete batches from `from` up to `below`. Returns undefined if the local log start moved past `from` meanwhile. */
-export async function readOrSkip(log: ReplicatedLog, from: Offset, below: Offset): Promise<StoredBytes | undefined> {
+export async function readUnlessDeleted(
+  log: ReplicatedLog,
+  from: Offset,
+  below: Offset,
+): Promise<StoredBytes | undefined> {
   try {
     return await log.read({ from, below, maxBytes: READ_BYTES })
   } catch (error) {

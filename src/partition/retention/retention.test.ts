@@ -6,7 +6,7 @@ import { asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { logStartAfterRetention } from './retention.ts'
-import { UntimedSegments } from './untimed-segments.ts'
+import { UntimestampedSegmentAges } from './untimed-segments.ts'
 
 const segment = (base: number, end: number, maxTimestampMs: number, bytes = 100) => ({
   baseOffset: asOffset(base),
@@ -72,7 +72,7 @@ test('new records without a timestamp are not deleted with a backfill that follo
 
 test('records without a timestamp expire once their segment has been seen for longer than retention.ms', async () => {
   const time = new FakeClock()
-  const seen = new UntimedSegments(time.clock)
+  const seen = new UntimestampedSegmentAges(time.clock)
   const ended = segment(0, 10, -1)
   const beganMs = time.clock.nowMs()
   const retained = async (nowMs: number, ...all: readonly SegmentInfo[]) => {
@@ -90,7 +90,7 @@ test('records without a timestamp expire once their segment has been seen for lo
 
 test('records without a timestamp from before startup take the age of their file', () => {
   const time = new FakeClock()
-  const seen = new UntimedSegments(time.clock)
+  const seen = new UntimestampedSegmentAges(time.clock)
   const nowMs = time.clock.nowMs()
   const old = { ...segment(0, 10, -1), writtenMs: nowMs - 1001 }
   // A write time in the future, after the clock was set back, is ignored.

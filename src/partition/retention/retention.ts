@@ -32,7 +32,7 @@ export interface RetentionInput extends Omit<RetentionRules, 'bytes' | 'upTo'> {
 /** The new log start offset, or undefined if nothing has expired. Only whole segments below the high watermark are deleted. */
 export function logStartAfterRetention(input: RetentionInput): Offset | undefined {
   const { segments, logStart, highWatermark } = input
-  const walk = new RetentionWalk({ ...input, bytes: bytesOfSegments(segments), upTo: highWatermark })
+  const walk = new RetentionScan({ ...input, bytes: bytesOfSegments(segments), upTo: highWatermark })
   walk.through(segments)
   return walk.end > logStart ? walk.end : undefined
 }
@@ -49,7 +49,7 @@ export const bytesOfSegments = (segments: readonly SegmentInfo[]): number =>
   segments.reduce((bytes, segment) => bytes + segment.bytes, 0)
 
 /** Applies the retention rules to one segment after another, oldest first, until one is retained. */
-export class RetentionWalk {
+export class RetentionScan {
   /** The end offset of the last segment to delete. */
   end = asOffset(0)
   readonly #rules: RetentionRules

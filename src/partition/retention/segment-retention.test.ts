@@ -8,7 +8,7 @@ import type { TierState } from '../../base/tier-state.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
-import { produced } from '../testing/partition-requests.ts'
+import { expectAccepted } from '../testing/partition-requests.ts'
 import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
 
 const SECOND = 1000
@@ -60,7 +60,7 @@ async function tiered(copied: number, config: Partial<TopicConfigs>) {
     config: { 'remote.storage.enable': true, 'retention.ms': -1, ...config },
   })
   for (let i = 0; i < 5; i++) {
-    await produced(partition, batchOf([`${i}`], { timestampsMs: [NOW_MS + i * SECOND] })).completed
+    await expectAccepted(partition, batchOf([`${i}`], { timestampsMs: [NOW_MS + i * SECOND] })).completed
     log.roll()
   }
   bucket.keep(log.segments().slice(0, copied))
@@ -166,8 +166,8 @@ test('a segment that is listed twice from tiered storage counts once', async () 
 
 test('a partly tiered segment counts only in tiered storage', async () => {
   const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
-  await produced(partition, batchOf(['5'])).completed
-  await produced(partition, batchOf(['6'])).completed
+  await expectAccepted(partition, batchOf(['5'])).completed
+  await expectAccepted(partition, batchOf(['6'])).completed
   assert.deepEqual(log.segments().at(-1)?.bytes, 2 * size)
   // Uploaded by another leader, whose segment boundaries differed.
   const last = { baseOffset: asOffset(4), endOffset: asOffset(6), maxTimestampMs: NOW_MS }

@@ -12,8 +12,8 @@ import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { FutureTimestampClamp } from './future-segments.ts'
-import { bytesOfSegments, logStartAfterRetention, RetentionWalk } from './retention.ts'
-import { UntimedSegments } from './untimed-segments.ts'
+import { bytesOfSegments, logStartAfterRetention, RetentionScan } from './retention.ts'
+import { UntimestampedSegmentAges } from './untimed-segments.ts'
 
 type Limits = Pick<TopicConfigs, 'retention.bytes' | 'retention.ms'>
 type LocalLimits = Limits &
@@ -29,10 +29,10 @@ export class SegmentRetention {
   readonly #log: Replica
   readonly #clock: Clock
   readonly #remoteLog: RemoteLog | undefined
-  readonly #untimed: UntimedSegments
+  readonly #untimed: UntimestampedSegmentAges
   readonly #future: FutureTimestampClamp
   /** Tracks the segments without timestamps in tiered storage. */
-  readonly #untimedTiered: UntimedSegments
+  readonly #untimedTiered: UntimestampedSegmentAges
   /** Caches the oldest tiered segment. If that one has not expired, nothing has, and the object store need not be queried. */
   #first: { readonly start: Offset; readonly segment: SegmentInfo } | undefined
 
@@ -40,9 +40,9 @@ export class SegmentRetention {
     this.#log = log
     this.#clock = clock
     this.#remoteLog = older
-    this.#untimed = new UntimedSegments(clock)
+    this.#untimed = new UntimestampedSegmentAges(clock)
     this.#future = new FutureTimestampClamp(clock)
-    this.#untimedTiered = new UntimedSegments(clock)
+    this.#untimedTiered = new UntimestampedSegmentAges(clock)
   }
 
   /** Tracks the age of segments without timestamps. Call it periodically, on followers too, since they may become leader. */
@@ -147,13 +147,13 @@ export class SegmentRetention {
     if (state === undefined || !this.#tierMatchesLog(state)) return undefined
     const own = segments.flatMap((segment) => beyond(segment, state.end.offset))
     const bytes = state.bytes + bytesOfSegments(own)
-    const walk = await this.#walkTiered(state, () => new RetentionWalk({ ...rules, bytes, upTo: highWatermark }))
+    const walk = await this.#walkTiered(state, () => new RetentionScan({ ...rules, bytes, upTo: highWatermark }))
     walk?.through(own)
     return walk !== undefined && walk.end > logStart ? walk.end : undefined
   }
 
   /** Applies retention to the tiered segments. Undefined if the first one is retained, or the tier changed meanwhile. */
-  async #walkTiered(state: TierState, newWalk: () => RetentionWalk): Promise<RetentionWalk | undefined> {
+  async #walkTiered(state: TierState, newWalk: () => RetentionScan): Promise<RetentionScan | undefined> {
     const { start, end, bytes, manifest } = state
     const first = this.#first
     if (first?.start === start && !newWalk().passes(first.segment)) return undefined

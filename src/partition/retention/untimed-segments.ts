@@ -6,7 +6,7 @@ import type { Offset } from '../../base/brand.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 
-export class UntimedSegments {
+export class UntimestampedSegmentAges {
   readonly #clock: Clock
   /** For segments without timestamps, by end offset: the monotonic time from which their age counts. */
   #sinceMs: ReadonlyMap<Offset, number> = new Map()

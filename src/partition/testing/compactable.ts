@@ -13,7 +13,7 @@ const CONFIG = { segmentBytes: 600, segmentMs: 1e12, indexIntervalBytes: 100 }
 /** Milliseconds since 1970, by the tests' clock. */
 export const COMPACTION_NOW = 1_000_000
 
-export class Machine {
+export class CompactionTestMachine {
   readonly simulation: Simulation
   readonly host: SimHost
 
@@ -48,14 +48,14 @@ export class Machine {
   }
 }
 
-export interface Entry {
+export interface CompactionTestRecord {
   readonly key: string | null
   /** Null: a tombstone. */
   readonly value: string | null
   readonly timestampMs?: number
 }
 
-export function append(log: StoredLog, entries: readonly Entry[], options: BatchOptions = {}): void {
+export function append(log: StoredLog, entries: readonly CompactionTestRecord[], options: BatchOptions = {}): void {
   const bytes = buildBatch(
     entries.map(({ key, value, timestampMs = COMPACTION_NOW }) => ({
       key: key === null ? null : Buffer.from(key),
@@ -70,7 +70,7 @@ export function append(log: StoredLog, entries: readonly Entry[], options: Batch
 export const value = (i: number): string => `value ${i} `.padEnd(150, '.')
 
 /** Appends large records to seal the earlier segments, because the active segment is never compacted. */
-export async function seal(machine: Machine, log: StoredLog): Promise<void> {
+export async function sealSegments(machine: CompactionTestMachine, log: StoredLog): Promise<void> {
   append(log, [{ key: 'last', value: 'x'.repeat(700) }])
   await machine.settle()
   append(log, [{ key: 'active', value: 'x'.repeat(700) }])

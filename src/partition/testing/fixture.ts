@@ -2,7 +2,7 @@
 
 import { resolveTopicConfigs } from '../../base/config/resolve.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
@@ -37,7 +37,7 @@ export function fixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
     config: configWith(options.config),
     env: { clock, log: logger },
     rebuilds: options.rebuilds ?? new Limiter(1),
-    formatLevel: () => KNOWN_LEVELS.max,
+    formatLevel: () => SUPPORTED_FEATURE_LEVELS.max,
     ...(options.older === undefined ? {} : { older: options.older }),
   })
   return { log, clock, logger, partition }

@@ -15,7 +15,7 @@ export const producer = (baseSequence: number, producerEpoch = 0) => ({
   producer: { producerId: 5, producerEpoch, baseSequence },
 })
 
-export function produced(
+export function expectAccepted(
   partition: Partition,
   bytes: Uint8Array,
 ): ProduceAccepted & { readonly baseOffset: Offset; readonly completed: Promise<ErrorCode> } {

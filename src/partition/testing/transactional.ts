@@ -9,7 +9,7 @@ import { recordsOf } from '../../records/read.ts'
 import type { TransactionMarker } from '../../replicated-log/transaction-ports.ts'
 import type { PartitionFetchResult } from '../fetch.ts'
 import type { Partition } from '../partition.ts'
-import type { TransactionJoinOutcome } from '../produce.ts'
+import type { TransactionVerificationResult } from '../produce.ts'
 import { batchOf, NOW_MS, request } from './fixture.ts'
 
 export const dataBatch = (producerId: number, value: string, baseSequence = 0, producerEpoch = 0) =>
@@ -19,19 +19,23 @@ export const markerBatch = (producerId: number, committed: boolean, producerEpoc
   buildMarker({ producerId, producerEpoch, committed, coordinatorEpoch: 1 }, NOW_MS)
 
 /** Simulates adding the partition to producer 1's transaction, recorded at `offset` of the coordinator's log. */
-export function joinAt(partition: Partition, offset: number, producerEpoch = 0): TransactionJoinOutcome {
+export function addToTransactionAt(
+  partition: Partition,
+  offset: number,
+  producerEpoch = 0,
+): TransactionVerificationResult {
   const guard = partition.transactions.beginJoin({ producerId: 1, producerEpoch })
   assert.ok(guard !== undefined)
   return { kind: 'joined', guard, position: { coordinatorEpoch: 1, offset } }
 }
 
-export function sendBatch(partition: Partition, batch: Uint8Array, join?: TransactionJoinOutcome): ErrorCode {
+export function sendBatch(partition: Partition, batch: Uint8Array, join?: TransactionVerificationResult): ErrorCode {
   const result = partition.produce({ ...request(batch), join })
   return result.kind === 'refused' ? result.error : ErrorCode.NONE
 }
 
 /** Writes a commit marker (transaction version 1) for producer 1, as decided at `offset` of the coordinator's log. */
-export function endAt(partition: Partition, offset: number, other: Partial<TransactionMarker> = {}) {
+export function writeCommitMarkerAt(partition: Partition, offset: number, other: Partial<TransactionMarker> = {}) {
   return partition.transactions.writeMarker({
     producerId: 1,
     producerEpoch: 0,

@@ -17,9 +17,9 @@ import { isTransactionalOrControlAt, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
-import { runLimited } from '../background.ts'
+import { runWithLimiter } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
-import { readOrSkip } from '../producers/snapshot-store.ts'
+import { readUnlessDeleted } from '../producers/snapshot-store.ts'
 import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
 import { AbortedList, type AbortedListImage } from './aborted-list.ts'
 
@@ -96,7 +96,7 @@ export class AbortedIndex {
     if (ledger.lastMarkerOffset < 0) return this.#loadEmpty([...ledger.allOpen()])
     this.#status = 'loading'
     const list = this.#list
-    this.#loading = runLimited(rebuilds, () => this.#rebuild(list)).catch((error: unknown) => {
+    this.#loading = runWithLimiter(rebuilds, () => this.#rebuild(list)).catch((error: unknown) => {
       if (list !== this.#list) return
       this.#reset()
       this.#failedAtMs = clock.monotonicMs()
@@ -223,7 +223,7 @@ export class AbortedIndex {
       // If the scan skips deleted records, forget the open transactions, because their markers may have been among those records.
       if (this.#next < log.localStart) this.#open.clear()
       const from = asOffset(Math.max(this.#next, log.localStart))
-      const read = await readOrSkip(log, from, log.logEnd.offset)
+      const read = await readUnlessDeleted(log, from, log.logEnd.offset)
       if (list !== this.#list) return
       if (read === undefined) continue
       assert(read.next > from || from === log.logEnd.offset, () => `nothing to read at ${from}`)

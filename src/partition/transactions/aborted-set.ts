@@ -3,7 +3,7 @@
 import * as header from '../../records/batch-header.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 
-export class AbortedSet {
+export class AbortedTransactionLookup {
   readonly #byProducer: ReadonlyMap<number, readonly AbortedRange[]>
 
   constructor(aborted: readonly AbortedRange[]) {
@@ -32,12 +32,12 @@ export class AbortedSet {
  * The aborted transactions that have a batch in `chunks`, sorted by first offset. The others are left out because compaction may have
  * removed their markers, and a consumer that never sees the marker would discard that producer's later, committed records.
  */
-export function abortedInChunks(
+export function abortedTransactionsInChunks(
   aborted: readonly AbortedRange[],
   chunks: readonly Uint8Array[],
 ): readonly AbortedRange[] {
   if (aborted.length === 0) return aborted
-  const set = new AbortedSet(aborted)
+  const set = new AbortedTransactionLookup(aborted)
   const present = new Set<AbortedRange>()
   for (const chunk of chunks) {
     for (const at of header.batchPositionsIn(chunk)) {

@@ -7,15 +7,15 @@ import * as header from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
 import { recordsOf } from '../../records/read.ts'
 import { compactOnce, type CompactionOptions } from '../compaction/compaction.ts'
-import { append, COMPACTION_NOW, Machine, seal } from '../testing/compactable.ts'
+import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments } from '../testing/compactable.ts'
 import { NOW_MS } from '../testing/fixture.ts'
 import { dataBatch, markerBatch } from '../testing/transactional.ts'
-import { abortedInChunks } from './aborted-set.ts'
+import { abortedTransactionsInChunks } from './aborted-set.ts'
 
 const ABORTED = [{ producerId: 2, firstOffset: asOffset(2), lastOffset: asOffset(3) }]
 
 test('aborted records are removed at once, and a marker one delete horizon after its last batch', async () => {
-  const machine = new Machine()
+  const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (const [producerId, key, committed] of [
     [1, 'a', true],
@@ -30,7 +30,7 @@ test('aborted records are removed at once, and a marker one delete horizon after
   }
   const last = markerBatch(5, false)
   log.append(last, header.stampBatches(last, log.end.offset, log.end.epoch))
-  await seal(machine, log)
+  await sealSegments(machine, log)
   let remembered = [4]
   const left = async (afterMs: number, other: Partial<CompactionOptions> = {}) => {
     await machine.do(
@@ -71,8 +71,8 @@ test('aborted records are removed at once, and a marker one delete horizon after
 
 test('an aborted transaction without a batch in the response is not listed', () => {
   const batch = dataBatch(2, 'committed later')
-  header.putInt64(batch, header.BASE_OFFSET_AT, 4)
-  assert.deepEqual(abortedInChunks(ABORTED, [batch]), [])
-  header.putInt64(batch, header.BASE_OFFSET_AT, 2)
-  assert.deepEqual(abortedInChunks(ABORTED, [batch]), ABORTED)
+  header.putInt64(batch, header.BASE_OFFSET_FIELD_POS, 4)
+  assert.deepEqual(abortedTransactionsInChunks(ABORTED, [batch]), [])
+  header.putInt64(batch, header.BASE_OFFSET_FIELD_POS, 2)
+  assert.deepEqual(abortedTransactionsInChunks(ABORTED, [batch]), ABORTED)
 })

@@ -8,7 +8,7 @@ import { deleteHorizonAt } from '../../records/filter.ts'
 import { hasTransactionalBatch, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { StoredBytes } from '../../storage/store.ts'
-import { AbortedSet } from './aborted-set.ts'
+import { AbortedTransactionLookup } from './aborted-set.ts'
 
 export interface CompactedTransactions {
   /** The aborted transactions that overlap [`from`, `to`). Fails with StoreError. */
@@ -22,7 +22,7 @@ export type MarkerCompactionVerdict = 'stays' | 'begins' | 'waits' | 'goes'
 
 export class TransactionCleaner {
   readonly #transactions: CompactedTransactions
-  #aborted = new AbortedSet([])
+  #aborted = new AbortedTransactionLookup([])
   #lastMarkerOffset = -1
   /** By producer id, whether any batch of its current transaction was retained. Absent if no batch was seen. */
   readonly #hasBatchLeft = new Map<number, boolean>()
@@ -36,7 +36,7 @@ export class TransactionCleaner {
   /** Loads the aborted transactions for a read. Call it before examining that read's batches. */
   async prepare(from: Offset, { chunks, next }: StoredBytes): Promise<void> {
     if (!chunks.some(hasTransactionalBatch)) return
-    this.#aborted = new AbortedSet(await this.#transactions.abortedIn(from, next))
+    this.#aborted = new AbortedTransactionLookup(await this.#transactions.abortedIn(from, next))
   }
 
   isAborted(bytes: Uint8Array, at: number): boolean {

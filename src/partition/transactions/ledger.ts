@@ -20,7 +20,7 @@ export interface EndingTransaction {
   readonly markerOffset: Offset
 }
 
-export interface LedgerImage {
+export interface TransactionLedgerSnapshot {
   /** Ascending by first offset. */
   readonly open: readonly OpenTransaction[]
   readonly ending: readonly EndingTransaction[]
@@ -124,7 +124,7 @@ export class TransactionLedger {
     this.#open.clear()
   }
 
-  image(): LedgerImage {
+  image(): TransactionLedgerSnapshot {
     return {
       open: [...this.#open.values()],
       ending: this.#ending,
@@ -133,7 +133,7 @@ export class TransactionLedger {
     }
   }
 
-  restore({ open, ending, lastMarkerOffset, recordsEnd }: LedgerImage): void {
+  restore({ open, ending, lastMarkerOffset, recordsEnd }: TransactionLedgerSnapshot): void {
     this.#open.clear()
     for (const transaction of open) this.#open.set(transaction.producerId, { ...transaction })
     this.#ending = [...ending]
@@ -143,6 +143,6 @@ export class TransactionLedger {
 }
 
 /** The ledger of a log that had no transaction below `end`. */
-export function emptyLedger(end: Offset): LedgerImage {
+export function emptyTransactionLedger(end: Offset): TransactionLedgerSnapshot {
   return { open: [], ending: [], lastMarkerOffset: NO_MARKER, recordsEnd: end }
 }

@@ -5,7 +5,14 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, configWith, fixture, request } from '../testing/fixture.ts'
-import { dataBatch, endAt, fetchCommitted, joinAt, readCommitted, sendBatch } from '../testing/transactional.ts'
+import {
+  dataBatch,
+  writeCommitMarkerAt,
+  fetchCommitted,
+  addToTransactionAt,
+  readCommitted,
+  sendBatch,
+} from '../testing/transactional.ts'
 
 const { NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 
@@ -13,11 +20,11 @@ test('only the first batch of a transaction needs a join, and only a committed m
   const { log, partition } = fixture()
   log.autoCommit = false
   assert.equal(sendBatch(partition, dataBatch(1, 'a')), NOT_ENOUGH_REPLICAS)
-  assert.equal(sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10)), NONE)
+  assert.equal(sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10)), NONE)
   assert.equal(sendBatch(partition, dataBatch(1, 'b', 1)), NONE)
   const plain = batchOf(['c'], { producer: { producerId: 1, producerEpoch: 0, baseSequence: 2 } })
   assert.equal(sendBatch(partition, plain), ErrorCode.INVALID_TXN_STATE)
-  const ended = endAt(partition, 11)
+  const ended = writeCommitMarkerAt(partition, 11)
   log.commit(asOffset(2))
   assert.equal(partition.lastStableOffset, 0)
   log.commit()
@@ -28,40 +35,40 @@ test('only the first batch of a transaction needs a join, and only a committed m
 
 test("a join is invalidated by its own marker or a leader change, but not by the previous transaction's marker", async () => {
   const { log, partition } = fixture()
-  const overtaken = joinAt(partition, 10)
-  await endAt(partition, 11)
-  await endAt(partition, 5)
+  const overtaken = addToTransactionAt(partition, 10)
+  await writeCommitMarkerAt(partition, 11)
+  await writeCommitMarkerAt(partition, 5)
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), overtaken), NOT_ENOUGH_REPLICAS)
-  const ofOldLeader = joinAt(partition, 20)
+  const ofOldLeader = addToTransactionAt(partition, 20)
   log.lead()
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), ofOldLeader), NOT_ENOUGH_REPLICAS)
-  const next = joinAt(partition, 30, 1)
-  await endAt(partition, 21, { producerEpoch: 1, transactionVersion: 2 })
+  const next = addToTransactionAt(partition, 30, 1)
+  await writeCommitMarkerAt(partition, 21, { producerEpoch: 1, transactionVersion: 2 })
   assert.equal(sendBatch(partition, dataBatch(1, 'a', 0, 1), next), NONE)
 })
 
 test('a late marker does not end the next transaction', async () => {
   const { log, partition } = fixture()
-  await endAt(partition, 11, { position: { coordinatorEpoch: 1, offset: 11 } })
-  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 20))
+  await writeCommitMarkerAt(partition, 11, { position: { coordinatorEpoch: 1, offset: 11 } })
+  sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 20))
   const fenced = ErrorCode.TRANSACTION_COORDINATOR_FENCED
-  assert.equal(await endAt(partition, 11), fenced)
-  assert.equal(await endAt(partition, 21, { transactionVersion: 2 }), ErrorCode.INVALID_PRODUCER_EPOCH)
+  assert.equal(await writeCommitMarkerAt(partition, 11), fenced)
+  assert.equal(await writeCommitMarkerAt(partition, 21, { transactionVersion: 2 }), ErrorCode.INVALID_PRODUCER_EPOCH)
   log.lead()
-  assert.equal(await endAt(partition, 11, { leaderEpoch: 1 }), ErrorCode.FENCED_LEADER_EPOCH)
-  assert.equal(await endAt(partition, 0, { position: { coordinatorEpoch: 0, offset: 99 } }), fenced)
+  assert.equal(await writeCommitMarkerAt(partition, 11, { leaderEpoch: 1 }), ErrorCode.FENCED_LEADER_EPOCH)
+  assert.equal(await writeCommitMarkerAt(partition, 0, { position: { coordinatorEpoch: 0, offset: 99 } }), fenced)
   assert.equal(partition.transactions.unendedTransactions().length, 1)
-  assert.equal(await endAt(partition, 21, { producerEpoch: 1, committed: false }), NONE)
+  assert.equal(await writeCommitMarkerAt(partition, 21, { producerEpoch: 1, committed: false }), NONE)
   assert.equal(sendBatch(partition, dataBatch(1, 'zombie', 1)), ErrorCode.INVALID_PRODUCER_EPOCH)
 })
 
 test('the retries of an uncommitted marker wait for it, but a new coordinator writes its own', async () => {
   const { log, partition } = fixture()
   log.autoCommit = false
-  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))
+  sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
   const results: ErrorCode[] = []
   for (const coordinatorEpoch of [1, 1, 1, 2, 2]) {
-    const ended = endAt(partition, 11, { position: { coordinatorEpoch, offset: 11 } })
+    const ended = writeCommitMarkerAt(partition, 11, { position: { coordinatorEpoch, offset: 11 } })
     void ended.then((error) => results.push(error))
   }
   assert.equal(log.logEnd.offset, 3)
@@ -80,23 +87,23 @@ test('a sequence from before the marker is no duplicate, and later batches do no
   const { partition } = fixture()
   const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), failed), NOT_ENOUGH_REPLICAS)
-  assert.equal(sendBatch(partition, dataBatch(1, 'b', 1), joinAt(partition, 10)), NOT_ENOUGH_REPLICAS)
+  assert.equal(sendBatch(partition, dataBatch(1, 'b', 1), addToTransactionAt(partition, 10)), NOT_ENOUGH_REPLICAS)
   for (let i = 0; i < 7; i++) {
-    const join = i === 0 ? joinAt(partition, 10) : undefined
+    const join = i === 0 ? addToTransactionAt(partition, 10) : undefined
     assert.equal(sendBatch(partition, dataBatch(1, 'a', i), join), NONE)
   }
-  await endAt(partition, 11, { committed: false })
+  await writeCommitMarkerAt(partition, 11, { committed: false })
   for (const sequence of [0, 6]) {
-    const error = sendBatch(partition, dataBatch(1, 'new', sequence), joinAt(partition, 20))
+    const error = sendBatch(partition, dataBatch(1, 'new', sequence), addToTransactionAt(partition, 20))
     assert.equal(error, OUT_OF_ORDER_SEQUENCE_NUMBER)
   }
-  assert.equal(sendBatch(partition, dataBatch(1, 'new', 7), joinAt(partition, 20)), NONE)
+  assert.equal(sendBatch(partition, dataBatch(1, 'new', 7), addToTransactionAt(partition, 20)), NONE)
 })
 
 test('an expired producer may continue at any sequence after a marker, but only at 0 in version 2', async () => {
   const { partition } = fixture()
-  await endAt(partition, 1)
-  const sent = { ...request(dataBatch(1, 'a', 9)), join: joinAt(partition, 2) }
+  await writeCommitMarkerAt(partition, 1)
+  const sent = { ...request(dataBatch(1, 'a', 9)), join: addToTransactionAt(partition, 2) }
   assert.equal(partition.produce({ ...sent, hasEpochPerTransaction: true }).kind, 'refused')
   assert.equal(partition.produce(sent).kind, 'accepted')
 })
@@ -104,7 +111,7 @@ test('an expired producer may continue at any sequence after a marker, but only 
 test('an orphan is aborted only if unchanged since it was listed, and a later epoch never adopts its records', async () => {
   const { clock, partition } = fixture()
   const { transactions, producers } = partition
-  sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))
+  sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
   clock.stall(7_200_000)
   producers.expire(1000)
   assert.equal(producers.oldestTransactionAgeMs, 7_200_000)
@@ -112,9 +119,9 @@ test('an orphan is aborted only if unchanged since it was listed, and a later ep
   assert.equal(sendBatch(partition, dataBatch(1, 'b', 1)), NONE)
   assert.equal(await transactions.abortOrphan(listed!), ErrorCode.INVALID_TXN_STATE)
   assert.equal(await transactions.abortOrphan(transactions.unendedTransactions()[0]!), NONE)
-  sendBatch(partition, dataBatch(1, 'c', 2), joinAt(partition, 20))
-  sendBatch(partition, dataBatch(1, 'd', 0, 1), joinAt(partition, 30, 1))
-  await endAt(partition, 31, { producerEpoch: 1 })
+  sendBatch(partition, dataBatch(1, 'c', 2), addToTransactionAt(partition, 20))
+  sendBatch(partition, dataBatch(1, 'd', 0, 1), addToTransactionAt(partition, 30, 1))
+  await writeCommitMarkerAt(partition, 31, { producerEpoch: 1 })
   assert.deepEqual(await readCommitted(partition), ['d'])
 })
 
@@ -135,8 +142,8 @@ test('a second restore keeps a restored transaction apart from the next one of i
     const [first, second] = [restoring(), restoring()]
     first.restore({ records: dataBatch(1, 'orphan'), at: 0 })
     first.config = configWith()
-    for (const value of values) sendBatch(first, dataBatch(1, value), joinAt(first, 10))
-    assert.equal(await endAt(first, 11), NONE)
+    for (const value of values) sendBatch(first, dataBatch(1, value), addToTransactionAt(first, 10))
+    assert.equal(await writeCommitMarkerAt(first, 11), NONE)
     for (const open of first.transactions.unendedTransactions()) {
       await first.transactions.abortOrphan(open)
     }

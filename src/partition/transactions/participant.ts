@@ -5,8 +5,8 @@
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
-import { RETIRED_PRODUCER_IDS_FROM } from '../../base/producer-id-leap.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
+import { RESTORED_PRODUCER_ID_MIN } from '../../base/producer-id-leap.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
@@ -17,14 +17,14 @@ import {
   isPositionBelow,
   type TransactionMarker,
   type TransactionParticipant,
-  type UnendedTransaction,
+  type OngoingTransaction,
 } from '../../replicated-log/transaction-ports.ts'
 import type {
-  JoinGuard,
+  TxnVerificationGuard,
   ProducerAtEpoch,
   TransactionalAppender,
   TransactionalRefusal,
-  VerifiedJoin,
+  TxnVerification,
 } from '../../replicated-log/transactional-appends.ts'
 import { commitErrorCode, rejectionErrorCode } from '../errors.ts'
 import { checkLeader } from '../leader-check.ts'
@@ -40,7 +40,7 @@ const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offse
 /** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
-export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${Level.TRANSACTIONS}; run "chronik cluster upgrade"`
+export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${FeatureLevel.TRANSACTIONS}; run "chronik cluster upgrade"`
 
 /** For one producer, the coordinator log position at which this partition was last added to a transaction, and the markers since then. */
 interface ProducerOrder {
@@ -76,10 +76,10 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
 
   /** True if the data directory's feature level supports transactions. */
   get isEnabled(): boolean {
-    return this.#options.formatLevel() >= Level.TRANSACTIONS
+    return this.#options.formatLevel() >= FeatureLevel.TRANSACTIONS
   }
 
-  beginJoin({ producerId, producerEpoch }: ProducerAtEpoch): JoinGuard | undefined {
+  beginJoin({ producerId, producerEpoch }: ProducerAtEpoch): TxnVerificationGuard | undefined {
     if (this.#unavailable() !== ErrorCode.NONE) return undefined
     const { state } = this.#producers
     if (producerEpoch < (state.get(producerId)?.producerEpoch ?? -1)) return undefined
@@ -89,7 +89,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /** Returns undefined if the transactional batch may be appended, which must then happen in the same event loop turn. */
-  admit(batch: Uint8Array, join: VerifiedJoin | undefined): TransactionalRefusal | undefined {
+  admit(batch: Uint8Array, join: TxnVerification | undefined): TransactionalRefusal | undefined {
     if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, TRANSACTIONS_LEVEL_MESSAGE)
     const unavailable = this.#unavailable()
     if (unavailable !== ErrorCode.NONE) {
@@ -133,7 +133,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return error === ErrorCode.NONE ? obsolete : error
   }
 
-  unendedTransactions(): readonly UnendedTransaction[] {
+  unendedTransactions(): readonly OngoingTransaction[] {
     const { role } = this.#log
     if (role.kind !== 'leader' || !this.#producers.isLoaded) return []
     return Array.from(this.#producers.state.ledger.allOpen(), (open) => {
@@ -144,7 +144,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /** Fails if the transaction has grown since it was listed, because the new batch may belong to the producer's next transaction. */
-  async abortOrphan(listed: UnendedTransaction): Promise<ErrorCode> {
+  async abortOrphan(listed: OngoingTransaction): Promise<ErrorCode> {
     const unavailable = this.#unavailable(listed.leaderEpoch)
     if (unavailable !== ErrorCode.NONE) return unavailable
     const open = this.#producers.state.ledger.openOf(listed.producerId)
@@ -170,7 +170,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
    * Whether the coordinator's confirmation still applies to this batch. A marker that arrived in the meantime invalidates it, unless
    * that marker belongs to the producer's previous transaction.
    */
-  #isValid({ guard, position }: VerifiedJoin, producer: ProducerAtEpoch): boolean {
+  #isValid({ guard, position }: TxnVerification, producer: ProducerAtEpoch): boolean {
     const isOfBatch = guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
     if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
     const { join, marker } = this.#orderOf(producer.producerId) ?? {}
@@ -221,7 +221,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
    */
   #abortRestored(producerId: number): TransactionalRefusal | undefined {
     const { ledger } = this.#producers.state
-    return this.#abortSuperseded(ledger.openOf(producerId + RETIRED_PRODUCER_IDS_FROM))
+    return this.#abortSuperseded(ledger.openOf(producerId + RESTORED_PRODUCER_ID_MIN))
   }
 
   /** Aborts a transaction that its producer has abandoned, so that its records do not become part of the producer's next transaction. */

@@ -5,7 +5,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
@@ -106,7 +106,7 @@ test('nothing is returned while the state is loading, and listeners are woken on
 test('an installed replica knows the aborts between its first batch and its snapshot', async () => {
   const { log: source, partition: leader } = mixed()
   const log = new ReplicatedLogDouble({ follower: true })
-  await log.snapshots.adopt(source.logEnd, encodeProducerSnapshot(leader.producers.state, Level.TRANSACTIONS))
+  await log.snapshots.adopt(source.logEnd, encodeProducerSnapshot(leader.producers.state, FeatureLevel.TRANSACTIONS))
   const { chunks } = source.read({ from: asOffset(0), below: source.logEnd.offset, maxBytes: 1e6 })
   for (const chunk of chunks) log.replicate(chunk, asLeaderEpoch(1))
   log.lead()
@@ -252,7 +252,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   await fixture({ log }).partition.stable.load()
   await turn()
   const { state } = partition.producers
-  const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, Level.TRANSACTIONS))
+  const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, FeatureLevel.TRANSACTIONS))
   assert.deepEqual(decodeProducerImage(snapshot), {
     entries: [...state.entries()],
     ledger: {

@@ -1,14 +1,14 @@
 // What a `read_committed` reader needs from a partition: the last stable offset, and the aborted transactions below it, local or tiered.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type StoredBytes, StoreError } from '../../storage/store.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { AbortedIndex } from './aborted-index.ts'
-import { abortedInChunks } from './aborted-set.ts'
+import { abortedTransactionsInChunks } from './aborted-set.ts'
 
 const NONE: readonly AbortedRange[] = []
 
@@ -90,8 +90,8 @@ export class ReadCommittedView {
       throw new StoreError('not-local', `${id} does not know its transactions below offset ${next}`)
     }
     const aborted = this.abortedIn(from, next)
-    if (aborted instanceof Promise) return aborted.then((all) => abortedInChunks(all, chunks))
-    return abortedInChunks(aborted, chunks)
+    if (aborted instanceof Promise) return aborted.then((all) => abortedTransactionsInChunks(all, chunks))
+    return abortedTransactionsInChunks(aborted, chunks)
   }
 
   /**
@@ -105,7 +105,7 @@ export class ReadCommittedView {
 
   get #hasNoTransactions(): boolean {
     const { producers, formatLevel } = this.#options
-    return producers.isLoaded ? producers.state.ledger.isUnused : formatLevel() < Level.TRANSACTIONS
+    return producers.isLoaded ? producers.state.ledger.isUnused : formatLevel() < FeatureLevel.TRANSACTIONS
   }
 
   /**

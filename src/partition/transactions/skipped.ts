@@ -5,7 +5,7 @@ import type { Partition } from '../partition.ts'
 import { countUndelivered } from './undelivered.ts'
 
 /** Counts the skipped offsets from `from` up to the high watermark. A lower bound, like `countUndelivered`. */
-export function countSkipped(partition: Partition, from: number, readCommitted: boolean): Promise<number> {
+export function countSkippedOffsets(partition: Partition, from: number, readCommitted: boolean): Promise<number> {
   const { log, producers } = partition
   const end = log.highWatermark
   if (readCommitted) return partition.countUndelivered(asOffset(from), end)
@@ -16,6 +16,6 @@ export function countSkipped(partition: Partition, from: number, readCommitted: 
 }
 
 /** The offset range from the last committed record to the last stable offset, which readers skip entirely. Needs no read. */
-export function skippedTail({ producers, lastStableOffset }: Partition): [number, number] {
+export function trailingSkippedOffsets({ producers, lastStableOffset }: Partition): [number, number] {
   return [producers.state.ledger.recordsEnd, lastStableOffset ?? 0]
 }

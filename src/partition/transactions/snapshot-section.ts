@@ -9,13 +9,13 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { ByteReader, ByteWriter, FormatError } from '../../storage/byte-io.ts'
 import type { ProducerEntry } from '../producers/producer-state.ts'
-import type { EndingTransaction, LedgerImage, OpenTransaction } from './ledger.ts'
+import type { EndingTransaction, TransactionLedgerSnapshot, OpenTransaction } from './ledger.ts'
 
 const WITHOUT_MARKER = 0
 const WITH_MARKER = 1
 const WITH_UNKNOWN_SEQUENCE = 2
 
-export function encodeTransactions(entries: readonly ProducerEntry[], ledger: LedgerImage): Uint8Array {
+export function encodeTransactions(entries: readonly ProducerEntry[], ledger: TransactionLedgerSnapshot): Uint8Array {
   const out = new ByteWriter()
   for (const { marker } of entries) {
     if (marker === undefined) {
@@ -45,7 +45,10 @@ export function encodeTransactions(entries: readonly ProducerEntry[], ledger: Le
 }
 
 /** Also sets the markers of `entries`. Returns undefined if the bytes are malformed. */
-export function decodeTransactions(bytes: Uint8Array, entries: readonly ProducerEntry[]): LedgerImage | undefined {
+export function decodeTransactions(
+  bytes: Uint8Array,
+  entries: readonly ProducerEntry[],
+): TransactionLedgerSnapshot | undefined {
   const input = new ByteReader(bytes)
   const offset = (): Offset => asOffset(input.i64())
   try {

@@ -6,7 +6,7 @@ import * as header from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import type { ReadCommittedView } from './read-committed-view.ts'
-import { AbortedSet } from './aborted-set.ts'
+import { AbortedTransactionLookup } from './aborted-set.ts'
 import type { TransactionLedger } from './ledger.ts'
 
 /** Above this lag, the log is not read, so the reported lag may include markers. */
@@ -41,7 +41,7 @@ async function countByReading({ log, stable }: UndeliveredCountSource, from: Off
   for (let next = from, budget = READ_BYTES_MAX; next < to && budget > 0;) {
     const stored = await log.read({ from: next, below: to, maxBytes: budget })
     if (stored.bytes === 0) break
-    const aborted = new AbortedSet(await stable.abortedIn(next, stored.next))
+    const aborted = new AbortedTransactionLookup(await stable.abortedIn(next, stored.next))
     for (const chunk of stored.chunks) {
       for (const at of header.batchPositionsIn(chunk)) {
         if (!header.isControlAt(chunk, at) && aborted.of(chunk, at) === undefined) continue

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import type { Heartbeat } from './heartbeat.ts'
-import { GROUP, OnePeer, PEER } from './testing/one-peer.ts'
+import { GROUP, ScriptedPeerHarness, PEER } from './testing/one-peer.ts'
 
 const OTHER = asLogId('orders-1')
 const epoch = asLeaderEpoch
@@ -44,15 +44,15 @@ const EVENTS = [
   'status 1',
 ]
 
-async function leading(): Promise<OnePeer> {
-  const node = OnePeer.up()
+async function leading(): Promise<ScriptedPeerHarness> {
+  const node = ScriptedPeerHarness.up()
   for (const group of [GROUP, OTHER]) node.liveness.claim(group, epoch(3))
   await node.turn()
   return node
 }
 
 /** Calls `end` from the handler of the given event. */
-function endAt(node: OnePeer, event: string, end: () => void): void {
+function endAt(node: ScriptedPeerHarness, event: string, end: () => void): void {
   node.onEvent = (one) => {
     if (one === event) end()
   }

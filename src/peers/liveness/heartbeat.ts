@@ -12,7 +12,7 @@ import { asLeaderEpoch, asLogId, type LeaderEpoch, type LogId } from '../../base
 export const HEARTBEAT_VERSION = 2
 /** A longer frame is refused. */
 export const HEARTBEAT_BYTES_MAX = 32 << 10
-export const STATUS_BYTES_MAX = 1 << 10
+export const HEARTBEAT_STATUS_BYTES_MAX = 1 << 10
 export const BOOT_ID_BYTES_MAX = 64
 export const GROUP_ID_BYTES_MAX = 64
 /** The size limit of one list's delta in a frame. Both deltas, the status and the header stay below HEARTBEAT_BYTES_MAX. */
@@ -242,7 +242,7 @@ function decodeObjection(input: Reader, version: number): ClaimObjectionChange {
 function decodeStatus(input: Reader): { version: number; bytes: Uint8Array } {
   const version = input.varint()
   const length = input.varint()
-  if (length > STATUS_BYTES_MAX) throw new Malformed()
+  if (length > HEARTBEAT_STATUS_BYTES_MAX) throw new Malformed()
   return { version, bytes: input.bytes(length) }
 }
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { flushPromises } from '../../env/testing/fake-clock.ts'
-import { GROUP as group, lead, startLivenessCluster, LivenessTestCluster } from './testing/world.ts'
+import { GROUP as group, makeFirstNodeLeader, startLivenessCluster, LivenessTestCluster } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
@@ -27,7 +27,7 @@ test('a node always considers itself up, and an unknown node down', async () => 
 
 test('a pending read survives a repeated term notification, but not a higher term', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)
@@ -46,7 +46,7 @@ test('a pending read survives a repeated term notification, but not a higher ter
 
 test('a read is confirmed only for the claimed epoch', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)
@@ -68,7 +68,7 @@ test('a connection that ends before the peer has replied triggers no events', as
 
 test('a closed node sends nothing, receives nothing and confirms nothing', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)

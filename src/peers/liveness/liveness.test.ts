@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { HEARTBEAT_BYTES_MAX } from './heartbeat.ts'
-import { GROUP as group, lead, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
+import { GROUP as group, makeFirstNodeLeader, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
@@ -28,7 +28,7 @@ test('a killed process is down at once, and up again under its new boot id', asy
 
 test('one heartbeat per peer and interval, however many groups', async () => {
   const world = await startLivenessCluster()
-  for (let i = 0; i < 2_000; i++) lead(world, 3, asLogId(`group-${i}`))
+  for (let i = 0; i < 2_000; i++) makeFirstNodeLeader(world, 3, asLogId(`group-${i}`))
   await world.runFor(1_000)
   const link = world.link(1, 2)
   const { frames, bytes } = link
@@ -39,7 +39,7 @@ test('one heartbeat per peer and interval, however many groups', async () => {
 
 test('a read that waits for a majority is confirmed as soon as there is one', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   for (const id of [2, 3]) world.disconnect(1, id)
   await world.runFor(10)
   const { liveness } = world.node(1)
@@ -53,10 +53,10 @@ test('a read that waits for a majority is confirmed as soon as there is one', as
 
 test('claims can be added and withdrawn, and an epoch change is a new claim', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(5)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 3'], 'at once')
-  lead(world, 4)
+  makeFirstNodeLeader(world, 4)
   await world.runFor(5)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 4'])
   assert.equal(supports(world), false)
@@ -69,7 +69,7 @@ test('claims can be added and withdrawn, and an epoch change is a new claim', as
 test('a claim that was withdrawn before a peer received it is reported as gone', async () => {
   const world = await startLivenessCluster()
   world.link(1, 2).full = true
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(10)
   world.node(1).liveness.unclaim(group)
   await world.runFor(10)
@@ -83,7 +83,7 @@ test('after lost frames, the list resumes from the version that the peer has', a
   const link = world.link(1, 2)
   for (let i = 0; i < 20; i++) {
     link.cut = i % 2 === 0
-    lead(world, 3, asLogId(`group-${i}`))
+    makeFirstNodeLeader(world, 3, asLogId(`group-${i}`))
     if (i % 3 === 0) world.node(1).liveness.unclaim(asLogId(`group-${i - 3}`))
     await world.runFor(70)
   }
@@ -98,8 +98,8 @@ test('after lost frames, the list resumes from the version that the peer has', a
 
 test('a new connection and a new boot begin with the full list', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
-  lead(world, 3, asLogId('orders-1'))
+  makeFirstNodeLeader(world, 3)
+  makeFirstNodeLeader(world, 3, asLogId('orders-1'))
   await world.runFor(50)
   world.node(2).takeEvents()
   world.disconnect(1, 2)
@@ -142,7 +142,7 @@ test('ten thousand claims all arrive, in frames of bounded size', async () => {
 
 test('a node that knows a higher epoch reports it at once, and again on reconnect', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   world.node(2).setEpoch(group, epoch(5))
   await world.runFor(5)
@@ -168,7 +168,7 @@ test('a node that knows a higher epoch reports it at once, and again on reconnec
 
 test('a restarted node objects to a claim below its epoch', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   world.node(3).epochs.set(group, epoch(9))
   world.node(3).kill()
   await world.runFor(50)
@@ -187,7 +187,7 @@ test('a restarted node objects to a claim below its epoch', async () => {
 
 test('a read is confirmed by a majority within a round trip', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const before = world.sim.nowMs
   const { liveness } = world.node(1)
@@ -199,14 +199,14 @@ test('a read is confirmed by a majority within a round trip', async () => {
 
 test('a read right after the claim is confirmed: the claim travels with the round', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   const confirmed = world.node(1).liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirmed), true)
 })
 
 test('many reads of many groups cost one request per peer and round trip', async () => {
   const world = await startLivenessCluster()
-  for (let i = 0; i < 100; i++) lead(world, 3, asLogId(`group-${i}`))
+  for (let i = 0; i < 100; i++) makeFirstNodeLeader(world, 3, asLogId(`group-${i}`))
   await world.runFor(100)
   const link = world.link(1, 2)
   const { frames } = link
@@ -224,7 +224,7 @@ test('many reads of many groups cost one request per peer and round trip', async
 
 test('a read is not confirmed if there is no majority, or the claim is contested or withdrawn', async () => {
   const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
   const confirm = (): Promise<boolean> => liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
@@ -251,7 +251,7 @@ test('a read is not confirmed if there is no majority, or the claim is contested
 test('a voter that cannot trust its epoch is not counted', async () => {
   const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
   const confirm = (): Promise<boolean> => liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
@@ -268,7 +268,7 @@ test('a voter that cannot trust its epoch is not counted', async () => {
 test('a group opened after its leader claimed it is notified of the claim, and counts towards the quorum', async () => {
   const world = await startLivenessCluster({ confirmTimeoutMs: 300 })
   for (const id of [2, 3]) world.node(id).unknown.add(group)
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   world.node(2).takeEvents()
   world.node(2).unknown.delete(group)
@@ -284,8 +284,8 @@ test('a slow voter delays its own groups only', async () => {
   far.delayMsMin = far.delayMsMax = 80
   const slow = asLogId('slow-0')
   world.node(2).unknown.add(slow)
-  lead(world, 3)
-  lead(world, 3, slow)
+  makeFirstNodeLeader(world, 3)
+  makeFirstNodeLeader(world, 3, slow)
   await world.runFor(500)
   const { liveness } = world.node(1)
   const begun = world.sim.nowMs

@@ -16,14 +16,14 @@ import {
   encodeHeartbeat,
   GROUP_ID_BYTES_MAX,
   isBootId,
-  STATUS_BYTES_MAX,
+  HEARTBEAT_STATUS_BYTES_MAX,
   type LeaderClaimChange,
   type Heartbeat,
   type ListDelta,
   type ClaimObjectionChange,
 } from './heartbeat.ts'
 import type { DownReason, LivenessOptions, NodeIncarnation } from './liveness-options.ts'
-import { LivePeer, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
+import { PeerHeartbeatState, type LocalHeartbeatState, type PeerLeaderClaim, type VersionedNodeStatus } from './peer.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { VersionedList } from './versioned-list.ts'
 
@@ -41,7 +41,7 @@ export class Liveness {
   readonly #options: LivenessOptions
   readonly #intervalMs: number
   readonly #electionTimeoutMs: number
-  readonly #peers: Map<NodeId, LivePeer>
+  readonly #peers: Map<NodeId, PeerHeartbeatState>
   readonly #claims = new VersionedList<LogId, LeaderEpoch>()
   readonly #rounds: ReadIndexBatcher
   #status: VersionedNodeStatus = { version: 0, bytes: new Uint8Array() }
@@ -59,7 +59,7 @@ export class Liveness {
     this.#options = options
     this.#intervalMs = intervalMs
     this.#electionTimeoutMs = electionTimeoutMs
-    this.#peers = new Map(peers.map((node) => [node, new LivePeer(node)]))
+    this.#peers = new Map(peers.map((node) => [node, new PeerHeartbeatState(node)]))
     this.#rounds = new ReadIndexBatcher({
       env,
       self: self.nodeId,
@@ -106,7 +106,7 @@ export class Liveness {
       this.transportDown(node)
       this.#peers.delete(node)
     }
-    for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new LivePeer(node))
+    for (const node of nodes) if (!this.#peers.has(node)) this.#peers.set(node, new PeerHeartbeatState(node))
   }
 
   /** Announces that this node leads the group in `epoch`, which must be higher than the epoch of its previous announcement. */
@@ -153,7 +153,7 @@ export class Liveness {
 
   /** Sets the status that is sent to all peers, at most 1 KiB. */
   setStatus(bytes: Uint8Array): void {
-    assert(bytes.length <= STATUS_BYTES_MAX, () => `a status of ${bytes.length} bytes`)
+    assert(bytes.length <= HEARTBEAT_STATUS_BYTES_MAX, () => `a status of ${bytes.length} bytes`)
     if (Buffer.compare(bytes, this.#status.bytes) === 0) return
     this.#status = { version: this.#status.version + 1, bytes: bytes.slice() }
   }
@@ -216,7 +216,7 @@ export class Liveness {
   // ── Applying frames ───────────────────────────────────────────────────────────────────────────────────────────────
   // Any handler may disconnect the peer or close this object. That replaces the pairing, and the rest of the frame is then ignored.
 
-  #applyFrame(peer: LivePeer, frame: Heartbeat): void {
+  #applyFrame(peer: PeerHeartbeatState, frame: Heartbeat): void {
     if (peer.answered(frame, this.#nowMs) && !peer.up) this.#wentUp(peer)
     const { pairing } = peer
     // Ignore the frame's content until the peer is up. Before that, this node would not detect the peer's failure, and could keep
@@ -237,7 +237,7 @@ export class Liveness {
     this.#options.handlers.onStatus(peer.nodeId, frame.status.bytes.slice())
   }
 
-  #applyClaims(peer: LivePeer, news: ListDelta<LeaderClaimChange>): void {
+  #applyClaims(peer: PeerHeartbeatState, news: ListDelta<LeaderClaimChange>): void {
     const { pairing } = peer
     const { handlers } = this.#options
     // Skip a delta that leaves a gap. This node's next acknowledgement tells the peer from which version to resend.
@@ -264,11 +264,11 @@ export class Liveness {
    * Recomputes whether this node rejects the peer's leadership claim, for example because it knows a higher epoch. Returns true if
    * the peer must be sent a change.
    */
-  #updateObjection(peer: LivePeer, group: LogId, claim: PeerLeaderClaim): boolean {
+  #updateObjection(peer: PeerHeartbeatState, group: LogId, claim: PeerLeaderClaim): boolean {
     return peer.pairing.updateObjection(claim, this.#options.handlers.epochOf(group))
   }
 
-  #applyObjections(peer: LivePeer, news: ListDelta<ClaimObjectionChange>): void {
+  #applyObjections(peer: PeerHeartbeatState, news: ListDelta<ClaimObjectionChange>): void {
     const { pairing } = peer
     if (news.after > pairing.objectionsTaken) return
     for (const { version, claim, objection } of news.entries) {
@@ -288,14 +288,14 @@ export class Liveness {
     pairing.objectionsTaken = Math.max(pairing.objectionsTaken, news.through)
   }
 
-  #contest(peer: LivePeer, group: LogId, epoch: LeaderEpoch): void {
+  #contest(peer: PeerHeartbeatState, group: LogId, epoch: LeaderEpoch): void {
     this.#rounds.fail(group)
     this.#options.handlers.onHigherEpoch(group, epoch, peer.nodeId)
   }
 
   // ── Up and down ───────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #wentUp(peer: LivePeer): void {
+  #wentUp(peer: PeerHeartbeatState): void {
     peer.cameBack(this.#electionTimeoutMs, this.#nowMs)
     peer.up = true
     // Send a heartbeat first, so that the peer sees this node as up before receiving any frame that `onPeerUp` sends.
@@ -304,14 +304,14 @@ export class Liveness {
     this.#options.handlers.onPeerUp(peer.nodeId)
   }
 
-  #wentDown(peer: LivePeer, reason: DownReason): void {
+  #wentDown(peer: PeerHeartbeatState, reason: DownReason): void {
     this.#pruneClaims()
     this.#options.env.log.warn('node is down', { event: 'node', node: peer.nodeId, reason })
     this.#options.handlers.onPeerDown(peer.nodeId, reason)
   }
 
   /** Marks a peer as down after a heartbeat timeout, although its connection is still open. */
-  #fellSilent(peer: LivePeer): void {
+  #fellSilent(peer: PeerHeartbeatState): void {
     const wasUp = peer.up
     peer.fellSilent()
     if (wasUp) this.#wentDown(peer, 'silent')
@@ -353,7 +353,7 @@ export class Liveness {
    * Whether the peer has timed out. Counts unanswered heartbeat intervals instead of elapsed time, so that a pause of this process is
    * not blamed on the peer.
    */
-  #isSilent(peer: LivePeer): boolean {
+  #isSilent(peer: PeerHeartbeatState): boolean {
     const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
     return peer.unanswered * this.#intervalMs >= timeoutMs
   }
@@ -368,7 +368,7 @@ export class Liveness {
     }
   }
 
-  #send(peer: LivePeer, urgent: boolean): void {
+  #send(peer: PeerHeartbeatState, urgent: boolean): void {
     const frame = peer.compose(this.#own, urgent)
     if (this.#options.send(peer.nodeId, [encodeHeartbeat(frame)])) peer.didSend(frame)
   }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId } from '../../base/brand.ts'
 import { encodeHeartbeat, type LeaderClaimChange, type Heartbeat, type ClaimObjectionChange } from './heartbeat.ts'
-import { GROUP as group, OnePeer, PEER, SELF } from './testing/one-peer.ts'
+import { GROUP as group, ScriptedPeerHarness, PEER, SELF } from './testing/one-peer.ts'
 import { voterSetOf } from './testing/voters.ts'
 
 const epoch = asLeaderEpoch
@@ -15,7 +15,7 @@ const aClaim: LeaderClaimChange = { version: 1, group, epoch: epoch(4) }
 const objection: ClaimObjectionChange = { version: 1, claim: 1, objection: epoch(8) }
 
 test('stale frames and frames of other processes or sessions are ignored', () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.tell({ toBoot: 'before', ...claimNews(0, aClaim) })
   node.tell({ fromBoot: 'before', ...claimNews(0, aClaim) })
   node.tell({ echoSession: node.last().session + 1, ...claimNews(0, aClaim) })
@@ -40,7 +40,7 @@ test('stale frames and frames of other processes or sessions are ignored', () =>
 })
 
 test('a stale frame does not restore old state', () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.tell({ seq: 10, ...claimNews(0, aClaim) })
   node.tell({ seq: 12, ...claimNews(1, { version: 2, group, epoch: undefined }) })
   node.tell({ seq: 11, ...claimNews(2, { version: 3, group, epoch: epoch(4) }) })
@@ -48,7 +48,7 @@ test('a stale frame does not restore old state', () => {
 })
 
 test("a frame's content is ignored until the peer has acknowledged this node", () => {
-  const node = new OnePeer()
+  const node = new ScriptedPeerHarness()
   node.liveness.transportUp(PEER)
   node.tell({ ...claimNews(0, aClaim), urgent: true }, { seq: 0 })
   assert.deepEqual(node.takeEvents(), [])
@@ -57,7 +57,7 @@ test("a frame's content is ignored until the peer has acknowledged this node", (
 })
 
 test('a delta with a gap is not applied, and the acknowledgement says where to resume', () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.tell({ ...claimNews(5, { ...aClaim, version: 6 }), urgent: true })
   assert.deepEqual(node.takeEvents(), [])
   assert.equal(node.last().receipt.claims, 0)
@@ -69,7 +69,7 @@ test('a delta with a gap is not applied, and the acknowledgement says where to r
 })
 
 test('an objections delta with a gap is not applied', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
   node.tell({ objections: { after: 5, through: 6, entries: [{ ...objection, version: 6 }] }, urgent: true })
@@ -81,7 +81,7 @@ test('an objections delta with a gap is not applied', async () => {
 })
 
 test('an objection without a higher epoch only excludes the peer from the quorum', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
   const confirmed = node.liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
@@ -98,7 +98,7 @@ test('an objection without a higher epoch only excludes the peer from the quorum
 })
 
 test('at most one delta frame is in flight, and it is resent if lost', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   const { liveness, sent } = node
   liveness.claim(group, epoch(3))
   liveness.setStatus(Uint8Array.of(7))
@@ -125,7 +125,7 @@ test('at most one delta frame is in flight, and it is resent if lost', async () 
 })
 
 test('acknowledging an earlier frame does not rewind what is in flight', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
   const { seq } = node.last()
@@ -136,7 +136,7 @@ test('acknowledging an earlier frame does not rewind what is in flight', async (
 })
 
 test('at most one round request is in flight, and the next follows its reply at once', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   const { liveness, sent } = node
   const other = asLogId('orders-1')
   node.epochs.set(other, epoch(3))
@@ -161,7 +161,7 @@ test('at most one round request is in flight, and the next follows its reply at 
 })
 
 test('a higher local epoch fails pending confirmations', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.liveness.claim(group, epoch(3))
   const confirmed = node.liveness.confirm(group, voterSetOf([SELF, PEER.nodeId]), epoch(3))
   await node.turn()
@@ -171,7 +171,7 @@ test('a higher local epoch fails pending confirmations', async () => {
 })
 
 test('each version of a status is delivered once', () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   const status = { version: 3, bytes: Uint8Array.of(5) }
   node.tell({ status })
   node.tell({ status, urgent: true })
@@ -180,7 +180,7 @@ test('each version of a status is delivered once', () => {
 })
 
 test('an older delta does not rewind the applied version', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
   const claims = [aClaim, { version: 2, group: asLogId('orders-1'), epoch: epoch(4) }]
@@ -201,7 +201,7 @@ test('an older delta does not rewind the applied version', async () => {
 })
 
 test('an objection is sent once, until it changes', async () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.epochs.set(group, epoch(6))
   node.tell(claimNews(0, aClaim))
   assert.deepEqual(node.last().objections?.entries, [{ version: 1, claim: 1, objection: 6 }])
@@ -217,7 +217,7 @@ test('an objection is sent once, until it changes', async () => {
 })
 
 test('an objection to a replaced claim is no longer sent', () => {
-  const node = OnePeer.up()
+  const node = ScriptedPeerHarness.up()
   node.epochs.set(group, epoch(6))
   node.tell(claimNews(0, aClaim))
   node.tell(claimNews(1, { version: 2, group, epoch: epoch(5) }), { objections: 0 })
@@ -229,7 +229,7 @@ test('an objection to a replaced claim is no longer sent', () => {
 })
 
 test('heartbeats are urgent until the peer has replied, and then its regular heartbeats suffice', async () => {
-  const node = new OnePeer()
+  const node = new ScriptedPeerHarness()
   node.liveness.transportUp(PEER)
   await node.pass(500)
   assert.ok(node.sent.length >= 5)
@@ -242,14 +242,14 @@ test('heartbeats are urgent until the peer has replied, and then its regular hea
 })
 
 test('a peer that starts a new session before it has replied is not reported down', () => {
-  const node = new OnePeer()
+  const node = new ScriptedPeerHarness()
   node.liveness.transportUp(PEER)
   for (const session of [1, 2, 3]) node.tell({ session }, { seq: 0 })
   assert.deepEqual(node.takeEvents(), [])
 })
 
 test('a boot id has 1 to 64 bytes', () => {
-  const { liveness } = new OnePeer()
+  const { liveness } = new ScriptedPeerHarness()
   const connect = (bootId: string): void => liveness.transportUp({ ...PEER, bootId })
   for (const bootId of ['', 'x'.repeat(65), 'ä'.repeat(33)]) {
     assert.throws(() => connect(bootId), /a boot id has 1 to 64 bytes/)

@@ -4,16 +4,20 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId } from '../../base/brand.ts'
 import type { Heartbeat, HeartbeatAck } from './heartbeat.ts'
-import { LivePeer, type LocalHeartbeatState } from './peer.ts'
+import { PeerHeartbeatState, type LocalHeartbeatState } from './peer.ts'
 import { VersionedList } from './versioned-list.ts'
 
 /** Builds node 1's heartbeat state for peer 2: three changes to its leadership claims, one objection to a claim of node 2, and a status. */
-function pair(): { readonly peer: LivePeer; readonly own: LocalHeartbeatState; readonly next: () => Heartbeat } {
+function pair(): {
+  readonly peer: PeerHeartbeatState
+  readonly own: LocalHeartbeatState
+  readonly next: () => Heartbeat
+} {
   const claims = new VersionedList<LogId, LeaderEpoch>()
   for (const name of ['a', 'b', 'c']) claims.set(asLogId(name), asLeaderEpoch(1))
   const status = { version: 1, bytes: Uint8Array.of(7) }
   const own = { bootId: 'b1', round: 0, claims, status }
-  const peer = new LivePeer(asNodeId(2))
+  const peer = new PeerHeartbeatState(asNodeId(2))
   peer.connect('b2', 1)
   peer.up = true
   peer.pairing.objections.set(1, 'unknown')

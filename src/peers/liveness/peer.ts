@@ -107,7 +107,7 @@ const SLOW_PEER_TIMEOUT_FACTOR = 1.8
 /** How long the extended timeout applies. */
 const SLOW_PEER_GRACE_MS = 60_000
 
-export class LivePeer {
+export class PeerHeartbeatState {
   readonly nodeId: NodeId
   /** The boot id of the peer's process, or undefined while it is not connected. */
   boot: string | undefined

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GROUP as group, lead, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
+import { GROUP as group, makeFirstNodeLeader, startLivenessCluster, type LivenessTestCluster } from './testing/world.ts'
 
 /** Whether node 2 regards node 1 as a live leader, and so has no reason to start an election (law R8). */
 const supports = (world: LivenessTestCluster): boolean =>
@@ -10,7 +10,7 @@ const supports = (world: LivenessTestCluster): boolean =>
 
 test('one-way silence takes both sides down, and both recover', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   assert.deepEqual(world.node(2).takeEvents(), ['claim orders-0 1 3'])
   world.link(1, 2).cut = true
@@ -30,7 +30,7 @@ test('one-way silence takes both sides down, and both recover', async () => {
 
 test('all state is sent again if only one side has timed out', async () => {
   const world = await startLivenessCluster()
-  lead(world, 3)
+  makeFirstNodeLeader(world, 3)
   await world.runFor(50)
   world.node(2).takeEvents()
   world.node(2).pause()

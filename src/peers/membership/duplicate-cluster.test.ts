@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { isDuplicateOf } from './duplicate-cluster.ts'
-import { type MemberList, memberOf, withReannouncedAddress } from './member-list.ts'
+import { type MemberList, memberOf, withRaisedAddressEpoch } from './member-list.ts'
 
 /** Members as `id@host:port`. */
 function listOf(text: string, removed: readonly number[] = [], addressEpoch = 0): MemberList {
@@ -35,7 +35,7 @@ test("only a cluster that consists of the other one's ids and addresses is a dup
 
 test("a node's address is announced again if a peer has another one of the same epoch", () => {
   const epochAfter = (other: MemberList) =>
-    memberOf(withReannouncedAddress(listOf('1@new:1'), other, asNodeId(1)), asNodeId(1))?.addressEpoch
+    memberOf(withRaisedAddressEpoch(listOf('1@new:1'), other, asNodeId(1)), asNodeId(1))?.addressEpoch
   assert.equal(epochAfter(listOf('1@old:1')), 1)
   assert.equal(epochAfter(listOf('1@new:1')), 0)
 })

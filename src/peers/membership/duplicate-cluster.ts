@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { isSameAddress, type Member, type MemberList, memberOf } from './member-list.ts'
 
-export interface ThisCluster {
+export interface LocalClusterInfo {
   readonly nodeId: NodeId
   readonly list: MemberList
   readonly founders: readonly NodeId[]
@@ -15,7 +15,7 @@ export interface ThisCluster {
 }
 
 /** What a calling node reports about its own, different cluster. The caller has authenticated with this cluster's secret. */
-export interface OtherCluster {
+export interface ForeignClusterInfo {
   readonly list: MemberList
   /** The caller's own entry in that list. */
   readonly caller: Member
@@ -23,7 +23,7 @@ export interface OtherCluster {
   readonly kafkaPorts: readonly number[] | undefined
 }
 
-export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
+export function isDuplicateOf(own: LocalClusterInfo, other: ForeignClusterInfo): boolean {
   const self = memberOf(own.list, own.nodeId)
   const founders = own.list.members.filter(({ nodeId }) => own.founders.includes(nodeId))
   if (self === undefined || founders.length < own.founders.length) return false

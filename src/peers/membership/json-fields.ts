@@ -22,28 +22,28 @@ export function parseJson(bytes: Uint8Array): unknown {
   }
 }
 
-export function fieldsOf(value: unknown, field: string): Readonly<Record<string, unknown>> {
+export function expectJsonObject(value: unknown, field: string): Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null) throw new MalformedJson(field)
   return value as Record<string, unknown>
 }
 
-export function textOf(value: unknown, field: string): string {
+export function expectJsonString(value: unknown, field: string): string {
   if (typeof value !== 'string' || value.length > TEXT_LENGTH_MAX) throw new MalformedJson(field)
   return value
 }
 
 /** Returns the value as an integer from 0 to `max`, or throws MalformedJson. */
-export function wholeNumberOf(value: unknown, field: string, max = 2 ** 31 - 1): number {
+export function expectJsonUint(value: unknown, field: string, max = 2 ** 31 - 1): number {
   if (typeof value === 'number' && Number.isInteger(value) && value >= 0 && value <= max) {
     return value
   }
   throw new MalformedJson(field)
 }
 
-export function listOf<T>(value: unknown, field: string, parse: (item: unknown) => T): T[] {
+export function expectJsonArray<T>(value: unknown, field: string, parse: (item: unknown) => T): T[] {
   if (!Array.isArray(value)) throw new MalformedJson(field)
   return value.map((item: unknown) => parse(item))
 }
 
-export const orNull = <T>(value: unknown, parse: (given: unknown) => T): T | null =>
+export const parseNullable = <T>(value: unknown, parse: (given: unknown) => T): T | null =>
   value === null ? null : parse(value)

@@ -11,10 +11,10 @@ import { ProtocolError } from '../../protocol/errors.ts'
 import type { ClusterNode } from '../cluster-node.ts'
 import { HandshakeError, HandshakeTimeout } from '../transport/client-lane.ts'
 import type { NodeIdentity } from '../transport/transport.ts'
-import type { OtherCluster } from './duplicate-cluster.ts'
+import type { ForeignClusterInfo } from './duplicate-cluster.ts'
 import { memberOf } from './member-list.ts'
 import {
-  callMember,
+  sendMemberRequest,
   decodeMemberRequest,
   encodeMemberMessage,
   type JoinRequest,
@@ -37,7 +37,7 @@ export interface MemberListExchangeOptions {
   /** The advertised Kafka ports of the member at this Raft address, if the metadata has them. */
   readonly kafkaPortsAt: (address: NetAddress) => readonly number[] | undefined
   /** Called when a member of another cluster with the same secret has connected. */
-  readonly onOtherCluster: (other: OtherCluster) => void
+  readonly onOtherCluster: (other: ForeignClusterInfo) => void
   readonly admit: (directoryId: string, request: JoinRequest) => Promise<MemberResponse>
 }
 
@@ -120,7 +120,7 @@ export class MemberListExchange {
       const kafkaPorts = kafkaPortsAt(address)
       const list = membership.list ?? null
       const request = { kind: 'list', list, ...(kafkaPorts && { kafkaPorts }) } as const
-      const response = await callMember(connection, request, { ...env, timeoutMs: TIMEOUT_MS })
+      const response = await sendMemberRequest(connection, request, { ...env, timeoutMs: TIMEOUT_MS })
       if (response.kind === 'list' && response.list !== null) {
         membership.merge(response.list)
         if (isOneWay) membership.reannounce(response.list)

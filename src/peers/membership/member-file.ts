@@ -8,7 +8,7 @@ import { ProtocolError } from '../../protocol/errors.ts'
 import { readFileIfExists, writeFileAtomically } from '../../storage/files.ts'
 import { StoreError } from '../../storage/store.ts'
 import type { PeerAddress } from '../transport/transport.ts'
-import { fieldsOf, wholeNumberOf, listOf, orNull, parseJson } from './json-fields.ts'
+import { expectJsonObject, expectJsonUint, expectJsonArray, parseNullable, parseJson } from './json-fields.ts'
 import { type MemberList, parseMemberList, parseNodeId, parsePeerAddress } from './member-list.ts'
 
 export const MEMBER_FILE = 'members.json'
@@ -44,15 +44,15 @@ export function encodeMemberFile({ nodeId, peers, list }: MemberFile): Uint8Arra
 
 export function decodeMemberFile(bytes: Uint8Array, path: string): MemberFile {
   try {
-    const { format, version, content, crc } = fieldsOf(parseJson(bytes), 'file')
-    if (wholeNumberOf(version, 'version') > VERSION) {
+    const { format, version, content, crc } = expectJsonObject(parseJson(bytes), 'file')
+    if (expectJsonUint(version, 'version') > VERSION) {
       throw new StoreError('corrupt', `${path} was written by a newer version of Chronik`)
     }
-    const { nodeId, peers, list } = fieldsOf(content, 'content')
+    const { nodeId, peers, list } = expectJsonObject(content, 'content')
     if (format !== FORMAT || crc !== crcOf(content)) throw new ProtocolError('its checksum is wrong')
     return {
-      nodeId: orNull(nodeId, parseNodeId),
-      peers: listOf(peers, 'peers', parsePeerAddress),
+      nodeId: parseNullable(nodeId, parseNodeId),
+      peers: expectJsonArray(peers, 'peers', parsePeerAddress),
       list: parseMemberList(list),
     }
   } catch (error) {

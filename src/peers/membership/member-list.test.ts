@@ -5,7 +5,13 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { decodeMemberFile, encodeMemberFile } from './member-file.ts'
-import { type Member, type MemberList, mergeMemberLists, withAnnouncedAddress, withPeersOption } from './member-list.ts'
+import {
+  type Member,
+  type MemberList,
+  mergeMemberLists,
+  withAnnouncedAddress,
+  withConfiguredAddresses,
+} from './member-list.ts'
 import {
   decodeMemberRequest,
   decodeMemberResponse,
@@ -35,9 +41,9 @@ test('a stale list brings back neither a removed node nor an old address, and an
 test('--peers changes an address only where the operator has changed it', () => {
   const list = withAnnouncedAddress(listOf([1, 2]), at(2, 'moved'))
   const before = [at(1), at(2)]
-  assert.equal(hostsOf(withPeersOption(list, { peers: before, before })), 'n1,moved')
-  assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2, 'b')], before })), 'a,b')
-  assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2)], before: [] })), 'a,moved')
+  assert.equal(hostsOf(withConfiguredAddresses(list, { peers: before, before })), 'n1,moved')
+  assert.equal(hostsOf(withConfiguredAddresses(list, { peers: [at(1, 'a'), at(2, 'b')], before })), 'a,b')
+  assert.equal(hostsOf(withConfiguredAddresses(list, { peers: [at(1, 'a'), at(2)], before: [] })), 'a,moved')
 })
 
 const list = withAnnouncedAddress(listOf([2, 4], [1]), at(4, '::1'))

@@ -7,7 +7,7 @@ import { hostPort } from '../../base/hosts.ts'
 import type { Voter } from '../../base/voter.ts'
 import type { NetAddress } from '../../env/network.ts'
 import type { PeerAddress } from '../transport/transport.ts'
-import { fieldsOf, wholeNumberOf, listOf, textOf } from './json-fields.ts'
+import { expectJsonObject, expectJsonUint, expectJsonArray, expectJsonString } from './json-fields.ts'
 
 export interface Member extends Voter, PeerAddress {
   /** Incremented whenever the node announces a new address. */
@@ -57,7 +57,7 @@ export function withAnnouncedAddress(list: MemberList, { nodeId, host, port }: P
 }
 
 /** Returns `own` with the node's address epoch raised, so that its address wins over a different one in `other`. */
-export function withReannouncedAddress(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
+export function withRaisedAddressEpoch(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
   const stale = memberOf(other, nodeId)
   const members = own.members.map((member) =>
     member.nodeId !== nodeId || stale?.directoryId !== member.directoryId || isSameAddress(member, stale)
@@ -71,7 +71,7 @@ export function withReannouncedAddress(own: MemberList, other: MemberList, nodeI
  * Applies the addresses in `peers` that differ from `before`, the previous value of `--peers`. Unchanged entries are ignored, because
  * the node may have announced a newer address since.
  */
-export function withPeersOption(
+export function withConfiguredAddresses(
   list: MemberList,
   { peers, before }: Readonly<Record<'peers' | 'before', readonly PeerAddress[]>>,
 ): MemberList {
@@ -86,28 +86,28 @@ export function withPeersOption(
 
 /** Validates parsed JSON as a member list. Throws MalformedJson. */
 export function parseMemberList(value: unknown): MemberList {
-  const { clusterId, members, removed } = fieldsOf(value, 'members')
+  const { clusterId, members, removed } = expectJsonObject(value, 'members')
   return {
-    clusterId: textOf(clusterId, 'clusterId'),
-    members: listOf(members, 'members', (member) => {
-      const { directoryId, addressEpoch } = fieldsOf(member, 'members')
+    clusterId: expectJsonString(clusterId, 'clusterId'),
+    members: expectJsonArray(members, 'members', (member) => {
+      const { directoryId, addressEpoch } = expectJsonObject(member, 'members')
       return {
         ...parsePeerAddress(member),
-        directoryId: textOf(directoryId, 'directoryId'),
-        addressEpoch: wholeNumberOf(addressEpoch, 'addressEpoch'),
+        directoryId: expectJsonString(directoryId, 'directoryId'),
+        addressEpoch: expectJsonUint(addressEpoch, 'addressEpoch'),
       }
     }),
-    removed: listOf(removed, 'removed', parseNodeId),
+    removed: expectJsonArray(removed, 'removed', parseNodeId),
   }
 }
 
-export const parseNodeId = (value: unknown): NodeId => asNodeId(wholeNumberOf(value, 'nodeId'))
+export const parseNodeId = (value: unknown): NodeId => asNodeId(expectJsonUint(value, 'nodeId'))
 
 export function parsePeerAddress(value: unknown): PeerAddress {
-  return { nodeId: parseNodeId(fieldsOf(value, 'address')['nodeId']), ...parseNetAddress(value) }
+  return { nodeId: parseNodeId(expectJsonObject(value, 'address')['nodeId']), ...parseNetAddress(value) }
 }
 
 export function parseNetAddress(value: unknown): NetAddress {
-  const { host, port } = fieldsOf(value, 'address')
-  return { host: textOf(host, 'host'), port: wholeNumberOf(port, 'port', 65_535) }
+  const { host, port } = expectJsonObject(value, 'address')
+  return { host: expectJsonString(host, 'host'), port: expectJsonUint(port, 'port', 65_535) }
 }

@@ -7,7 +7,15 @@ import type { FeatureLevelRange } from '../../base/format-level.ts'
 import type { Timers } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import { fieldsOf, wholeNumberOf, listOf, MalformedJson, orNull, parseJson, textOf } from './json-fields.ts'
+import {
+  expectJsonObject,
+  expectJsonUint,
+  expectJsonArray,
+  MalformedJson,
+  parseNullable,
+  parseJson,
+  expectJsonString,
+} from './json-fields.ts'
 import { type MemberList, parseMemberList, parseNetAddress, parseNodeId } from './member-list.ts'
 
 const VERSION = 1
@@ -66,32 +74,35 @@ export function encodeMemberMessage(message: MemberRequest | MemberResponse): Ui
 }
 
 function fieldsIn(body: Uint8Array): Readonly<Record<string, unknown>> {
-  const fields = fieldsOf(parseJson(body), 'message')
+  const fields = expectJsonObject(parseJson(body), 'message')
   if (fields['version'] !== VERSION) throw new MalformedJson('version')
   return fields
 }
 
-const textsOf = (value: unknown, field: string): string[] => listOf(value, field, (text) => textOf(text, field))
+const textsOf = (value: unknown, field: string): string[] =>
+  expectJsonArray(value, field, (text) => expectJsonString(text, field))
 
 /** Throws ProtocolError. */
 export function decodeMemberRequest(body: Uint8Array): MemberRequest {
   const { kind, nodeId, address, machine, levels, ...rest } = fieldsIn(body)
-  const list = orNull(rest['list'], parseMemberList)
+  const list = parseNullable(rest['list'], parseMemberList)
   if (kind === 'list') {
     if (rest['kafkaPorts'] === undefined) return { kind, list }
-    const kafkaPorts = listOf(rest['kafkaPorts'], 'kafkaPorts', (port) => wholeNumberOf(port, 'kafkaPorts', 65_535))
+    const kafkaPorts = expectJsonArray(rest['kafkaPorts'], 'kafkaPorts', (port) =>
+      expectJsonUint(port, 'kafkaPorts', 65_535),
+    )
     return { kind, list, kafkaPorts }
   }
   if (kind !== 'join') throw new MalformedJson('kind')
-  const { min, max } = fieldsOf(levels, 'levels')
+  const { min, max } = expectJsonObject(levels, 'levels')
   return {
     kind,
     list,
-    nodeId: orNull(nodeId, parseNodeId),
+    nodeId: parseNullable(nodeId, parseNodeId),
     address: parseNetAddress(address),
     isEmpty: rest['isEmpty'] === true,
-    machine: orNull(machine, (name) => textOf(name, 'machine')),
-    levels: { min: wholeNumberOf(min, 'levels'), max: wholeNumberOf(max, 'levels') },
+    machine: parseNullable(machine, (name) => expectJsonString(name, 'machine')),
+    levels: { min: expectJsonUint(min, 'levels'), max: expectJsonUint(max, 'levels') },
     listenerNames: textsOf(rest['listenerNames'], 'listenerNames'),
     lostDirectories: textsOf(rest['lostDirectories'], 'lostDirectories'),
   }
@@ -100,8 +111,8 @@ export function decodeMemberRequest(body: Uint8Array): MemberRequest {
 /** Throws ProtocolError. */
 export function decodeMemberResponse(body: Uint8Array): MemberResponse {
   const { kind, list, nodeId, replaced, reason } = fieldsIn(body)
-  if (kind === 'list') return { kind, list: orNull(list, parseMemberList) }
-  if (kind === 'refused' || kind === 'retry') return { kind, reason: textOf(reason, 'reason') }
+  if (kind === 'list') return { kind, list: parseNullable(list, parseMemberList) }
+  if (kind === 'refused' || kind === 'retry') return { kind, reason: expectJsonString(reason, 'reason') }
   if (kind !== 'admitted') throw new MalformedJson('kind')
   return { kind, nodeId: parseNodeId(nodeId), list: parseMemberList(list), replaced: textsOf(replaced, 'replaced') }
 }
@@ -136,7 +147,7 @@ export function readMemberMessage(connection: Connection, timers: Timers, timeou
 }
 
 /** Sends the request, reads the response and ends the connection. Fails with NetError or ProtocolError. */
-export async function callMember(
+export async function sendMemberRequest(
   connection: Connection,
   request: MemberRequest,
   { timers, timeoutMs }: { readonly timers: Timers; readonly timeoutMs: number },

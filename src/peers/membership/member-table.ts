@@ -11,8 +11,8 @@ import {
   memberOf,
   mergeMemberLists,
   withAnnouncedAddress,
-  withPeersOption,
-  withReannouncedAddress,
+  withConfiguredAddresses,
+  withRaisedAddressEpoch,
 } from './member-list.ts'
 
 export interface MemberTableOptions {
@@ -108,7 +108,7 @@ export class MemberTable {
     const list = this.#list
     if (list?.clusterId !== other.clusterId) return
     if (memberOf(list, nodeId)?.directoryId !== directoryId) return
-    this.#set(withReannouncedAddress(list, other, nodeId))
+    this.#set(withRaisedAddressEpoch(list, other, nodeId))
   }
 
   /**
@@ -138,7 +138,7 @@ export class MemberTable {
    */
   #withPeersOption(list: MemberList, before: readonly PeerAddress[]): MemberList {
     const { self, peers } = this.#options
-    return withPeersOption(list, { peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId), before })
+    return withConfiguredAddresses(list, { peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId), before })
   }
 
   #set(next: MemberList): void {

@@ -6,7 +6,7 @@ import { asNodeId } from '../../base/brand.ts'
 import type { Connection } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import type { Encryption } from './encryption.ts'
-import { decodeMessage, encodeMessage, NONCE_BYTES } from './handshake-messages.ts'
+import { decodeHandshakeMessage, encodeHandshakeMessage, NONCE_BYTES } from './handshake-messages.ts'
 import { allUp, hostName, RAFT_PORT, SimNode } from './testing/sim-node.ts'
 
 const POLICIES = ['accepted', 'preferred', 'required'] as const
@@ -93,9 +93,9 @@ test('a node that requires encryption sends no proof of the secret in plaintext'
   connection.start({ onData: (chunk) => heard.push(...chunk), onClose: () => {} })
   const from = { nodeId: asNodeId(2), directoryId: 'directory', bootId: 'boot' }
   const hello = { kind: 'hello', lane: 'control', hasSecret: true, from, to: asNodeId(1) } as const
-  connection.write([encodeMessage({ ...hello, nonce: new Uint8Array(NONCE_BYTES) })])
+  connection.write([encodeHandshakeMessage({ ...hello, nonce: new Uint8Array(NONCE_BYTES) })])
   await simulation.run({ untilMs: simulation.nowMs + 1_000 })
-  const answer = decodeMessage(Uint8Array.from(heard))
+  const answer = decodeHandshakeMessage(Uint8Array.from(heard))
   assert.ok(answer.kind === 'message' && answer.message.kind === 'refused')
   assert.equal(answer.message.cause, 'unencrypted')
 })

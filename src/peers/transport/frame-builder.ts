@@ -14,12 +14,12 @@ const HEAD_BYTES = FRAME_HEADER_BYTES + 1
 export const ENTRY_BYTES_MAX = SLAB_BYTES / 2
 
 /** The buffer space reserved for one entry. It must be filled completely before anything else is sent. */
-export interface EntrySpace {
+export interface FrameEntrySlot {
   readonly bytes: Uint8Array
   readonly at: number
 }
 
-export class FrameBuilder implements EntrySpace {
+export class FrameBuilder implements FrameEntrySlot {
   #slab: Uint8Array = new Uint8Array(0)
   readonly #free: Uint8Array[] = []
   /** The open frame lies from `#start` to `#end`, and its last entry begins at `#at`. */

@@ -1,7 +1,7 @@
 // Framing after the handshake: length u32 | CRC-32C u32 of the payload | payload, big-endian. An empty frame is a keepalive.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { putBytes } from '../../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../../base/put-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 
@@ -105,7 +105,7 @@ export class FrameReader {
 
   #fill(payload: Uint8Array, chunk: Uint8Array, at: number, payloads: Uint8Array[]): number {
     const part = chunk.subarray(at, at + payload.byteLength - this.#payloadFilled)
-    putBytes(payload, this.#payloadFilled, part)
+    copyBytesUnlessInPlace(payload, this.#payloadFilled, part)
     this.#payloadFilled += part.byteLength
     if (this.#payloadFilled === payload.byteLength) {
       this.#payload = undefined

@@ -6,8 +6,8 @@ import fc from 'fast-check'
 import { asNodeId } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import {
-  decodeMessage,
-  encodeMessage,
+  decodeHandshakeMessage,
+  encodeHandshakeMessage,
   MESSAGE_BYTES_MAX,
   NONCE_BYTES,
   type HandshakeDecodeResult,
@@ -43,7 +43,7 @@ const message: fc.Arbitrary<HandshakeMessage> = fc.oneof(
   }),
 )
 
-/** Recomputes the checksum of modified bytes, so that `decodeMessage` gets past it. */
+/** Recomputes the checksum of modified bytes, so that `decodeHandshakeMessage` gets past it. */
 function sealed(bytes: Uint8Array): Uint8Array {
   const crcAt = bytes.byteLength - 4
   new DataView(bytes.buffer, bytes.byteOffset).setUint32(crcAt, crc32c(bytes.subarray(0, crcAt)))
@@ -55,9 +55,9 @@ const faultOf = (decoded: HandshakeDecodeResult): string => (decoded.kind === 'f
 test('messages round-trip', () => {
   fc.assert(
     fc.property(message, (sent) => {
-      const bytes = encodeMessage(sent)
+      const bytes = encodeHandshakeMessage(sent)
       assert.ok(bytes.byteLength <= MESSAGE_BYTES_MAX)
-      const decoded = decodeMessage(bytes)
+      const decoded = decodeHandshakeMessage(bytes)
       assert.ok(decoded.kind === 'message')
       assert.deepEqual(decoded.message, sent)
     }),
@@ -67,18 +67,18 @@ test('messages round-trip', () => {
 test('a partial message is incomplete, trailing bytes are malformed, and a flipped bit is detected', () => {
   fc.assert(
     fc.property(message, fc.nat(), fc.nat(7), (sent, at, bit) => {
-      const bytes = encodeMessage(sent)
-      assert.equal(decodeMessage(bytes.subarray(0, at % bytes.byteLength)).kind, 'incomplete')
-      assert.equal(faultOf(decodeMessage(Uint8Array.of(...bytes, 0))), 'malformed')
+      const bytes = encodeHandshakeMessage(sent)
+      assert.equal(decodeHandshakeMessage(bytes.subarray(0, at % bytes.byteLength)).kind, 'incomplete')
+      assert.equal(faultOf(decodeHandshakeMessage(Uint8Array.of(...bytes, 0))), 'malformed')
       const flipped = bytes.slice()
       flipped[at % bytes.byteLength]! ^= 1 << bit
-      assert.notEqual(decodeMessage(flipped).kind, 'message')
+      assert.notEqual(decodeHandshakeMessage(flipped).kind, 'message')
     }),
   )
 })
 
 test('a hello has exactly these bytes', () => {
-  const bytes = encodeMessage({
+  const bytes = encodeHandshakeMessage({
     kind: 'hello',
     lane: 'data',
     hasSecret: true,
@@ -92,33 +92,33 @@ test('a hello has exactly these bytes', () => {
 })
 
 test('another protocol is recognized as foreign from its first byte', () => {
-  assert.equal(faultOf(decodeMessage(Buffer.from('GET / HTTP/1.1\r\n'))), 'foreign')
-  assert.equal(faultOf(decodeMessage(Buffer.from('X'))), 'foreign')
-  assert.equal(faultOf(decodeMessage(Buffer.from('CHRX'))), 'foreign')
-  assert.equal(decodeMessage(Buffer.from('CHR')).kind, 'incomplete')
+  assert.equal(faultOf(decodeHandshakeMessage(Buffer.from('GET / HTTP/1.1\r\n'))), 'foreign')
+  assert.equal(faultOf(decodeHandshakeMessage(Buffer.from('X'))), 'foreign')
+  assert.equal(faultOf(decodeHandshakeMessage(Buffer.from('CHRX'))), 'foreign')
+  assert.equal(decodeHandshakeMessage(Buffer.from('CHR')).kind, 'incomplete')
 })
 
 test('another protocol version is rejected by number, but refusals decode in every version', () => {
-  const accepted = encodeMessage({ kind: 'accepted' })
+  const accepted = encodeHandshakeMessage({ kind: 'accepted' })
   new DataView(accepted.buffer).setUint16(4, 7)
   // A message of a newer version is rejected from its header alone.
-  assert.deepEqual(decodeMessage(accepted.subarray(0, 10)), {
+  assert.deepEqual(decodeHandshakeMessage(accepted.subarray(0, 10)), {
     kind: 'fault',
     fault: 'version',
     detail: 'protocol version 7 is newer than 2, the version of this node',
   })
   new DataView(accepted.buffer).setUint16(4, 0)
-  assert.equal(faultOf(decodeMessage(accepted)), 'version')
-  const refused = encodeMessage({ kind: 'refused', cause: 'version', reason: 'too old' })
+  assert.equal(faultOf(decodeHandshakeMessage(accepted)), 'version')
+  const refused = encodeHandshakeMessage({ kind: 'refused', cause: 'version', reason: 'too old' })
   new DataView(refused.buffer).setUint16(4, 7)
-  assert.deepEqual(decodeMessage(sealed(refused)), {
+  assert.deepEqual(decodeHandshakeMessage(sealed(refused)), {
     kind: 'message',
     message: { kind: 'refused', cause: 'version', reason: 'too old' },
   })
 })
 
 test('lengths and values out of range are malformed', () => {
-  const hello = encodeMessage({
+  const hello = encodeHandshakeMessage({
     kind: 'hello',
     lane: 'control',
     hasSecret: false,
@@ -129,7 +129,7 @@ test('lengths and values out of range are malformed', () => {
   const changed = (at: number, value: number): string => {
     const bytes = hello.slice()
     bytes[at] = value
-    return faultOf(decodeMessage(sealed(bytes)))
+    return faultOf(decodeHandshakeMessage(sealed(bytes)))
   }
   assert.equal(changed(6, 9), 'malformed', 'kind')
   assert.equal(changed(7, 1), 'malformed', 'reserved')
@@ -142,17 +142,17 @@ test('lengths and values out of range are malformed', () => {
 })
 
 test('a reason is truncated and sanitized for the log', () => {
-  const decoded = decodeMessage(
-    encodeMessage({ kind: 'refused', cause: 'other', reason: `a\nb\u001b${'x'.repeat(500)}` }),
+  const decoded = decodeHandshakeMessage(
+    encodeHandshakeMessage({ kind: 'refused', cause: 'other', reason: `a\nb\u001b${'x'.repeat(500)}` }),
   )
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'refused')
   assert.match(decoded.message.reason, /^a\?b\?x{251}$/)
 })
 
 test('an unknown refusal cause from a later version decodes as other', () => {
-  const bytes = encodeMessage({ kind: 'refused', cause: 'other', reason: '' })
+  const bytes = encodeHandshakeMessage({ kind: 'refused', cause: 'other', reason: '' })
   bytes[10] = 200
-  const decoded = decodeMessage(sealed(bytes))
+  const decoded = decodeHandshakeMessage(sealed(bytes))
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'refused')
   assert.equal(decoded.message.cause, 'other')
 })
@@ -166,5 +166,5 @@ test('arbitrary bytes never throw', () => {
         sealed(Uint8Array.of(...Buffer.from('CHRN'), 0, 1, kind, 0, 0, body.length, ...body, 0, 0, 0, 0)),
       ),
   )
-  fc.assert(fc.property(anyBytes, (bytes) => assert.ok(decodeMessage(bytes).kind.length > 0)))
+  fc.assert(fc.property(anyBytes, (bytes) => assert.ok(decodeHandshakeMessage(bytes).kind.length > 0)))
 })

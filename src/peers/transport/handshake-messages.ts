@@ -110,7 +110,7 @@ const REFUSAL_CAUSES = [
 
 export type RefusalCause = (typeof REFUSAL_CAUSES)[number]
 
-export function encodeMessage(message: HandshakeMessage): Uint8Array {
+export function encodeHandshakeMessage(message: HandshakeMessage): Uint8Array {
   const body = new BodyWriter()
   writeBody(body, message)
   const content = body.bytes()
@@ -163,7 +163,7 @@ export type HandshakeDecodeResult =
  * Decodes exactly one message of at most `MESSAGE_BYTES_MAX`. Trailing bytes are a fault, because each side must wait for a reply
  * before sending again.
  */
-export function decodeMessage(bytes: Uint8Array): HandshakeDecodeResult {
+export function decodeHandshakeMessage(bytes: Uint8Array): HandshakeDecodeResult {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   if (MAGIC_BYTES.some((byte, i) => i < bytes.byteLength && bytes[i] !== byte)) {
     return { kind: 'fault', fault: 'foreign', detail: 'the other side is not a Chronik node' }

@@ -11,7 +11,7 @@ import {
   type AcceptorStep,
   type DiallerStep,
 } from './handshake.ts'
-import { decodeMessage, encodeMessage, NONCE_BYTES } from './handshake-messages.ts'
+import { decodeHandshakeMessage, encodeHandshakeMessage, NONCE_BYTES } from './handshake-messages.ts'
 import type { NodeIdentity } from './transport.ts'
 
 const secretOf = (text: string): Uint8Array => new TextEncoder().encode(text)
@@ -152,18 +152,18 @@ test('a replayed handshake is rejected, with or without a secret', () => {
 
 test("an acceptor's own proof is not accepted as a dialler's", () => {
   const { dialler, acceptor } = pair()
-  const decoded = decodeMessage(sent(acceptor.receive(dialler.hello)))
+  const decoded = decodeHandshakeMessage(sent(acceptor.receive(dialler.hello)))
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'welcome')
   const { proof } = decoded.message
-  const step = acceptor.receive(encodeMessage({ kind: 'proof', proof }))
+  const step = acceptor.receive(encodeHandshakeMessage({ kind: 'proof', proof }))
   assert.ok(step.kind === 'failed' && step.fault === 'secret-mismatch')
 })
 
 test('a modified lane or identity is rejected, even with valid checksums', () => {
   const { dialler, acceptor } = pair()
-  const decoded = decodeMessage(dialler.hello)
+  const decoded = decodeHandshakeMessage(dialler.hello)
   assert.ok(decoded.kind === 'message' && decoded.message.kind === 'hello')
-  const forged = encodeMessage({ ...decoded.message, lane: 'control' })
+  const forged = encodeHandshakeMessage({ ...decoded.message, lane: 'control' })
   const step = dialler.receive(sent(acceptor.receive(forged)))
   assert.ok(step.kind === 'failed' && step.fault === 'secret-mismatch')
 })

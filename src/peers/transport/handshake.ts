@@ -17,8 +17,8 @@ import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import { haveDifferentClusterMarks, hasClusterMark, withoutClusterMark } from './cluster-mark.ts'
 import { readEncryptionOffer, type EncryptionOffer } from './encryption.ts'
 import {
-  decodeMessage,
-  encodeMessage,
+  decodeHandshakeMessage,
+  encodeHandshakeMessage,
   MESSAGE_BYTES_MAX,
   NONCE_BYTES,
   type HandshakeMessage,
@@ -61,7 +61,7 @@ class MessageBuffer {
     grown.set(this.#bytes)
     grown.set(chunk.subarray(0, room), this.#bytes.byteLength)
     this.#bytes = grown
-    const decoded = decodeMessage(grown)
+    const decoded = decodeHandshakeMessage(grown)
     if (decoded.kind === 'incomplete') return MORE
     this.#bytes = new Uint8Array(0)
     if (decoded.kind === 'message') return decoded.message
@@ -71,7 +71,7 @@ class MessageBuffer {
 }
 
 export function refuseHandshake(cause: RefusalCause, reason: string, claimed?: NodeId): HandshakeFailure {
-  const send = encodeMessage({ kind: 'refused', cause, reason })
+  const send = encodeHandshakeMessage({ kind: 'refused', cause, reason })
   return { kind: 'failed', fault: cause, detail: reason, claimed, send }
 }
 
@@ -96,8 +96,8 @@ function proofOf(
   // Each encoded message contains its own length, so the concatenation is unambiguous.
   return hmacSha256(secret ?? new Uint8Array(0), [
     new TextEncoder().encode(`chronik ${side}\n`),
-    encodeMessage(hello),
-    encodeMessage({ ...welcome, proof: new Uint8Array(0) }),
+    encodeHandshakeMessage(hello),
+    encodeHandshakeMessage({ ...welcome, proof: new Uint8Array(0) }),
   ])
 }
 
@@ -138,7 +138,7 @@ export class DiallerHandshake {
     assert(nonce.byteLength === NONCE_BYTES, () => `a nonce of ${nonce.byteLength} bytes`)
     this.#options = options
     this.#hello = { kind: 'hello', lane, hasSecret: secret !== undefined, from: self, to, nonce }
-    this.hello = encodeMessage(this.#hello)
+    this.hello = encodeHandshakeMessage(this.#hello)
   }
 
   receive(chunk: Uint8Array): DiallerStep {
@@ -168,7 +168,7 @@ export class DiallerHandshake {
     }
     this.#proved = true
     const proof = proofOf('dialler', secret, this.#hello, welcome)
-    const send = encodeMessage({ kind: 'proof', proof })
+    const send = encodeHandshakeMessage({ kind: 'proof', proof })
     return { kind: 'verified', peer: from, encryption: readEncryptionOffer(welcome.nonce), send }
   }
 }
@@ -240,7 +240,7 @@ export class AcceptorHandshake {
     const welcome = { kind: 'welcome', hasSecret, from: self, nonce } as const
     this.#asked = { hello, welcome }
     const proof = proofOf('acceptor', secret, hello, welcome)
-    return { kind: 'send', send: encodeMessage({ ...welcome, proof }) }
+    return { kind: 'send', send: encodeHandshakeMessage({ ...welcome, proof }) }
   }
 
   #checkIds(hello: HandshakeHello): HandshakeFailure | undefined {
@@ -274,5 +274,5 @@ export class AcceptorHandshake {
 }
 
 export function encodeHandshakeAccepted(): Uint8Array {
-  return encodeMessage({ kind: 'accepted' })
+  return encodeHandshakeMessage({ kind: 'accepted' })
 }

@@ -8,7 +8,7 @@ import type { Env } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { encodeHandshakeAccepted, AcceptorHandshake, DiallerHandshake } from './handshake.ts'
-import { decodeMessage, encodeMessage, NONCE_BYTES } from './handshake-messages.ts'
+import { decodeHandshakeMessage, encodeHandshakeMessage, NONCE_BYTES } from './handshake-messages.ts'
 import { hostName, RAFT_PORT, SECRET, SimNode, startCluster } from './testing/sim-node.ts'
 import type { Lane } from './transport.ts'
 
@@ -27,7 +27,7 @@ class Raw {
   }
 
   get message(): string {
-    const decoded = decodeMessage(Uint8Array.from(this.received))
+    const decoded = decodeHandshakeMessage(Uint8Array.from(this.received))
     if (decoded.kind !== 'message') return decoded.kind
     return decoded.message.kind === 'refused' ? decoded.message.cause : decoded.message.kind
   }
@@ -100,7 +100,7 @@ test('foreign clients are closed without a response, with one log line for all o
 test('a newer protocol version is refused, and both logs name the version', async () => {
   const stage = await staged()
   const raw = await stage.connect()
-  const hello = encodeMessage({ kind: 'accepted' })
+  const hello = encodeHandshakeMessage({ kind: 'accepted' })
   new DataView(hello.buffer).setUint16(4, 9)
   raw.connection.write([hello])
   await later(stage.simulation, 50)
@@ -294,11 +294,11 @@ for (const [name, change, reason] of [
 }
 
 test('a peer that responds with noise, with a newer version or not at all is redialled', async () => {
-  const refused = encodeMessage({ kind: 'refused', cause: 'version', reason: 'too old for me' })
+  const refused = encodeHandshakeMessage({ kind: 'refused', cause: 'version', reason: 'too old for me' })
   for (const [answer, error] of [
     [Buffer.from('SSH-2.0-OpenSSH_9.9\r\n'), /the other side is not a Chronik node/],
     [refused, /refused by the other side: too old for me/],
-    [encodeMessage({ kind: 'accepted' }), /out of turn/],
+    [encodeHandshakeMessage({ kind: 'accepted' }), /out of turn/],
     [undefined, /no handshake in 5000 ms/],
   ] as const) {
     const simulation = new Simulation(5)

@@ -6,7 +6,7 @@ import { NetError, NO_ENCRYPTION, OTHER_KEY, type Connection } from '../../env/n
 import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
 import type { FrameSendOptions } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
-import { type EntryQueue, SendQueue } from './send-queue.ts'
+import { type FrameEntryQueue, SendQueue } from './send-queue.ts'
 import { type ConnectFault, connectFaultOf } from './connect-fault.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, NodeIdentity, PeerAddress } from './transport.ts'
@@ -100,7 +100,7 @@ export class OutgoingLink {
     return this.#queue?.pendingBytes ?? 0
   }
 
-  get queue(): EntryQueue | undefined {
+  get queue(): FrameEntryQueue | undefined {
     return this.#queue
   }
 

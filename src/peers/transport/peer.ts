@@ -10,7 +10,7 @@ import { Dialler } from './dialler.ts'
 import type { FrameSendOptions } from './frames.ts'
 import type { IncomingLink, IncomingLinkOwner, LinkRefusal } from './incoming-link.ts'
 import type { DialFault, OutgoingLink, OutgoingLinkOwner } from './outgoing-link.ts'
-import type { EntryQueue } from './send-queue.ts'
+import type { FrameEntryQueue } from './send-queue.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { describeConnectFault } from './connect-fault.ts'
 import type { TransportContext } from './transport-context.ts'
@@ -127,7 +127,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     return false
   }
 
-  queueOf(lane: Lane): EntryQueue | undefined {
+  queueOf(lane: Lane): FrameEntryQueue | undefined {
     return this.identity === undefined ? undefined : this.#session?.outgoing.get(lane)?.queue
   }
 

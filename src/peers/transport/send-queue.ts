@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
-import { type EntrySpace, FrameBuilder } from './frame-builder.ts'
+import { type FrameEntrySlot, FrameBuilder } from './frame-builder.ts'
 import { FRAME_HEADER_BYTES, frameHeader, type FrameSendOptions } from './frames.ts'
 
 /** The approximate size limit of one write, equal to the connection's backpressure threshold. */
@@ -19,7 +19,7 @@ export interface SendQueueOptions {
   readonly onDrain: () => void
 }
 
-export type EntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
+export type FrameEntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions
@@ -68,7 +68,7 @@ export class SendQueue {
    * sealed at the end of the event loop turn or before the next `push`, so the lane keeps its order. Returns undefined above the high
    * mark.
    */
-  addEntry(kind: number, bytes: number): EntrySpace | undefined {
+  addEntry(kind: number, bytes: number): FrameEntrySlot | undefined {
     const builder = this.#builder
     if (!builder.fits(bytes)) {
       this.#seal()

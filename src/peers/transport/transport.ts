@@ -19,7 +19,7 @@ import type { FrameSendOptions } from './frames.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 import { IncomingLink } from './incoming-link.ts'
 import { PeerLinks } from './peer.ts'
-import type { EntryQueue } from './send-queue.ts'
+import type { FrameEntryQueue } from './send-queue.ts'
 import { checkTransportConfig } from './transport-config.ts'
 import type { TransportContext } from './transport-context.ts'
 
@@ -240,7 +240,7 @@ export class Transport {
    * Returns the lane's queue for building frames in place; do not cache it. Undefined if the peer is down or the lane is not
    * connected yet.
    */
-  queueTo(to: NodeId, lane: Lane): EntryQueue | undefined {
+  queueTo(to: NodeId, lane: Lane): FrameEntryQueue | undefined {
     return this.#peers.get(to)?.queueOf(lane)
   }
 

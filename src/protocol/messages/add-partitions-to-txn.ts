@@ -1,7 +1,7 @@
 // AddPartitionsToTxn (key 24): a producer adds partitions to its transaction before it writes to them (KIP-98). v2: PRODUCER_FENCED;
 // v4: batched transactions in separate fields, each optionally verify-only (KIP-890); v5: TRANSACTION_ABORTABLE.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const topic = struct([field('name', string), field('partitions', array(int32))])
@@ -21,7 +21,7 @@ const topicResult = struct([
 
 const transactionResult = struct([field('transactionalId', string), field('topicResults', array(topicResult))])
 
-export const addPartitionsToTxn = api({
+export const addPartitionsToTxn = defineApi({
   name: 'AddPartitionsToTxn',
   versions: [0, 5],
   request: struct([

@@ -1,6 +1,6 @@
 // AlterClientQuotas (key 49): sets and removes the quotas of users, client ids and IP addresses (KIP-546).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, float64, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const entityData = struct([field('entityType', string), field('entityName', nullable(string))])
@@ -16,7 +16,7 @@ const alteredEntry = struct([
   field('entity', array(entityData)),
 ])
 
-export const alterClientQuotas = api({
+export const alterClientQuotas = defineApi({
   name: 'AlterClientQuotas',
   versions: [0, 1],
   request: struct([field('entries', array(entryData)), field('validateOnly', bool)]),

@@ -1,7 +1,7 @@
 // AlterConfigs (key 33): replaces the whole configuration of resources; superseded by
 // IncrementalAlterConfigs.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const alterableConfig = struct([field('name', string), field('value', nullable(string))])
@@ -19,7 +19,7 @@ export const alterConfigsResourceResponse = struct([
   field('resourceName', string),
 ])
 
-export const alterConfigs = api({
+export const alterConfigs = defineApi({
   name: 'AlterConfigs',
   versions: [0, 2],
   request: struct([field('resources', array(alterConfigsResource)), field('validateOnly', bool)]),

@@ -1,7 +1,7 @@
 // AlterPartitionReassignments (key 45): starts or cancels partition reassignments (KIP-455). v1: the request may forbid a change of
 // the replication factor (KIP-860).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const reassignablePartition = struct([
@@ -15,7 +15,7 @@ const partitionResponse = struct([
   field('errorMessage', nullable(string)),
 ])
 
-export const alterPartitionReassignments = api({
+export const alterPartitionReassignments = defineApi({
   name: 'AlterPartitionReassignments',
   versions: [0, 1],
   request: struct([

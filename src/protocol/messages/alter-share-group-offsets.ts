@@ -1,6 +1,6 @@
 // AlterShareGroupOffsets (key 91): sets the start offsets of a share group without members.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const requestPartition = struct([field('partitionIndex', int32), field('startOffset', int64Clamped)])
@@ -19,7 +19,7 @@ const responseTopic = struct([
   field('partitions', array(responsePartition)),
 ])
 
-export const alterShareGroupOffsets = api({
+export const alterShareGroupOffsets = defineApi({
   name: 'AlterShareGroupOffsets',
   versions: [0, 0],
   request: struct([field('groupId', string), field('topics', array(requestTopic))]),

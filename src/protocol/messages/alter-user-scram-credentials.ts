@@ -1,6 +1,6 @@
 // AlterUserScramCredentials (key 51): upserts and deletes users' SCRAM credentials (KIP-554). The password itself is not sent.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bytes, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const scramCredentialDeletion = struct([field('name', string), field('mechanism', int8)])
@@ -27,7 +27,7 @@ const alterUserScramCredentialsResult = struct([
   field('errorMessage', nullable(string)),
 ])
 
-export const alterUserScramCredentials = api({
+export const alterUserScramCredentials = defineApi({
   name: 'AlterUserScramCredentials',
   versions: [0, 0],
   request: struct([

@@ -2,7 +2,7 @@
 // unsupported request version gets a v0 response (KIP-511). v3: client software and features; v4: a feature's minimum version may be
 // 0; v5: the client may name the cluster and node that it expects (KIP-1242).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const apiVersion = struct([field('apiKey', int16), field('minVersion', int16), field('maxVersion', int16)])
@@ -15,7 +15,7 @@ const finalizedFeatureKey = struct([
   field('minVersionLevel', int16),
 ])
 
-export const apiVersions = api({
+export const apiVersions = defineApi({
   name: 'ApiVersions',
   versions: [0, 5],
   request: struct([

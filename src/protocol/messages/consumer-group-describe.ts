@@ -1,7 +1,7 @@
 // ConsumerGroupDescribe (key 69): the members and assignments of groups of the consumer protocol
 // (KIP-848). Version 1: each member's type, 0 for classic and 1 for consumer (KIP-1099).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 const topicPartitions = struct([field('topicId', uuid), field('topicName', string), field('partitions', array(int32))])
@@ -34,7 +34,7 @@ const describedGroup = struct([
   field('authorizedOperations', int32, { default: -2147483648 }),
 ])
 
-export const consumerGroupDescribe = api({
+export const consumerGroupDescribe = defineApi({
   name: 'ConsumerGroupDescribe',
   versions: [0, 1],
   request: struct([field('groupIds', array(string)), field('includeAuthorizedOperations', bool, { default: false })]),

@@ -2,12 +2,12 @@
 // (KIP-848). A null field means "unchanged", in both directions. Version 1: subscription by pattern,
 // and the client chooses its member id (KIP-1082).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const topicPartitions = struct([field('topicId', uuid), field('partitions', array(int32))])
 
-export const consumerGroupHeartbeat = api({
+export const consumerGroupHeartbeat = defineApi({
   name: 'ConsumerGroupHeartbeat',
   versions: [0, 1],
   request: struct([

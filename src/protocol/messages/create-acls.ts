@@ -1,6 +1,6 @@
 // CreateAcls (key 30): creates ACLs. v1: resource pattern types (KIP-290).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const aclCreation = struct([
@@ -15,7 +15,7 @@ const aclCreation = struct([
 
 const aclCreationResult = struct([field('errorCode', int16), field('errorMessage', nullable(string))])
 
-export const createAcls = api({
+export const createAcls = defineApi({
   name: 'CreateAcls',
   versions: [1, 3],
   request: struct([field('creations', array(aclCreation))]),

@@ -1,11 +1,11 @@
 // CreateDelegationToken (key 38): creates a time-limited token whose holder authenticates as the token's owner (KIP-48).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bytes, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const creatableRenewers = struct([field('principalType', string), field('principalName', string)])
 
-export const createDelegationToken = api({
+export const createDelegationToken = defineApi({
   name: 'CreateDelegationToken',
   versions: [1, 3],
   request: struct([

@@ -1,6 +1,6 @@
 // CreatePartitions (key 37): increases the partition count of topics. v3: throttling (KIP-599).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const createPartitionsAssignment = struct([field('brokerIds', array(int32))])
@@ -17,7 +17,7 @@ const createPartitionsTopicResult = struct([
   field('errorMessage', nullable(string), { default: null }),
 ])
 
-export const createPartitions = api({
+export const createPartitions = defineApi({
   name: 'CreatePartitions',
   versions: [0, 3],
   request: struct([

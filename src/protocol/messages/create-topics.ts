@@ -1,7 +1,7 @@
 // CreateTopics (key 19): creates topics, by partition count and replication factor or by explicit assignment. v4: -1 means the broker
 // default; v5: the response includes the configs; v6: throttling (KIP-599); v7: topic ids.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 const creatableReplicaAssignment = struct([field('partitionIndex', int32), field('brokerIds', array(int32))])
@@ -35,7 +35,7 @@ const creatableTopicResult = struct([
   field('configs', nullable(array(creatableTopicConfigs)), { since: 5, ignorable: true }),
 ])
 
-export const createTopics = api({
+export const createTopics = defineApi({
   name: 'CreateTopics',
   versions: [2, 7],
   request: struct([

@@ -1,6 +1,6 @@
 // DeleteAcls (key 31): deletes the ACLs that match the filters, and returns them. v1: resource pattern types (KIP-290).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const deleteAclsFilter = struct([
@@ -31,7 +31,7 @@ const deleteAclsFilterResult = struct([
   field('matchingAcls', array(deleteAclsMatchingAcl)),
 ])
 
-export const deleteAcls = api({
+export const deleteAcls = defineApi({
   name: 'DeleteAcls',
   versions: [1, 3],
   request: struct([field('filters', array(deleteAclsFilter))]),

@@ -1,6 +1,6 @@
 // DeleteGroups (key 42): deletes empty groups and their offsets. v3: an error message.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const deletableGroupResult = struct([
@@ -9,7 +9,7 @@ const deletableGroupResult = struct([
   field('errorMessage', nullable(string), { since: 3, default: null, ignorable: true }),
 ])
 
-export const deleteGroups = api({
+export const deleteGroups = defineApi({
   name: 'DeleteGroups',
   versions: [0, 3],
   request: struct([field('groupsNames', array(string))]),

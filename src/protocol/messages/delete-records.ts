@@ -1,6 +1,6 @@
 // DeleteRecords (key 21): advances the log start offset of partitions. An offset of -1 means the high watermark.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const deleteRecordsPartition = struct([field('partitionIndex', int32), field('offset', int64Clamped)])
@@ -18,7 +18,7 @@ const deleteRecordsTopicResult = struct([
   field('partitions', array(deleteRecordsPartitionResult)),
 ])
 
-export const deleteRecords = api({
+export const deleteRecords = defineApi({
   name: 'DeleteRecords',
   versions: [0, 2],
   request: struct([field('topics', array(deleteRecordsTopic)), field('timeoutMs', int32)]),

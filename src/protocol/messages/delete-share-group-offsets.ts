@@ -1,6 +1,6 @@
 // DeleteShareGroupOffsets (key 92): deletes an empty share group's state for whole topics.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const responseTopic = struct([
@@ -10,7 +10,7 @@ const responseTopic = struct([
   field('errorMessage', nullable(string), { default: null }),
 ])
 
-export const deleteShareGroupOffsets = api({
+export const deleteShareGroupOffsets = defineApi({
   name: 'DeleteShareGroupOffsets',
   versions: [0, 0],
   request: struct([field('groupId', string), field('topics', array(struct([field('topicName', string)])))]),

@@ -1,6 +1,6 @@
 // DeleteTopics (key 20): deletes topics. v5: an error message; v6: topics by name or by id, in a new field.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const deleteTopicState = struct([field('name', nullable(string), { default: null }), field('topicId', uuid)])
@@ -12,7 +12,7 @@ const deletableTopicResult = struct([
   field('errorMessage', nullable(string), { since: 5, default: null, ignorable: true }),
 ])
 
-export const deleteTopics = api({
+export const deleteTopics = defineApi({
   name: 'DeleteTopics',
   versions: [1, 6],
   request: struct([

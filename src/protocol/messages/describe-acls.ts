@@ -1,6 +1,6 @@
 // DescribeAcls (key 29): lists the ACLs that match a filter. v1: resource pattern types (KIP-290).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const aclDescription = struct([
@@ -17,7 +17,7 @@ const describeAclsResource = struct([
   field('acls', array(aclDescription)),
 ])
 
-export const describeAcls = api({
+export const describeAcls = defineApi({
   name: 'DescribeAcls',
   versions: [1, 3],
   request: struct([

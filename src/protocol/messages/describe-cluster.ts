@@ -1,7 +1,7 @@
 // DescribeCluster (key 60): returns the cluster id, controller and nodes (KIP-700). v1: the endpoint type, brokers or controllers
 // (KIP-919); v2: fenced brokers.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 /**
@@ -19,7 +19,7 @@ const describeClusterBroker = struct([
   field('machine', nullable(string), { tag: MACHINE_TAG, default: null, ignorable: true }),
 ])
 
-export const describeCluster = api({
+export const describeCluster = defineApi({
   name: 'DescribeCluster',
   versions: [0, 2],
   request: struct([

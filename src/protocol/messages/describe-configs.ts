@@ -1,7 +1,7 @@
 // DescribeConfigs (key 32): returns the configs of topics, brokers and other resources. v1: synonyms and sources; v3: types and
 // documentation.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const describeConfigsResource = struct([
@@ -31,7 +31,7 @@ const describeConfigsResult = struct([
   field('configs', array(describeConfigsResourceResult)),
 ])
 
-export const describeConfigs = api({
+export const describeConfigs = defineApi({
   name: 'DescribeConfigs',
   versions: [1, 4],
   request: struct([

@@ -1,6 +1,6 @@
 // DescribeDelegationToken (key 41): lists delegation tokens (KIP-48).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bytes, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const principal = struct([field('principalType', string), field('principalName', string)])
@@ -18,7 +18,7 @@ const describedDelegationToken = struct([
   field('renewers', array(principal)),
 ])
 
-export const describeDelegationToken = api({
+export const describeDelegationToken = defineApi({
   name: 'DescribeDelegationToken',
   versions: [1, 3],
   request: struct([field('owners', nullable(array(principal)))]),

@@ -1,7 +1,7 @@
 // DescribeGroups (key 15): returns the state and members of classic groups. v3: authorized operations; v4: static members; v6: an
 // error message, and GROUP_ID_NOT_FOUND for a group that does not exist.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, bytes, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const describedGroupMember = struct([
@@ -24,7 +24,7 @@ const describedGroup = struct([
   field('authorizedOperations', int32, { since: 3, default: -2147483648 }),
 ])
 
-export const describeGroups = api({
+export const describeGroups = defineApi({
   name: 'DescribeGroups',
   versions: [0, 6],
   request: struct([field('groups', array(string)), field('includeAuthorizedOperations', bool, { since: 3 })]),

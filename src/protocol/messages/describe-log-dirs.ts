@@ -1,7 +1,7 @@
 // DescribeLogDirs (key 35): lists the replicas in the node's log directories; null topics mean all. v3: a top-level error code; v4:
 // the volume's size; v5: cordoned directories (KIP-1066).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const describableLogDirTopic = struct([field('topic', string), field('partitions', array(int32))])
@@ -37,7 +37,7 @@ const describeLogDirsResult = struct([
   field('isCordoned', bool, { since: 5, default: false, ignorable: true }),
 ])
 
-export const describeLogDirs = api({
+export const describeLogDirs = defineApi({
   name: 'DescribeLogDirs',
   versions: [1, 5],
   request: struct([field('topics', nullable(array(describableLogDirTopic)))]),

@@ -1,6 +1,6 @@
 // DescribeProducers (key 61): returns the producer state of a replica's partitions (KIP-664).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const producerState = struct([
@@ -19,7 +19,7 @@ const describeProducersPartition = struct([
   field('activeProducers', array(producerState)),
 ])
 
-export const describeProducers = api({
+export const describeProducers = defineApi({
   name: 'DescribeProducers',
   versions: [0, 0],
   request: struct([field('topics', array(struct([field('name', string), field('partitionIndexes', array(int32))])))]),

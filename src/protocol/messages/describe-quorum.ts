@@ -1,7 +1,7 @@
 // DescribeQuorum (key 55): describes the voters of the metadata log (KIP-595). v1: last fetch and caught-up times (KIP-836); v2:
 // error messages, directory ids and endpoints (KIP-853).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import {
   array,
   field,
@@ -45,7 +45,7 @@ const quorumNode = struct([
   field('listeners', array(struct([field('name', string), field('host', string), field('port', uint16)]))),
 ])
 
-export const describeQuorum = api({
+export const describeQuorum = defineApi({
   name: 'DescribeQuorum',
   versions: [0, 2],
   request: struct([field('topics', array(quorumTopic))]),

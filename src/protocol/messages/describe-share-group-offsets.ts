@@ -1,6 +1,6 @@
 // DescribeShareGroupOffsets (key 90): returns the start offsets of share groups; null topics mean all. v1: the lag (KIP-1226).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const requestTopic = struct([field('topicName', string), field('partitions', array(int32))])
@@ -37,7 +37,7 @@ const responseGroup = struct([
   field('errorMessage', nullable(string), { default: null }),
 ])
 
-export const describeShareGroupOffsets = api({
+export const describeShareGroupOffsets = defineApi({
   name: 'DescribeShareGroupOffsets',
   versions: [0, 1],
   request: struct([field('groups', array(requestGroup))]),

@@ -1,7 +1,7 @@
 // DescribeTopicPartitions (key 75): partitions of topics in pages, sorted by topic name, continued
 // by a cursor (KIP-966).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const topicRequest = struct([field('name', string)])
@@ -29,7 +29,7 @@ const describeTopicPartitionsResponseTopic = struct([
   field('topicAuthorizedOperations', int32, { default: -2147483648 }),
 ])
 
-export const describeTopicPartitions = api({
+export const describeTopicPartitions = defineApi({
   name: 'DescribeTopicPartitions',
   versions: [0, 0],
   request: struct([

@@ -1,6 +1,6 @@
 // DescribeTransactions (key 65): the coordinator's state of transactional ids (KIP-664).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const transactionState = struct([
@@ -14,7 +14,7 @@ const transactionState = struct([
   field('topics', array(struct([field('topic', string), field('partitions', array(int32))]))),
 ])
 
-export const describeTransactions = api({
+export const describeTransactions = defineApi({
   name: 'DescribeTransactions',
   versions: [0, 0],
   request: struct([field('transactionalIds', array(string))]),

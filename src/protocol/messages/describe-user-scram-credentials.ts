@@ -1,6 +1,6 @@
 // DescribeUserScramCredentials (key 50): which SCRAM credentials users have (KIP-554).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const userName = struct([field('name', string)])
@@ -14,7 +14,7 @@ const describeUserScramCredentialsResult = struct([
   field('credentialInfos', array(credentialInfo)),
 ])
 
-export const describeUserScramCredentials = api({
+export const describeUserScramCredentials = defineApi({
   name: 'DescribeUserScramCredentials',
   versions: [0, 0],
   request: struct([field('users', nullable(array(userName)))]),

@@ -1,6 +1,6 @@
 // ElectLeaders (key 43): triggers preferred or unclean (KIP-460) leader elections. v1: the election type and a top-level error code.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const electLeadersTopic = struct([field('topic', string), field('partitions', array(int32))])
@@ -13,7 +13,7 @@ const partitionResult = struct([
 
 const replicaElectionResult = struct([field('topic', string), field('partitionResult', array(partitionResult))])
 
-export const electLeaders = api({
+export const electLeaders = defineApi({
   name: 'ElectLeaders',
   versions: [0, 2],
   request: struct([

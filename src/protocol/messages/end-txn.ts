@@ -1,10 +1,10 @@
 // EndTxn (key 26): commits or aborts a transaction (KIP-98). v2: PRODUCER_FENCED; v4: TRANSACTION_ABORTABLE; v5: the epoch is bumped
 // with each transaction, and the response carries the producer id and epoch for the next one (KIP-890).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { bool, field, int16, int32, int64, int64Clamped, string, struct } from '../schema.ts'
 
-export const endTxn = api({
+export const endTxn = defineApi({
   name: 'EndTxn',
   versions: [0, 5],
   request: struct([

@@ -1,9 +1,9 @@
 // ExpireDelegationToken (key 40): changes a token's expiry time, or expires it immediately (KIP-48).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'
 
-export const expireDelegationToken = api({
+export const expireDelegationToken = defineApi({
   name: 'ExpireDelegationToken',
   versions: [1, 2],
   request: struct([field('hmac', bytes), field('expiryTimePeriodMs', int64Clamped)]),

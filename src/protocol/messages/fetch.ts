@@ -2,7 +2,7 @@
 // (KIP-320); v11: follower fetching (KIP-392); v12: diverging epochs; v13: topic ids; v15: replica state (KIP-903); v16: endpoints of
 // new leaders (KIP-951); v17: directory ids (KIP-853); v18: the follower's high watermark (KIP-1166).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { INT64_MAX } from '../reader.ts'
 import {
   array,
@@ -78,7 +78,7 @@ const fetchableTopicResponse = struct([
   field('partitions', array(partitionData)),
 ])
 
-export const fetch = api({
+export const fetch = defineApi({
   name: 'Fetch',
   versions: [4, 18],
   request: struct([

@@ -1,7 +1,7 @@
 // FindCoordinator (key 10): finds the coordinator of a group, a transactional id or a share partition (key type 0, 1, 2). v4: batched
 // keys, in separate fields.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const coordinator = struct([
@@ -13,7 +13,7 @@ const coordinator = struct([
   field('errorMessage', nullable(string)),
 ])
 
-export const findCoordinator = api({
+export const findCoordinator = defineApi({
   name: 'FindCoordinator',
   versions: [0, 6],
   request: struct([

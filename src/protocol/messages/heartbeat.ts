@@ -1,9 +1,9 @@
 // Heartbeat (key 12): keeps a member's session alive and notifies it of a rebalance. v3: static members (KIP-345).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { field, int16, int32, nullable, string, struct } from '../schema.ts'
 
-export const heartbeat = api({
+export const heartbeat = defineApi({
   name: 'Heartbeat',
   versions: [0, 4],
   request: struct([

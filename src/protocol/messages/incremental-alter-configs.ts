@@ -1,7 +1,7 @@
 // IncrementalAlterConfigs (key 44): changes single configuration entries: operation 0 sets, 1
 // deletes, 2 appends to a list, 3 subtracts from it (KIP-339).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int32, int8, nullable, string, struct } from '../schema.ts'
 import { alterConfigsResourceResponse } from './alter-configs.ts'
 
@@ -17,7 +17,7 @@ const alterConfigsResource = struct([
   field('configs', array(alterableConfig)),
 ])
 
-export const incrementalAlterConfigs = api({
+export const incrementalAlterConfigs = defineApi({
   name: 'IncrementalAlterConfigs',
   versions: [0, 1],
   request: struct([field('resources', array(alterConfigsResource)), field('validateOnly', bool)]),

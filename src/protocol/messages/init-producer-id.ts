@@ -2,7 +2,7 @@
 // current id and epoch (KIP-360); v4: PRODUCER_FENCED; v5: TRANSACTION_ABORTABLE. v6 (two-phase commit, KIP-939) is not stable in
 // Kafka 4.4.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { field, int16, int32, int64, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 /**
@@ -11,7 +11,7 @@ import { field, int16, int32, int64, int64Clamped, nullable, string, struct } fr
  */
 const USED_BELOW_TAG = 10_000
 
-export const initProducerId = api({
+export const initProducerId = defineApi({
   name: 'InitProducerId',
   versions: [0, 5],
   request: struct([

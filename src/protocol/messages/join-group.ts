@@ -2,7 +2,7 @@
 // (KIP-394); v5: static members (KIP-345); v7: the protocol type in the response; v8: a reason; v9: the leader may skip the
 // assignment (KIP-814).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, bytes, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const joinGroupRequestProtocol = struct([field('name', string), field('metadata', bytes)])
@@ -13,7 +13,7 @@ const joinGroupResponseMember = struct([
   field('metadata', bytes),
 ])
 
-export const joinGroup = api({
+export const joinGroup = defineApi({
   name: 'JoinGroup',
   versions: [0, 9],
   request: struct([

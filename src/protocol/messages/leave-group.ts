@@ -1,6 +1,6 @@
 // LeaveGroup (key 13): removes members from a classic group. v3: several members in one request; v5: a reason.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const memberIdentity = struct([
@@ -15,7 +15,7 @@ const memberResponse = struct([
   field('errorCode', int16),
 ])
 
-export const leaveGroup = api({
+export const leaveGroup = defineApi({
   name: 'LeaveGroup',
   versions: [0, 5],
   request: struct([

@@ -5,9 +5,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import type { AnyApi } from '../message.ts'
-import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from './link.ts'
+import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinkedApi } from './link.ts'
 
-const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinked, commitLinkedOffsets]
+const APIS: readonly AnyApi[] = [describeLinksApi, alterLinksApi, writeLinkedApi, commitLinkedOffsets]
 
 /** Whether a field is one of the tagged fields added at feature level 15 and still has its default value. */
 const isAbsentReport = (name: string, field: unknown): boolean =>

@@ -1,6 +1,6 @@
 // Chronik's own APIs for `chronik link` (decision 0052). Every write names a topic by id and carries the link's generation.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import {
   array,
   bool,
@@ -71,7 +71,7 @@ export const LINK_REPORT_FIELDS = [
 const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
 const ERROR = [field('errorCode', int16), field('errorMessage', nullable(string))] as const
 
-export const describeLinksApi = api({
+export const describeLinksApi = defineApi({
   name: 'DescribeLinks',
   versions: [0, 0],
   request: struct([field('includePartitions', bool)]),
@@ -120,7 +120,7 @@ export const linkChange = struct([
   field('report', nullable(struct([field('selection', string), PROBLEMS])), { tag: 0, default: null }),
 ])
 
-export const alterLinksApi = api({
+export const alterLinksApi = defineApi({
   name: 'AlterLinks',
   versions: [0, 0],
   request: struct([field('changes', array(linkChange))]),
@@ -130,7 +130,7 @@ export const alterLinksApi = api({
 
 const FENCED_PARTITION = [field('topicId', uuid), field('partition', int32), field('generation', int32)] as const
 
-export const writeLinked = api({
+export const writeLinkedApi = defineApi({
   name: 'WriteLinked',
   versions: [0, 0],
   request: struct([
@@ -152,7 +152,7 @@ export const writeLinked = api({
   ]),
 })
 
-export const commitLinkedOffsets = api({
+export const commitLinkedOffsets = defineApi({
   name: 'CommitLinkedOffsets',
   versions: [0, 0],
   request: struct([

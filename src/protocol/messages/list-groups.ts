@@ -1,6 +1,6 @@
 // ListGroups (key 16): lists the groups that this node coordinates. v4: filter by state; v5: filter by type (KIP-848).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, string, struct } from '../schema.ts'
 
 const listedGroup = struct([
@@ -10,7 +10,7 @@ const listedGroup = struct([
   field('groupType', string, { since: 5, ignorable: true }),
 ])
 
-export const listGroups = api({
+export const listGroups = defineApi({
   name: 'ListGroups',
   versions: [0, 5],
   request: struct([

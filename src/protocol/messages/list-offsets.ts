@@ -1,7 +1,7 @@
 // ListOffsets (key 2): finds offsets by timestamp. Special timestamps: -1 latest, -2 earliest, -3 max timestamp (v7), -4 earliest
 // local (v8), -5 latest tiered (v9), -6 earliest pending upload (v11).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, int8, string, struct } from '../schema.ts'
 
 /**
@@ -33,7 +33,7 @@ const listOffsetsTopicResponse = struct([
   field('partitions', array(listOffsetsPartitionResponse)),
 ])
 
-export const listOffsets = api({
+export const listOffsets = defineApi({
   name: 'ListOffsets',
   versions: [1, 11],
   request: struct([

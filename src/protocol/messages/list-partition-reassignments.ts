@@ -1,6 +1,6 @@
 // ListPartitionReassignments (key 46): partitions whose replicas are being changed (KIP-455).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const listedTopic = struct([field('name', string), field('partitionIndexes', array(int32))])
@@ -12,7 +12,7 @@ const ongoingPartition = struct([
   field('removingReplicas', array(int32)),
 ])
 
-export const listPartitionReassignments = api({
+export const listPartitionReassignments = defineApi({
   name: 'ListPartitionReassignments',
   versions: [0, 0],
   request: struct([

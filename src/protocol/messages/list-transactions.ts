@@ -1,7 +1,7 @@
 // ListTransactions (key 66): lists the transactions that this node coordinates (KIP-664). v1: filter by duration; v2: filter by
 // transactional id pattern.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const transactionState = struct([
@@ -10,7 +10,7 @@ const transactionState = struct([
   field('transactionState', string),
 ])
 
-export const listTransactions = api({
+export const listTransactions = defineApi({
   name: 'ListTransactions',
   versions: [0, 2],
   request: struct([

@@ -2,7 +2,7 @@
 // null requests all and an empty list none. v4: the auto-creation flag; v7: leader epochs; v8: authorized operations; v10: topic ids
 // in the response; v12: topics requested by id; v13: a top-level error code.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const metadataRequestTopic = struct([
@@ -36,7 +36,7 @@ const metadataResponseTopic = struct([
   field('topicAuthorizedOperations', int32, { since: 8, default: -2147483648 }),
 ])
 
-export const metadata = api({
+export const metadata = defineApi({
   name: 'Metadata',
   versions: [0, 13],
   request: struct([

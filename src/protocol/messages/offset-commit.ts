@@ -1,7 +1,7 @@
 // OffsetCommit (key 8): stores a group's offsets. v2 to v4: a retention time; v6: leader epochs; v7: static members (KIP-345); v9:
 // member epochs of the consumer protocol (KIP-848); v10: topic ids.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const offsetCommitRequestPartition = struct([
@@ -25,7 +25,7 @@ const offsetCommitResponseTopic = struct([
   field('partitions', array(offsetCommitResponsePartition)),
 ])
 
-export const offsetCommit = api({
+export const offsetCommit = defineApi({
   name: 'OffsetCommit',
   versions: [2, 10],
   request: struct([

@@ -1,6 +1,6 @@
 // OffsetDelete (key 47): deletes a group's committed offsets for the given partitions (KIP-496).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, string, struct } from '../schema.ts'
 
 const offsetDeleteRequestPartition = struct([field('partitionIndex', int32)])
@@ -17,7 +17,7 @@ const offsetDeleteResponseTopic = struct([
   field('partitions', array(offsetDeleteResponsePartition)),
 ])
 
-export const offsetDelete = api({
+export const offsetDelete = defineApi({
   name: 'OffsetDelete',
   versions: [0, 0],
   request: struct([field('groupId', string), field('topics', array(offsetDeleteRequestTopic))]),

@@ -1,7 +1,7 @@
 // OffsetFetch (key 9): reads a group's committed offsets. v2: null topics mean all; v7: only stable offsets (KIP-447); v8: batched
 // groups, in separate fields; v9: member epochs (KIP-848); v10: topic ids.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const offsetFetchRequestTopic = struct([field('name', string), field('partitionIndexes', array(int32))])
@@ -52,7 +52,7 @@ const offsetFetchResponseGroup = struct([
   field('errorCode', int16, { default: 0 }),
 ])
 
-export const offsetFetch = api({
+export const offsetFetch = defineApi({
   name: 'OffsetFetch',
   versions: [1, 10],
   request: struct([

@@ -1,7 +1,7 @@
 // OffsetForLeaderEpoch (key 23): returns the end offset of an epoch in the leader's log (KIP-320). v3: the requester's replica id,
 // which is -1 for a consumer and -2 for a debugging consumer.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
 const offsetForLeaderPartition = struct([
@@ -21,7 +21,7 @@ const epochEndOffset = struct([
 
 const offsetForLeaderTopicResult = struct([field('topic', string), field('partitions', array(epochEndOffset))])
 
-export const offsetForLeaderEpoch = api({
+export const offsetForLeaderEpoch = defineApi({
   name: 'OffsetForLeaderEpoch',
   versions: [2, 4],
   request: struct([

@@ -2,7 +2,7 @@
 // because librdkafka disables compression if they are missing. v3: transactional id; v7: zstd; v8: per-record errors; v10:
 // NOT_LEADER_OR_FOLLOWER names the new leader (KIP-951); v12: adds partitions to transactions implicitly (KIP-890); v13: topic ids.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, records, string, struct, uuid } from '../schema.ts'
 
 /**
@@ -58,7 +58,7 @@ export const nodeEndpoint = struct([
   field('rack', nullable(string), { default: null }),
 ])
 
-export const produce = api({
+export const produce = defineApi({
   name: 'Produce',
   versions: [0, 13],
   request: struct([

@@ -1,6 +1,6 @@
 // AddRaftVoter (key 80) and RemoveRaftVoter (key 81): change the voters of the metadata log (KIP-853).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uint16, uuid } from '../schema.ts'
 
 const listener = struct([field('name', string), field('host', string), field('port', uint16)])
@@ -11,7 +11,7 @@ const response = struct([
   field('errorMessage', nullable(string)),
 ])
 
-export const addRaftVoter = api({
+export const addRaftVoter = defineApi({
   name: 'AddRaftVoter',
   versions: [0, 1],
   request: struct([
@@ -25,7 +25,7 @@ export const addRaftVoter = api({
   response,
 })
 
-export const removeRaftVoter = api({
+export const removeRaftVoter = defineApi({
   name: 'RemoveRaftVoter',
   versions: [0, 0],
   request: struct([field('clusterId', nullable(string)), field('voterId', int32), field('voterDirectoryId', uuid)]),

@@ -1,9 +1,9 @@
 // RenewDelegationToken (key 39): extends the expiry time of a delegation token (KIP-48).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { bytes, field, int16, int32, int64Clamped, struct } from '../schema.ts'
 
-export const renewDelegationToken = api({
+export const renewDelegationToken = defineApi({
   name: 'RenewDelegationToken',
   versions: [1, 2],
   request: struct([field('hmac', bytes), field('renewPeriodMs', int64Clamped)]),

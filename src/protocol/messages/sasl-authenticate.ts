@@ -1,10 +1,10 @@
 // SaslAuthenticate (key 36): exchanges SASL tokens of the mechanism chosen in the handshake (KIP-152), and returns the session
 // lifetime (KIP-368).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { bytes, field, int16, int64Clamped, nullable, string, struct } from '../schema.ts'
 
-export const saslAuthenticate = api({
+export const saslAuthenticate = defineApi({
   name: 'SaslAuthenticate',
   versions: [0, 2],
   request: struct([field('authBytes', bytes)]),

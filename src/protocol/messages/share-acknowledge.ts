@@ -1,6 +1,6 @@
 // ShareAcknowledge (key 79): a share consumer acknowledges the records that it acquired (KIP-932). v2: lock renewal (KIP-1222).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
 import { nodeEndpoint } from './produce.ts'
 
@@ -18,7 +18,7 @@ export const acknowledgementBatch = struct([
   field('acknowledgeTypes', array(int8)),
 ])
 
-export const shareLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])
+export const shareCurrentLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])
 
 const acknowledgePartition = struct([
   field('partitionIndex', int32),
@@ -31,12 +31,12 @@ const partitionData = struct([
   field('partitionIndex', int32),
   field('errorCode', int16),
   field('errorMessage', nullable(string), { default: null }),
-  field('currentLeader', shareLeader),
+  field('currentLeader', shareCurrentLeader),
 ])
 
 const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])
 
-export const shareAcknowledge = api({
+export const shareAcknowledge = defineApi({
   name: 'ShareAcknowledge',
   versions: [1, 2],
   request: struct([

@@ -1,7 +1,7 @@
 // ShareFetch (key 78): a share consumer acquires records, and may acknowledge earlier ones in the same request (KIP-932). v2: acquire
 // modes (KIP-1206) and lock renewal (KIP-1222).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import {
   array,
   bool,
@@ -17,7 +17,7 @@ import {
   uuid,
 } from '../schema.ts'
 import { nodeEndpoint } from './produce.ts'
-import { acknowledgementBatch, shareLeader } from './share-acknowledge.ts'
+import { acknowledgementBatch, shareCurrentLeader } from './share-acknowledge.ts'
 
 /** `BATCH_OPTIMIZED` may exceed `maxRecords` to end at a batch boundary; `RECORD_LIMIT` never does. */
 export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
@@ -43,14 +43,14 @@ const partitionData = struct([
   field('errorMessage', nullable(string), { default: null }),
   field('acknowledgeErrorCode', int16),
   field('acknowledgeErrorMessage', nullable(string), { default: null }),
-  field('currentLeader', shareLeader),
+  field('currentLeader', shareCurrentLeader),
   field('records', records),
   field('acquiredRecords', array(acquiredRecords)),
 ])
 
 const topicResponse = struct([field('topicId', uuid), field('partitions', array(partitionData))])
 
-export const shareFetch = api({
+export const shareFetch = defineApi({
   name: 'ShareFetch',
   versions: [1, 2],
   request: struct([

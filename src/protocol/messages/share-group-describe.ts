@@ -1,6 +1,6 @@
 // ShareGroupDescribe (key 77): state, members and assignments of share groups (KIP-932).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
 const topicPartitions = struct([field('topicId', uuid), field('topicName', string), field('partitions', array(int32))])
@@ -27,7 +27,7 @@ const describedGroup = struct([
   field('authorizedOperations', int32, { default: -2147483648 }),
 ])
 
-export const shareGroupDescribe = api({
+export const shareGroupDescribe = defineApi({
   name: 'ShareGroupDescribe',
   versions: [1, 1],
   request: struct([field('groupIds', array(string)), field('includeAuthorizedOperations', bool)]),

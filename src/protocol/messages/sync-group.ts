@@ -1,12 +1,12 @@
 // SyncGroup (key 14): the group leader submits the assignment, and each member receives its part. v3: static members (KIP-345); v5:
 // protocol type and name, which the coordinator checks (KIP-559).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bytes, field, int16, int32, nullable, string, struct } from '../schema.ts'
 
 const syncGroupRequestAssignment = struct([field('memberId', string), field('assignment', bytes)])
 
-export const syncGroup = api({
+export const syncGroup = defineApi({
   name: 'SyncGroup',
   versions: [0, 5],
   request: struct([

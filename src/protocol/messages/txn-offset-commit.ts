@@ -1,7 +1,7 @@
 // TxnOffsetCommit (key 28): stores a group's offsets as part of a transaction. v2: leader epochs; v3: member identity, to fence
 // zombies (KIP-447); v4: TRANSACTION_ABORTABLE; v5: adds the group to the transaction implicitly (KIP-890); v6: topic ids (KIP-1319).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const requestPartition = struct([
@@ -23,7 +23,7 @@ const responseTopic = struct([
   field('partitions', array(struct([field('partitionIndex', int32), field('errorCode', int16)]))),
 ])
 
-export const txnOffsetCommit = api({
+export const txnOffsetCommit = defineApi({
   name: 'TxnOffsetCommit',
   versions: [0, 6],
   request: struct([

@@ -1,7 +1,7 @@
 // UpdateFeatures (key 57): upgrades or downgrades the cluster's finalized features (KIP-584). v1: upgrade types instead of a flag,
 // and validateOnly; v2: updates are atomic, so there are no per-feature results.
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
 const featureUpdateKey = struct([
@@ -17,7 +17,7 @@ const updatableFeatureResult = struct([
   field('errorMessage', nullable(string)),
 ])
 
-export const updateFeatures = api({
+export const updateFeatures = defineApi({
   name: 'UpdateFeatures',
   versions: [0, 2],
   request: struct([

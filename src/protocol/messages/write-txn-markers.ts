@@ -1,7 +1,7 @@
 // WriteTxnMarkers (key 27): sent by Kafka's coordinators to partition leaders, and by `kafka-transactions abort` to abort a hanging
 // transaction (KIP-664). v0 was removed in Kafka 4.0; v2: the transaction version (KIP-1228).
 
-import { api } from '../message.ts'
+import { defineApi } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, int8, string, struct } from '../schema.ts'
 
 const marker = struct([
@@ -18,7 +18,7 @@ const topicResult = struct([
   field('partitions', array(struct([field('partitionIndex', int32), field('errorCode', int16)]))),
 ])
 
-export const writeTxnMarkers = api({
+export const writeTxnMarkers = defineApi({
   name: 'WriteTxnMarkers',
   versions: [1, 2],
   request: struct([field('markers', array(marker))]),

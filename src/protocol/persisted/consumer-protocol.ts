@@ -2,12 +2,12 @@
 // The broker reads them only to describe groups and to learn their subscriptions. A newer version is read as the latest known one:
 // `decodeVersioned(…, { newerAs: 'last' })`.
 
-import { versioned } from '../message.ts'
+import { defineVersionedRecord } from '../message.ts'
 import { array, bytes, field, int32, nullable, string, struct } from '../schema.ts'
 
 const topicPartitions = struct([field('topic', string), field('partitions', array(int32))])
 
-export const consumerProtocolSubscription = versioned({
+export const consumerProtocolSubscription = defineVersionedRecord({
   name: 'ConsumerProtocolSubscription',
   versions: [0, 3],
   fields: [
@@ -19,7 +19,7 @@ export const consumerProtocolSubscription = versioned({
   ],
 })
 
-export const consumerProtocolAssignment = versioned({
+export const consumerProtocolAssignment = defineVersionedRecord({
   name: 'ConsumerProtocolAssignment',
   versions: [0, 3],
   fields: [field('assignedPartitions', array(topicPartitions)), field('userData', nullable(bytes), { default: null })],

@@ -1,10 +1,10 @@
 // The record of a classic group in __consumer_offsets: its generation, members and assignment. A tombstone has no value. See
 // `offset-commit.ts` for a key's leading int16. Kafka 4.3 writes version 3 of the value.
 
-import { versioned } from '../message.ts'
+import { defineVersionedRecord } from '../message.ts'
 import { array, bytes, field, int32, int64, nullable, string, struct } from '../schema.ts'
 
-export const groupMetadataKey = versioned({
+export const groupMetadataKey = defineVersionedRecord({
   name: 'GroupMetadataKey',
   versions: [2, 2],
   fields: [field('group', string)],
@@ -21,7 +21,7 @@ const memberMetadata = struct([
   field('assignment', bytes),
 ])
 
-export const groupMetadataValue = versioned({
+export const groupMetadataValue = defineVersionedRecord({
   name: 'GroupMetadataValue',
   versions: [0, 4],
   flexibleSince: 4,

@@ -2,17 +2,17 @@
 // layout; 1 is written), 2 for a group. A value's leading int16 is its version: Kafka writes 3, or 1 if the commit has an expiry
 // time, or 4 once topic ids are in use. A tombstone has no value.
 
-import { versioned } from '../message.ts'
+import { defineVersionedRecord } from '../message.ts'
 import { field, int32, int64, string, uuid } from '../schema.ts'
 
 /** The key of a committed offset. It is always written as version 1. */
-export const offsetCommitKey = versioned({
+export const offsetCommitKey = defineVersionedRecord({
   name: 'OffsetCommitKey',
   versions: [0, 1],
   fields: [field('group', string), field('topic', string), field('partition', int32)],
 })
 
-export const offsetCommitValue = versioned({
+export const offsetCommitValue = defineVersionedRecord({
   name: 'OffsetCommitValue',
   versions: [0, 4],
   flexibleSince: 4,

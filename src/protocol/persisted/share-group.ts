@@ -1,7 +1,7 @@
 // The records of a share group in __consumer_offsets (record types 10 to 15). A tombstone has no value. See `offset-commit.ts` for a
 // key's leading int16.
 
-import { versioned } from '../message.ts'
+import { defineVersionedRecord } from '../message.ts'
 import { array, field, int8, int32, int64, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const ofGroup = [field('groupId', string)] as const
@@ -9,13 +9,13 @@ const ofMember = [field('groupId', string), field('memberId', string)] as const
 const topicPartitions = array(struct([field('topicId', uuid), field('partitions', array(int32))]))
 const VALUE = { versions: [0, 0], flexibleSince: 0 } as const
 
-export const shareGroupMemberMetadataKey = versioned({
+export const shareGroupMemberMetadataKey = defineVersionedRecord({
   name: 'ShareGroupMemberMetadataKey',
   versions: [10, 10],
   fields: ofMember,
 })
 
-export const shareGroupMemberMetadataValue = versioned({
+export const shareGroupMemberMetadataValue = defineVersionedRecord({
   name: 'ShareGroupMemberMetadataValue',
   ...VALUE,
   fields: [
@@ -26,21 +26,25 @@ export const shareGroupMemberMetadataValue = versioned({
   ],
 })
 
-export const shareGroupMetadataKey = versioned({ name: 'ShareGroupMetadataKey', versions: [11, 11], fields: ofGroup })
+export const shareGroupMetadataKey = defineVersionedRecord({
+  name: 'ShareGroupMetadataKey',
+  versions: [11, 11],
+  fields: ofGroup,
+})
 
-export const shareGroupMetadataValue = versioned({
+export const shareGroupMetadataValue = defineVersionedRecord({
   name: 'ShareGroupMetadataValue',
   ...VALUE,
   fields: [field('epoch', int32), field('metadataHash', int64Clamped)],
 })
 
-export const shareGroupTargetAssignmentMetadataKey = versioned({
+export const shareGroupTargetAssignmentMetadataKey = defineVersionedRecord({
   name: 'ShareGroupTargetAssignmentMetadataKey',
   versions: [12, 12],
   fields: ofGroup,
 })
 
-export const shareGroupTargetAssignmentMetadataValue = versioned({
+export const shareGroupTargetAssignmentMetadataValue = defineVersionedRecord({
   name: 'ShareGroupTargetAssignmentMetadataValue',
   ...VALUE,
   fields: [
@@ -49,25 +53,25 @@ export const shareGroupTargetAssignmentMetadataValue = versioned({
   ],
 })
 
-export const shareGroupTargetAssignmentMemberKey = versioned({
+export const shareGroupTargetAssignmentMemberKey = defineVersionedRecord({
   name: 'ShareGroupTargetAssignmentMemberKey',
   versions: [13, 13],
   fields: ofMember,
 })
 
-export const shareGroupTargetAssignmentMemberValue = versioned({
+export const shareGroupTargetAssignmentMemberValue = defineVersionedRecord({
   name: 'ShareGroupTargetAssignmentMemberValue',
   ...VALUE,
   fields: [field('topicPartitions', topicPartitions)],
 })
 
-export const shareGroupCurrentMemberAssignmentKey = versioned({
+export const shareGroupCurrentMemberAssignmentKey = defineVersionedRecord({
   name: 'ShareGroupCurrentMemberAssignmentKey',
   versions: [14, 14],
   fields: ofMember,
 })
 
-export const shareGroupCurrentMemberAssignmentValue = versioned({
+export const shareGroupCurrentMemberAssignmentValue = defineVersionedRecord({
   name: 'ShareGroupCurrentMemberAssignmentValue',
   ...VALUE,
   fields: [
@@ -79,7 +83,7 @@ export const shareGroupCurrentMemberAssignmentValue = versioned({
   ],
 })
 
-export const shareGroupStatePartitionMetadataKey = versioned({
+export const shareGroupStatePartitionMetadataKey = defineVersionedRecord({
   name: 'ShareGroupStatePartitionMetadataKey',
   versions: [15, 15],
   fields: ofGroup,
@@ -88,7 +92,7 @@ export const shareGroupStatePartitionMetadataKey = versioned({
 const topic = [field('topicId', uuid), field('topicName', string)] as const
 const namedPartitions = array(struct([...topic, field('partitions', array(int32))]))
 
-export const shareGroupStatePartitionMetadataValue = versioned({
+export const shareGroupStatePartitionMetadataValue = defineVersionedRecord({
   name: 'ShareGroupStatePartitionMetadataValue',
   ...VALUE,
   fields: [

@@ -1,7 +1,7 @@
 // The record of a transactional id in __transaction_state. The key's leading int16 is the record type, 0. The value's is its version,
 // and version 1 is written. A tombstone has no value.
 
-import { versioned } from '../message.ts'
+import { defineVersionedRecord } from '../message.ts'
 import { array, field, int16, int32, int64, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 /**
@@ -12,7 +12,7 @@ const LAST_PRODUCER_EPOCH_TAG = 10_000
 /** The tag of a Chronik extension that persists the ids of a transaction's topics. Kafka stores only their names. */
 const TOPIC_IDS_TAG = 10_001
 
-export const transactionLogKey = versioned({
+export const transactionLogKey = defineVersionedRecord({
   name: 'TransactionLogKey',
   versions: [0, 0],
   fields: [field('transactionalId', string)],
@@ -20,7 +20,7 @@ export const transactionLogKey = versioned({
 
 const topicPartitions = struct([field('topic', string), field('partitionIds', array(int32))])
 
-export const transactionLogValue = versioned({
+export const transactionLogValue = defineVersionedRecord({
   name: 'TransactionLogValue',
   versions: [0, 1],
   flexibleSince: 1,

@@ -17,7 +17,7 @@ export interface GeneratedSizeLimits {
   readonly long: boolean
 }
 
-export type Values = Record<string, unknown>
+export type GeneratedStruct = Record<string, unknown>
 
 export function generateRandomMessage<Value, Input>(
   message: MessageFormat<Value, Input>,
@@ -43,8 +43,8 @@ export function mayBeNull(field: Field, version: number): boolean {
   return field.type.kind === 'nullable' && version >= nullableSince && version <= nullableUntil
 }
 
-function generateStruct(node: StructNode, version: number, random: Random, size: GeneratedSizeLimits): Values {
-  const value: Values = {}
+function generateStruct(node: StructNode, version: number, random: Random, size: GeneratedSizeLimits): GeneratedStruct {
+  const value: GeneratedStruct = {}
   for (const field of node.fields) value[field.name] = generateField(field, version, random, size)
   return value
 }

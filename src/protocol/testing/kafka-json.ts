@@ -4,19 +4,19 @@
 import { fieldDefaultOf } from '../defaults.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, StructNode, TypeNode } from '../schema.ts'
-import { hasField, type Values } from './generate.ts'
+import { hasField, type GeneratedStruct } from './generate.ts'
 
 /** A placeholder for `Long.MAX_VALUE`, which a JavaScript number cannot represent. */
 const INT64_MAX_MARK = '\u0001INT64_MAX'
 
 /** JSON text of a value as Kafka reads it. */
 export function toKafkaJson(node: StructNode, value: unknown, version: number): string {
-  const text = JSON.stringify(structToJson(node, value as Values, version))
+  const text = JSON.stringify(structToJson(node, value as GeneratedStruct, version))
   return text.replaceAll(JSON.stringify(INT64_MAX_MARK), '9223372036854775807')
 }
 
-function structToJson(node: StructNode, value: Values, version: number): Values {
-  const json: Values = {}
+function structToJson(node: StructNode, value: GeneratedStruct, version: number): GeneratedStruct {
+  const json: GeneratedStruct = {}
   for (const field of node.fields) {
     if (hasField(field, version)) json[field.name] = toJson(field.type, value[field.name], version)
   }
@@ -31,7 +31,7 @@ function toJson(node: TypeNode, value: unknown, version: number): unknown {
     case 'array':
       return (value as readonly unknown[]).map((item) => toJson(node.element, item, version))
     case 'struct':
-      return structToJson(node, value as Values, version)
+      return structToJson(node, value as GeneratedStruct, version)
     case 'bytes':
     case 'records':
       return Buffer.from(value as Uint8Array).toString('base64')
@@ -43,14 +43,14 @@ function toJson(node: TypeNode, value: unknown, version: number): unknown {
 }
 
 /** Converts Kafka's JSON to a message value. Record batches are represented by their size. */
-export function fromKafkaJson(node: StructNode, json: unknown, version: number): Values {
-  const given = json as Values
-  const value: Values = {}
+export function fromKafkaJson(node: StructNode, json: unknown, version: number): GeneratedStruct {
+  const given = json as GeneratedStruct
+  const value: GeneratedStruct = {}
   for (const field of node.fields) value[field.name] = fieldFromJson(field, given, version)
   return value
 }
 
-function fieldFromJson(field: Field, json: Values, version: number): unknown {
+function fieldFromJson(field: Field, json: GeneratedStruct, version: number): unknown {
   const sized = json[`${field.name}SizeInBytes`]
   if (sized !== undefined) return { sizeInBytes: sized }
   const given = json[field.name]
@@ -85,7 +85,7 @@ export function withRecordSizes(node: TypeNode, value: unknown): unknown {
       return (value as readonly unknown[]).map((item) => withRecordSizes(node.element, item))
     case 'struct':
       return Object.fromEntries(
-        node.fields.map((field) => [field.name, withRecordSizes(field.type, (value as Values)[field.name])]),
+        node.fields.map((field) => [field.name, withRecordSizes(field.type, (value as GeneratedStruct)[field.name])]),
       )
     case 'records':
       return { sizeInBytes: (value as Uint8Array).byteLength }

@@ -1,11 +1,11 @@
 // An in-memory Raft group in which the test scripts every step: deliveries, syncs and crashes. Each core has a minimal driver that
-// executes `Effects` in the required order. The invariants are checked throughout.
+// executes `RaftEffects` in the required order. The invariants are checked throughout.
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type HardState, EMPTY_LOG_POSITION } from '../durability.ts'
-import type { Effects, RaftEvent } from '../events.ts'
+import type { RaftEffects, RaftEvent } from '../events.ts'
 import type { Message } from '../messages.ts'
 import { Raft, type RaftTiming } from '../raft.ts'
 import { type JournalOp, type TestBatch } from './disk-model.ts'
@@ -13,7 +13,7 @@ import { Invariants } from './invariants.ts'
 import { type Envelope, NetworkModel } from './network-model.ts'
 import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type PlantedRaftBug } from './test-node.ts'
-import { directoryOf, firstVoters } from './voters.ts'
+import { testDirectoryIdOf, firstVoters } from './voters.ts'
 
 /** `settle` fails if the group is still busy after this many rounds. */
 const ROUNDS_MAX = 10_000
@@ -84,7 +84,7 @@ export class Cluster {
     const { hardState } = node.durable
     node.core = new Raft<TestBatch>({
       self: node.id,
-      directoryId: directoryOf(node.id),
+      directoryId: testDirectoryIdOf(node.id),
       voters: this.initialVoters,
       hardState,
       log: node.durable,
@@ -298,7 +298,7 @@ export class Cluster {
     this.#variant.after?.(node, this, event)
   }
 
-  #carryOut(node: TestNode, effects: Effects<TestBatch>): void {
+  #carryOut(node: TestNode, effects: RaftEffects<TestBatch>): void {
     const core = node.raft
     if (effects.hardState !== undefined) {
       this.#variant.hardState?.(node, effects.hardState)

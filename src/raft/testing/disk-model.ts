@@ -13,9 +13,9 @@ import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { HardState } from '../durability.ts'
 import type { LogOp } from '../events.ts'
-import type { BatchRef } from '../messages.ts'
+import type { BatchOffsetRange } from '../messages.ts'
 
-export interface TestBatch extends BatchRef {
+export interface TestBatch extends BatchOffsetRange {
   readonly epoch: LeaderEpoch
   readonly value: string
   /** The compaction key. Only the newest batch of each key must be kept. */

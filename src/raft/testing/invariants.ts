@@ -6,7 +6,7 @@ import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { EMPTY_LOG_POSITION } from '../durability.ts'
-import type { InstallPoint } from '../events.ts'
+import type { LogResetPoint } from '../events.ts'
 import type { Message } from '../messages.ts'
 import type { Raft } from '../raft.ts'
 import type { JournalOp, StoredReplica, TestBatch } from './disk-model.ts'
@@ -109,7 +109,7 @@ export class Invariants {
   /** Leader completeness (thesis 3.6.3): what is committed is in every later leader's log. */
   #complete(node: ObservedReplica): void {
     check(
-      holdsOrDeleted(node.accepted, this.#commit),
+      containsOrDeletedPosition(node.accepted, this.#commit),
       () => `${node.id} leads without the committed ${showLogPosition(this.#commit)}`,
     )
   }
@@ -138,7 +138,7 @@ export class Invariants {
         return
       case 'truncate':
         check(
-          !holdsOrDeleted(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
+          !containsOrDeletedPosition(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
           () => `${id} truncates to ${showLogPosition(op.to)}, below the committed ${showLogPosition(this.#commit)}`,
         )
         return
@@ -170,12 +170,12 @@ export class Invariants {
     check(
       accepted.hardState.suspect ||
         comparePositions(commit, EMPTY_LOG_POSITION) === 0 ||
-        !holdsOrDeleted(accepted, commit),
+        !containsOrDeletedPosition(accepted, commit),
       () => `${id} begins anew, though it holds the committed ${showLogPosition(commit)}`,
     )
     const voters = this.#voters()
     const holders = voters.filter(
-      (voter) => voter.damaged || (voter.id !== id && holdsOrDeleted(voter.durable, commit)),
+      (voter) => voter.damaged || (voter.id !== id && containsOrDeletedPosition(voter.durable, commit)),
     )
     check(
       comparePositions(commit, EMPTY_LOG_POSITION) === 0 || this.#isQuorum(holders, commit.epoch),
@@ -214,7 +214,8 @@ export class Invariants {
           () => `${id} acknowledges in ${message.term}, out of ${accepted.hardState.term}`,
         )
         check(
-          comparePositions(message.durable, EMPTY_LOG_POSITION) === 0 || holdsOrDeleted(durable, message.durable),
+          comparePositions(message.durable, EMPTY_LOG_POSITION) === 0 ||
+            containsOrDeletedPosition(durable, message.durable),
           () => `${id} acknowledges ${showLogPosition(message.durable)}, which is not durable`,
         )
         check(
@@ -238,7 +239,10 @@ export class Invariants {
 
   commitCounted(node: ObservedReplica, commit: Position, asLeader: boolean): void {
     const { id } = node
-    check(holdsOrDeleted(node.accepted, commit), () => `${id} commits ${showLogPosition(commit)}, which it lacks`)
+    check(
+      containsOrDeletedPosition(node.accepted, commit),
+      () => `${id} commits ${showLogPosition(commit)}, which it lacks`,
+    )
     if (asLeader && comparePositions(commit, this.#commit) > 0) this.#decide(node, commit)
     check(
       comparePositions(commit, this.#beforeLoss?.commit ?? this.#commit) <= 0,
@@ -262,7 +266,7 @@ export class Invariants {
   #decide(node: ObservedReplica, commit: Position): void {
     this.#complete(node)
     const voters = this.#voters()
-    const durable = voters.filter((voter) => voter.damaged || holdsOrDeleted(voter.durable, commit))
+    const durable = voters.filter((voter) => voter.damaged || containsOrDeletedPosition(voter.durable, commit))
     check(
       this.#isQuorum(durable, commit.epoch),
       () => `${node.id} commits ${showLogPosition(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
@@ -299,7 +303,7 @@ export class Invariants {
     const { commit, epochs, batches } = this.#beforeLoss
     const [longest] = voting.map(({ accepted }) => accepted).toSorted((a, b) => comparePositions(b.end, a.end))
     if (longest === undefined) return
-    const left = holdsOrDeleted(longest, commit) ? commit : heldOf(longest, epochs, commit)
+    const left = containsOrDeletedPosition(longest, commit) ? commit : heldOf(longest, epochs, commit)
     this.#commit = left
     this.#committedEnd = left.offset
     this.#committedEpochs = new EpochTable(epochs.entries)
@@ -330,13 +334,13 @@ function heldOf({ epochs, end }: StoredReplica, committed: EpochTable, commit: P
   return EMPTY_LOG_POSITION
 }
 
-function isBelow(position: Position, { begin, epochs }: InstallPoint): boolean {
+function isBelow(position: Position, { begin, epochs }: LogResetPoint): boolean {
   const start = { epoch: epochs.at(-1)?.epoch ?? NO_EPOCH, offset: begin }
   return position.offset <= begin && comparePositions(position, start) <= 0
 }
 
 /** Whether the log holds the position, or held it before its log start offset moved past it. */
-export function holdsOrDeleted(log: StoredReplica, position: Position): boolean {
+export function containsOrDeletedPosition(log: StoredReplica, position: Position): boolean {
   if (comparePositions(position, EMPTY_LOG_POSITION) === 0) return true
   if (position.offset <= log.logStart) {
     const [first] = log.epochs.entries

@@ -3,7 +3,7 @@
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import { epochEraOf } from '../../base/era.ts'
-import { acceptLossEvents, decideDataLoss, lossStateOf, type StoredLogState } from '../accepted-loss.ts'
+import { acceptLossEvents, decideDataLoss, lossStateOf, type LogDurabilityState } from '../accepted-loss.ts'
 import type { RaftEvent } from '../events.ts'
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
@@ -67,7 +67,7 @@ export class RandomLossAcceptance {
   }
 }
 
-const shapeOf = ({ accepted, durable }: TestNode): StoredLogState => ({
+const shapeOf = ({ accepted, durable }: TestNode): LogDurabilityState => ({
   durable: durable.end,
   tombstonesRemovedBelow: accepted.tombstonesRemovedBelow,
 })

@@ -3,7 +3,7 @@
 
 import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import { mayDeleteReplica, replicaTombstoneOf } from '../removal.ts'
+import { mayDeleteReplica, hardStateAfterRemoval } from '../removal.ts'
 import type { Cluster } from './cluster.ts'
 import { votersOf } from './voters.ts'
 
@@ -41,7 +41,7 @@ export class RandomVoterChanges {
       this.#cluster.nodes.filter(({ id, accepted }) => !voters.has(id) && mayDeleteReplica(accepted.end, epoch)),
     )
     if (node === undefined) return undefined
-    const tombstone = replicaTombstoneOf({ self: node.id, epoch, hardState: node.accepted.hardState })
+    const tombstone = hardStateAfterRemoval({ self: node.id, epoch, hardState: node.accepted.hardState })
     this.#cluster.deleteReplica(node.id, tombstone)
     return node.id
   }

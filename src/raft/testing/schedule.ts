@@ -10,7 +10,7 @@ import { RandomLossAcceptance } from './random-loss-acceptance.ts'
 import { RandomVoterChanges } from './random-voter-changes.ts'
 
 /** Returns a seeded Mulberry32 generator of uniform numbers in [0, 1). */
-export function randomOf(seed: number): () => number {
+export function seededScheduleRandom(seed: number): () => number {
   let state = seed >>> 0
   return () => {
     state = (state + 0x6d2b79f5) >>> 0
@@ -92,7 +92,7 @@ class Schedule {
   constructor(options: ScheduleOptions) {
     const { seed, variant, traced = false, losses = false, releases = false, changes = false } = options
     this.#releases = releases
-    this.#random = randomOf(seed)
+    this.#random = seededScheduleRandom(seed)
     const voters = variant?.voters ?? (this.#chance(0.65) ? 3 : changes ? 1 : 5)
     this.cluster = new Cluster({
       voters,

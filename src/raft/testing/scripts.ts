@@ -5,7 +5,7 @@ import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 
 /** Ticks the node and settles the group until the node is leader. */
-export function lead(cluster: Cluster, id: number, except: readonly number[] = []): void {
+export function tickUntilLeader(cluster: Cluster, id: number, except: readonly number[] = []): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
     cluster.settle({ except })
@@ -48,7 +48,7 @@ export function deliverAll(cluster: Cluster, wanted: Parameters<Cluster['inFligh
 }
 
 /** Two candidates of the same term ask one voter for its vote, and the voter restarts between the requests (law R2, thesis 3.8). */
-export function voterRestarts(cluster: Cluster): void {
+export function runVoterRestartScenario(cluster: Cluster): void {
   cluster.connectAll()
   cluster.tick(1)
   cluster.tick(2)
@@ -68,7 +68,7 @@ export function voterRestarts(cluster: Cluster): void {
 }
 
 /** Thesis figure 3.7: an entry of an old epoch is not committed merely because a majority holds it. */
-export function figure37(cluster: Cluster): void {
+export function runThesisFigure37Scenario(cluster: Cluster): void {
   electFirstNode(cluster)
   for (const away of [3, 4, 5]) for (const id of [1, 2]) cluster.cut(id, away)
   cluster.append(1)
@@ -97,14 +97,14 @@ export function figure37(cluster: Cluster): void {
   cluster.network.inFlight = []
   cluster.start(5)
   for (const id of [3, 4]) cluster.connect(5, id)
-  lead(cluster, 5, [1, 2])
+  tickUntilLeader(cluster, 5, [1, 2])
 }
 
 /**
  * A follower syncs an entry and a vote for a new candidate together. Acknowledging the entry to the old leader could then lose it
  * (law R2).
  */
-export function acknowledgedLate(cluster: Cluster): void {
+export function runLateAckScenario(cluster: Cluster): void {
   electFirstNode(cluster)
   cluster.cut(1, 3)
   cluster.append(1)
@@ -130,7 +130,7 @@ export function acknowledgedLate(cluster: Cluster): void {
 }
 
 /** Node 4 votes in epoch 2, loses its state, and rejoins while the candidate is still collecting votes (law R5). */
-export function forgottenVote(cluster: Cluster): void {
+export function runForgottenVoteScenario(cluster: Cluster): void {
   electFirstNode(cluster)
   const { nowMs } = cluster
   cluster.step(cluster.node(1), { kind: 'transfer', to: cluster.node(5).id, nowMs })
@@ -157,7 +157,7 @@ export function forgottenVote(cluster: Cluster): void {
  * Law R5: node 2 forgets that it was a candidate in epoch 2 and campaigns again, while a request from its first candidacy is still in
  * flight.
  */
-export function forgottenCandidacy(cluster: Cluster): void {
+export function runForgottenCandidacyScenario(cluster: Cluster): void {
   electFirstNode(cluster)
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode]
   const campaign = (): void => {

@@ -5,11 +5,11 @@ import { asLeaderEpoch, asLocalLogStartOffset, asNodeId, asOffset } from '../../
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { HardState } from '../durability.ts'
-import type { Effects, LocalLogBounds, RaftEvent, SendPlan } from '../events.ts'
-import type { AppendAck, AppendRequest, BatchRef, InstallRequest, Message } from '../messages.ts'
+import type { RaftEffects, LocalLogBounds, RaftEvent, NextReplicationMessage } from '../events.ts'
+import type { AppendAck, AppendRequest, BatchOffsetRange, InstallRequest, Message } from '../messages.ts'
 import { Raft } from '../raft.ts'
 import { TIMING } from './test-node.ts'
-import { directoryOf, firstVoters } from './voters.ts'
+import { testDirectoryIdOf, firstVoters } from './voters.ts'
 
 export const at = (epoch: number, offset: number): Position => ({
   epoch: asLeaderEpoch(epoch),
@@ -53,7 +53,7 @@ export class SingleReplicaHarness {
     const epochs = new EpochTable([{ epoch: term(1), start: asOffset(0) }])
     this.raft = new Raft({
       self: asNodeId(self),
-      directoryId: directoryOf(self),
+      directoryId: testDirectoryIdOf(self),
       voters: firstVoters(voters),
       hardState: this.hardState,
       log: { logStart: asOffset(logStart), localStart, end: at(1, end), epochs },
@@ -65,7 +65,7 @@ export class SingleReplicaHarness {
     if (up) for (let peer = 2; peer <= voters; peer++) this.up(peer)
   }
 
-  step(event: RaftEvent<BatchRef>): Effects<BatchRef> {
+  step(event: RaftEvent<BatchOffsetRange>): RaftEffects<BatchOffsetRange> {
     const effects = this.raft.step(event)
     this.hardState = effects.hardState ?? this.hardState
     return effects
@@ -75,20 +75,20 @@ export class SingleReplicaHarness {
     this.step({ kind: 'peer-up', peer: asNodeId(peer), nowMs: NOW })
   }
 
-  receive(from: number, message: Message): Effects<BatchRef> {
+  receive(from: number, message: Message): RaftEffects<BatchOffsetRange> {
     return this.step({ kind: 'message', from: asNodeId(from), message, nowMs: NOW })
   }
 
-  durable(log: Position, hardState = this.hardState): Effects<BatchRef> {
+  durable(log: Position, hardState = this.hardState): RaftEffects<BatchOffsetRange> {
     const { logStart } = this.raft
     return this.step({ kind: 'durable', log, logStart, hardState, nowMs: NOW })
   }
 
-  sync(): Effects<BatchRef> {
+  sync(): RaftEffects<BatchOffsetRange> {
     return this.durable(this.raft.end)
   }
 
-  tick(): Effects<BatchRef> {
+  tick(): RaftEffects<BatchOffsetRange> {
     return this.step({ kind: 'tick', nowMs: this.raft.deadlineMs })
   }
 
@@ -100,7 +100,7 @@ export class SingleReplicaHarness {
     assert.equal(this.raft.role, 'candidate')
   }
 
-  grant(from: number, logStart = 0): Effects<BatchRef> {
+  grant(from: number, logStart = 0): RaftEffects<BatchOffsetRange> {
     const fields = { candidacy: CANDIDACY, logStart: asOffset(logStart) }
     return this.receive(from, { kind: 'vote-grant', term: term(2), ...fields })
   }
@@ -117,7 +117,7 @@ export class SingleReplicaHarness {
   }
 
   /** Returns the leader's next planned message to a follower. */
-  next(to: number): SendPlan | undefined {
+  next(to: number): NextReplicationMessage | undefined {
     return this.raft.nextFor(asNodeId(to), this.local)
   }
 
@@ -130,15 +130,15 @@ export class SingleReplicaHarness {
   }
 }
 
-export const batch = (baseOffset: number, nextOffset: number): BatchRef => ({
+export const batch = (baseOffset: number, nextOffset: number): BatchOffsetRange => ({
   baseOffset: asOffset(baseOffset),
   nextOffset: asOffset(nextOffset),
 })
 
-export const sentMessageKinds = ({ send }: Effects<BatchRef>): string[] =>
+export const sentMessageKinds = ({ send }: RaftEffects<BatchOffsetRange>): string[] =>
   send.map(({ to, message }) => `${message.kind} to ${to}`)
 
-export const APPEND: AppendRequest<BatchRef> = {
+export const APPEND: AppendRequest<BatchOffsetRange> = {
   kind: 'append',
   term: term(1),
   prev: at(1, 6),

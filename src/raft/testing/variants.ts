@@ -31,7 +31,7 @@ const isVote = (message: Message<TestBatch>): message is PreVoteRequest | VoteRe
   message.kind === 'vote' || message.kind === 'pre-vote'
 
 /** Violates law R2: acknowledgements and votes are sent before they are durable. */
-export const promisesBeforeSync: PlantedRaftBug = {
+export const acksAndVotesBeforeFsync: PlantedRaftBug = {
   name: 'promises before the sync',
   blind: true,
   durable: (node) => node.accepted,
@@ -163,7 +163,7 @@ export const acknowledgesLateVotesByDurableEnd: PlantedRaftBug = {
 }
 
 /** Violates law R5: a replica that lost its state keeps voting as if it were intact. */
-export const unnoticedDamage: PlantedRaftBug = {
+export const votesAfterDataLoss: PlantedRaftBug = {
   name: 'takes part after damage as if nothing had been lost',
   blind: true,
   operation: (_, op) => (op.kind === 'hard-state' ? { ...op, state: { ...op.state, suspect: false } } : op),
@@ -171,7 +171,7 @@ export const unnoticedDamage: PlantedRaftBug = {
 }
 
 /** Violates law R5: trusts a damaged replica again before the other replicas have confirmed that they hold the commit. */
-export const healsSuspectImmediately: PlantedRaftBug = {
+export const trustsDamagedReplicaImmediately: PlantedRaftBug = {
   name: 'takes a suspect replica for whole at its first acknowledgement',
   focus: { crash: 2, time: 2, damage: 6 },
   voters: 3,
@@ -188,7 +188,7 @@ export const healsSuspectImmediately: PlantedRaftBug = {
  * Violates law R5: trusts a damaged replica again once a majority has responded, instead of every voter. A vote that the replica
  * forgot can then elect a leader that lacks committed data.
  */
-export const healsSuspectByMajority: PlantedRaftBug = {
+export const trustsDamagedReplicaOnMajority: PlantedRaftBug = {
   name: 'takes a suspect replica for whole before every other voter answered',
   focus: { crash: 2, time: 3, damage: 6, transfer: 4 },
   voters: 5,
@@ -219,7 +219,7 @@ export const countsVotesOfOldCandidacy: PlantedRaftBug = {
 }
 
 /** Violates law R10: a follower that missed compacted tombstones is not reset, and so keeps deleted keys. */
-export const continuesAcrossTombstones: PlantedRaftBug = {
+export const ignoresRemovedTombstones: PlantedRaftBug = {
   name: 'continues across removed tombstones',
   focus: { compact: 30, append: 2, cut: 2, partition: 2, damage: 0, distrust: 0, 'log-start': 0 },
   voters: 3,

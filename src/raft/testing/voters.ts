@@ -4,10 +4,10 @@ import { asNodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 
-export const directoryOf = (node: number): string => `d${node}`
+export const testDirectoryIdOf = (node: number): string => `d${node}`
 
 export const votersOf = (nodes: readonly number[]): Voter[] =>
-  nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: directoryOf(node) }))
+  nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: testDirectoryIdOf(node) }))
 
 export const voterSetOf = (current: readonly number[], next?: readonly number[]): VoterSet =>
   new VoterSet(votersOf(current), next === undefined ? undefined : votersOf(next))

@@ -1,7 +1,7 @@
 // Test support: 64-bit boundary values that JavaScript numbers mishandle, and a builder of batches with arbitrary header fields.
 
 import * as header from '../batch-header.ts'
-import { sealBatch } from '../build.ts'
+import { assembleBatchWithCrc } from '../build.ts'
 import { type Codec, codecId, CODECS, compress } from '../codecs.ts'
 import { encodeBigIntVarlong } from '../varint.ts'
 
@@ -16,10 +16,10 @@ export const BOUNDARY_VALUES: readonly bigint[] = [
   8_640_000_000_000_001n,
 ].filter((value) => BigInt.asIntN(64, value) === value)
 
-export const nearestSafe = (value: bigint): number =>
+export const clampToSafeInteger = (value: bigint): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number(value), Number.MAX_SAFE_INTEGER))
 
-export interface ForeignRecord {
+export interface UncheckedRecordSpec {
   readonly timestamp: bigint
   /** Defaults to the record's index. */
   readonly offsetDelta?: number | undefined
@@ -29,9 +29,9 @@ export interface ForeignRecord {
   readonly valueBytes: number
 }
 
-export interface ForeignBatch {
+export interface UncheckedBatchSpec {
   /** Must not be empty. */
-  readonly records: readonly ForeignRecord[]
+  readonly records: readonly UncheckedRecordSpec[]
   readonly baseOffset?: bigint
   readonly lastOffsetDelta?: number
   readonly recordCount?: number
@@ -45,7 +45,7 @@ export interface ForeignBatch {
 }
 
 /** Builds a batch with a valid CRC but otherwise unchecked fields, as another system might have stored it. */
-export function foreignBatch(batch: ForeignBatch): Uint8Array {
+export function buildUncheckedBatch(batch: UncheckedBatchSpec): Uint8Array {
   const { records, codec = 'none' } = batch
   const base = records[0]!.timestamp
   const payload = records.map(({ timestamp, offsetDelta, key, valueBytes }, index) => {
@@ -61,18 +61,18 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
     return Buffer.concat([encodeBigIntVarlong(BigInt(body.length)), body])
   })
   const head = Buffer.alloc(header.BATCH_HEADER_BYTES)
-  head.writeBigInt64BE(batch.baseOffset ?? 0n, header.BASE_OFFSET_AT)
-  head[header.MAGIC_AT] = header.MAGIC_V2
-  head.writeInt16BE((batch.attributes ?? 0) | codecId(codec), header.ATTRIBUTES_AT)
-  head.writeInt32BE(batch.lastOffsetDelta ?? records.length - 1, header.LAST_OFFSET_DELTA_AT)
-  head.writeBigInt64BE(base, header.BASE_TIMESTAMP_AT)
+  head.writeBigInt64BE(batch.baseOffset ?? 0n, header.BASE_OFFSET_FIELD_POS)
+  head[header.MAGIC_FIELD_POS] = header.MAGIC_V2
+  head.writeInt16BE((batch.attributes ?? 0) | codecId(codec), header.ATTRIBUTES_FIELD_POS)
+  head.writeInt32BE(batch.lastOffsetDelta ?? records.length - 1, header.LAST_OFFSET_DELTA_FIELD_POS)
+  head.writeBigInt64BE(base, header.BASE_TIMESTAMP_FIELD_POS)
   const largest = records.reduce((most, { timestamp }) => (timestamp > most ? timestamp : most), base)
-  head.writeBigInt64BE(batch.maxTimestamp ?? largest, header.MAX_TIMESTAMP_AT)
-  head.writeBigInt64BE(batch.producerId ?? -1n, header.PRODUCER_ID_AT)
-  head.writeInt16BE(batch.producerEpoch ?? -1, header.PRODUCER_EPOCH_AT)
-  head.writeInt32BE(batch.baseSequence ?? -1, header.BASE_SEQUENCE_AT)
-  head.writeInt32BE(batch.recordCount ?? records.length, header.RECORD_COUNT_AT)
-  return sealBatch(head, compress(codec, Buffer.concat(payload)))
+  head.writeBigInt64BE(batch.maxTimestamp ?? largest, header.MAX_TIMESTAMP_FIELD_POS)
+  head.writeBigInt64BE(batch.producerId ?? -1n, header.PRODUCER_ID_FIELD_POS)
+  head.writeInt16BE(batch.producerEpoch ?? -1, header.PRODUCER_EPOCH_FIELD_POS)
+  head.writeInt32BE(batch.baseSequence ?? -1, header.BASE_SEQUENCE_FIELD_POS)
+  head.writeInt32BE(batch.recordCount ?? records.length, header.RECORD_COUNT_FIELD_POS)
+  return assembleBatchWithCrc(head, compress(codec, Buffer.concat(payload)))
 }
 
 const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
@@ -81,7 +81,7 @@ const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
  * Returns a non-transactional batch description in which each field has a boundary value or its default. `choices` are random
  * non-negative integers that select the values.
  */
-export function boundaryValueBatch(choices: readonly number[]): ForeignBatch {
+export function boundaryValueBatch(choices: readonly number[]): UncheckedBatchSpec {
   let next = 0
   const pick = <T>(values: readonly T[]): T => values[choices[next++]! % values.length]!
   const maybe = <T>(values: readonly T[]): T | undefined => (pick([false, true]) ? pick(values) : undefined)
@@ -102,4 +102,4 @@ export function boundaryValueBatch(choices: readonly number[]): ForeignBatch {
 }
 
 /** The array length constraints for generating the `choices` of `boundaryValueBatch`. */
-export const BOUNDARY_BATCH_CHOICES = { minLength: 29, maxLength: 29 }
+export const BOUNDARY_BATCH_INPUT_LENGTH = { minLength: 29, maxLength: 29 }

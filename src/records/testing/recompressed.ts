@@ -1,12 +1,12 @@
 // Test support: converts a batch to another compression codec.
 
 import * as header from '../batch-header.ts'
-import { sealBatch } from '../build.ts'
+import { assembleBatchWithCrc } from '../build.ts'
 import { codecId, codecOf, compress, decompress, UNCOMPRESSED_BYTES_MAX, type Codec } from '../codecs.ts'
 import { BadBatchError } from '../read.ts'
 
 /** Returns a copy of the already validated batch at `at`, recompressed with `codec`. Throws BadBatchError if it cannot be decompressed. */
-export function recompressed(
+export function copyBatchWithCodec(
   bytes: Uint8Array,
   at: number,
   codec: Codec,
@@ -24,6 +24,6 @@ export function recompressed(
   if (payload.kind !== 'ok') throw new BadBatchError(payload.message)
   const head = bytes.slice(at, at + header.BATCH_HEADER_BYTES)
   const attributes = header.attributesAt(head, 0)
-  header.putInt16(head, header.ATTRIBUTES_AT, (attributes & ~header.CODEC_MASK) | codecId(codec))
-  return sealBatch(head, compress(codec, payload.bytes, options.level))
+  header.putInt16(head, header.ATTRIBUTES_FIELD_POS, (attributes & ~header.CODEC_MASK) | codecId(codec))
+  return assembleBatchWithCrc(head, compress(codec, payload.bytes, options.level))
 }

@@ -14,7 +14,7 @@ import {
   type NodeId,
   type Offset,
 } from '../../base/brand.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { VoterSet } from '../../base/voter-set.ts'
@@ -304,7 +304,7 @@ export class LogHostDouble implements LogHost {
   readonly nodeId: NodeId
   /** Empty by default, as for a node that had not registered its directory when the topics were created. */
   directoryId = ''
-  formatLevel = KNOWN_LEVELS.max
+  formatLevel = SUPPORTED_FEATURE_LEVELS.max
   storageFull = false
   peerStorageFull = false
   leaves = false

@@ -6,7 +6,7 @@
 //   type 2, acknowledgement:  the offsets of `durable` and of `accepted`
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
-import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
+import type { FrameEntrySlot } from '../../peers/transport/frame-builder.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { NO_EPOCH_STARTS } from '../../raft/log-view.ts'
 import type { AppendAck, AppendRequest } from '../../raft/messages.ts'
@@ -39,7 +39,7 @@ export const ackBytes = (key: Uint8Array): number => KEY_AT + key.length + FIELD
 
 export const appendBytes = (key: Uint8Array, batchBytes: number): number => ackBytes(key) + LENGTH_BYTES + batchBytes
 
-export function putAck(space: EntrySpace, key: Uint8Array, ack: AppendAck): void {
+export function putAck(space: FrameEntrySlot, key: Uint8Array, ack: AppendAck): void {
   const at = putHead(space, ACK, key, ack)
   putInt64(space.bytes, at + FIRST_AT, ack.durable.offset)
   putInt64(space.bytes, at + SECOND_AT, ack.accepted.offset)
@@ -52,7 +52,7 @@ export interface BatchRun {
   readonly bytes: number
 }
 
-export function putAppend(space: EntrySpace, key: Uint8Array, fields: AppendFields, run: BatchRun): void {
+export function putAppend(space: FrameEntrySlot, key: Uint8Array, fields: AppendFields, run: BatchRun): void {
   const { bytes } = space
   let at = putHead(space, APPEND, key, fields)
   putInt64(bytes, at + FIRST_AT, run.from)
@@ -67,7 +67,7 @@ export function putAppend(space: EntrySpace, key: Uint8Array, fields: AppendFiel
 
 /** Writes the fields common to both entry types, and returns the position after the group id. */
 function putHead(
-  { bytes, at }: EntrySpace,
+  { bytes, at }: FrameEntrySlot,
   type: number,
   key: Uint8Array,
   { term, round, logStart }: AppendFields | AppendAck,

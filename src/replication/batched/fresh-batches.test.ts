@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import { at } from '../testing/fake-log.ts'
-import { FreshBatches } from './fresh-batches.ts'
+import { UnsentBatches } from './fresh-batches.ts'
 
 const plan = (from: number, below: number): AppendPlan => ({
   kind: 'append',
@@ -17,14 +17,14 @@ const plan = (from: number, below: number): AppendPlan => ({
 })
 
 test('fresh batches serve only a plan for exactly their offsets', () => {
-  const fresh = new FreshBatches(new Uint8Array(100), asOffset(6), at(2, 7))
+  const fresh = new UnsentBatches(new Uint8Array(100), asOffset(6), at(2, 7))
   fresh.add(new Uint8Array(100), at(2, 9))
   assert.ok(fresh.canServe(plan(6, 9)))
   for (const other of [plan(5, 9), plan(7, 9), plan(6, 7)]) assert.ok(!fresh.canServe(other))
 })
 
 test('fresh batches are copied up to 32 KiB in total', () => {
-  const fresh = new FreshBatches(new Uint8Array(32 << 10), asOffset(6), at(2, 7))
+  const fresh = new UnsentBatches(new Uint8Array(32 << 10), asOffset(6), at(2, 7))
   assert.ok(fresh.canServe(plan(6, 7)))
   fresh.add(new Uint8Array(1), at(2, 8))
   assert.ok(!fresh.canServe(plan(6, 8)))

@@ -12,7 +12,7 @@ import type { BatchRun } from './entry-codec.ts'
  */
 const RUN_BYTES_MAX = 32 << 10
 
-export class FreshBatches implements BatchRun {
+export class UnsentBatches implements BatchRun {
   readonly from: Offset
   readonly chunks: Uint8Array[]
   bytes: number

@@ -6,7 +6,7 @@ import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { CallHandler, RpcTransport } from '../../peers/rpc.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
-import { CatchUpReporter } from './catch-ups.ts'
+import { LearnerProgressReporter } from './catch-ups.ts'
 import { TieredStartVerifier } from './remote-starts.ts'
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
@@ -31,7 +31,7 @@ function loopback() {
 test('CATCH_UPS', async () => {
   const { calls, sent } = loopback()
   const learner = { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }
-  const catchUps = new CatchUpReporter({ calls, peers: () => [four], local: () => [learner] })
+  const catchUps = new LearnerProgressReporter({ calls, peers: () => [four], local: () => [learner] })
   assert.deepEqual(await catchUps.describe(), [learner, learner])
   const json = '[{"log":"t-0","leader":1,"nodeId":4,"bytesDone":5,"bytesTotal":9,"bytesPerSecond":2}]'
   assert.deepEqual(sent, [[20, '', hex(Buffer.from(json))]])

@@ -8,7 +8,7 @@
 // Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large one.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '../../peers/rpc.ts'
@@ -36,25 +36,25 @@ const byteCount = binaryBody(
  */
 export const CATCH_UP_CREDIT_RPC = defineRpc({
   name: 'CATCH_UP_CREDIT',
-  since: Level.MEMBERSHIP,
+  since: FeatureLevel.MEMBERSHIP,
   request: byteCount,
   response: byteCount,
 })
 
 /** Which rate limits apply to a replica. `leader` and `follower` follow Kafka's `leader.` and `follower.replication.throttled.replicas`. */
-export interface ThrottledSides {
+export interface ApplicableThrottles {
   readonly leader: boolean
   readonly follower: boolean
   /** True for a learner, to which the reassignment rate applies. */
   readonly reassignment?: boolean
 }
 
-export const UNTHROTTLED: ThrottledSides = { leader: false, follower: false }
+export const UNTHROTTLED: ApplicableThrottles = { leader: false, follower: false }
 
 export interface ThrottleConfig {
   /** In bytes per second. */
-  rate(side: keyof ThrottledSides): number
-  sidesOf(log: LogId, follower: NodeId): ThrottledSides
+  rate(side: keyof ApplicableThrottles): number
+  sidesOf(log: LogId, follower: NodeId): ApplicableThrottles
 }
 
 /** Permission from the throttle to send one append. */
@@ -130,7 +130,7 @@ export class CatchUpThrottle {
    * Returns a permit to send. If there is none, returns undefined and calls `retry` later, when the caller may try again. Pass the
    * same `retry` function each time, because it identifies the caller in the queue.
    */
-  acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): CatchUpPermit | undefined {
+  acquire(to: NodeId, sides: ApplicableThrottles, retry: Waiter): CatchUpPermit | undefined {
     const receiver = this.#receiver(to)
     const turn = this.#turn?.waiter === retry ? this.#turn : undefined
     const isFirst = turn === undefined ? receiver.waiters.size === 0 : turn.outcome === 'unused'
@@ -152,7 +152,7 @@ export class CatchUpThrottle {
     this.#serving?.cancel()
   }
 
-  #permit(receiver: Receiver, sides: ThrottledSides): CatchUpPermit | undefined {
+  #permit(receiver: Receiver, sides: ApplicableThrottles): CatchUpPermit | undefined {
     const { windowBytes, appendBytes } = this.#limits()
     if (receiver.inFlightBytes >= windowBytes) return undefined
     let maxBytes = appendBytes
@@ -174,7 +174,7 @@ export class CatchUpThrottle {
     return this.#track(receiver, sides, maxBytes)
   }
 
-  #track(receiver: Receiver, sides: ThrottledSides, maxBytes: number): CatchUpPermit {
+  #track(receiver: Receiver, sides: ApplicableThrottles, maxBytes: number): CatchUpPermit {
     let held = maxBytes
     let state: 'granted' | 'sent' | 'released' = 'granted'
     const settle = (bytes: number): void => {
@@ -201,7 +201,7 @@ export class CatchUpThrottle {
     }
   }
 
-  #limitersOf({ leader, reassignment = false }: ThrottledSides): readonly ByteRateLimiter[] {
+  #limitersOf({ leader, reassignment = false }: ApplicableThrottles): readonly ByteRateLimiter[] {
     return [...(leader ? [this.#outgoing] : []), ...(reassignment ? [this.#toLearners] : [])]
   }
 

@@ -2,7 +2,7 @@
 // those of the whole cluster.
 
 import type { NodeId, Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { emptyBody, jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -25,40 +25,40 @@ const catchUp = json.object({
   bytesPerSecond: json.number,
 })
 
-export type CatchUp = json.Infer<typeof catchUp>
+export type LearnerProgress = json.Infer<typeof catchUp>
 
-export const CATCH_UPS_RPC = defineRpc({
+export const LEARNER_PROGRESS_RPC = defineRpc({
   name: 'CATCH_UPS',
-  since: Level.MEMBERSHIP,
+  since: FeatureLevel.MEMBERSHIP,
   request: emptyBody,
   response: jsonBody(json.array(catchUp)),
 })
 
-export interface CatchUpReporterOptions {
+export interface LearnerProgressReporterOptions {
   readonly calls: RpcTransport
   /** The other nodes that are up and support the RPC. */
   readonly peers: () => readonly NodeId[]
-  readonly local: () => readonly CatchUp[]
+  readonly local: () => readonly LearnerProgress[]
 }
 
-export class CatchUpReporter {
-  readonly #options: CatchUpReporterOptions
+export class LearnerProgressReporter {
+  readonly #options: LearnerProgressReporterOptions
 
-  constructor(options: CatchUpReporterOptions) {
+  constructor(options: LearnerProgressReporterOptions) {
     this.#options = options
-    CATCH_UPS_RPC.serve(options.calls, () => options.local())
+    LEARNER_PROGRESS_RPC.serve(options.calls, () => options.local())
   }
 
   /** Lists all learners in the cluster, except those of leaders that do not respond. */
-  async describe(): Promise<readonly CatchUp[]> {
+  async describe(): Promise<readonly LearnerProgress[]> {
     const { calls, peers, local } = this.#options
-    const remote = await Promise.all(peers().map((peer) => CATCH_UPS_RPC.tryCall(calls, peer, null, TIMEOUT_MS)))
+    const remote = await Promise.all(peers().map((peer) => LEARNER_PROGRESS_RPC.tryCall(calls, peer, null, TIMEOUT_MS)))
     return [...local(), ...remote.flatMap((learners) => learners ?? [])]
   }
 }
 
 /** How much a learner has of the segment that it is copying. */
-export interface CopiedBytes {
+export interface SegmentCopyProgress {
   readonly baseOffset: Offset
   readonly bytes: number
   /** The offset at which exact counting began. Bytes below it are estimated. */
@@ -66,7 +66,7 @@ export interface CopiedBytes {
 }
 
 /** Estimates the copied bytes of a learner whose log ends at `end`. Exact at the start of a segment. */
-export function estimateCopiedBytes(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
+export function estimateCopiedBytes(segments: readonly SegmentInfo[], end: Offset): SegmentCopyProgress {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
   if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
   const bytes = segment.bytes - bytesAbove([segment], end)
@@ -74,11 +74,11 @@ export function estimateCopiedBytes(segments: readonly SegmentInfo[], end: Offse
 }
 
 /** Returns the updated count after the learner has acknowledged further bytes, up to the offset `end`. */
-export function withCopied(
-  copied: CopiedBytes,
+export function advanceCopyProgress(
+  copied: SegmentCopyProgress,
   segments: readonly SegmentInfo[],
   { end, bytes }: { readonly end: Offset; readonly bytes: number },
-): CopiedBytes {
+): SegmentCopyProgress {
   const { baseOffset } = segments.findLast((segment) => segment.baseOffset < end) ?? copied
   return { ...copied, baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
 }
@@ -87,7 +87,7 @@ export function withCopied(
  * Estimates the log's bytes above `from`. Within a segment, records are assumed equal in size, unless `copied` has a byte count for
  * that segment.
  */
-export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: CopiedBytes): number {
+export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: SegmentCopyProgress): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {
     if (endOffset <= from) continue

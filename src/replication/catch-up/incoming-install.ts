@@ -5,7 +5,7 @@ import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 
 interface PartialSnapshot {
   readonly from: NodeId
@@ -14,8 +14,8 @@ interface PartialSnapshot {
   bytes: number
 }
 
-export interface IncomingInstallOptions {
-  readonly node: Pick<GroupNode, 'failed'>
+export interface SnapshotReceiverOptions {
+  readonly node: Pick<RaftGroupServices, 'failed'>
   readonly stored: StoredLog
   /** Called once the snapshot is durable, to apply the install. */
   readonly install: (from: NodeId, message: InstallRequest) => void
@@ -23,11 +23,11 @@ export interface IncomingInstallOptions {
   readonly refuse: (from: NodeId, term: LeaderEpoch) => void
 }
 
-export class IncomingInstall {
-  readonly #options: IncomingInstallOptions
+export class SnapshotReceiver {
+  readonly #options: SnapshotReceiverOptions
   #partial: PartialSnapshot | undefined
 
-  constructor(options: IncomingInstallOptions) {
+  constructor(options: SnapshotReceiverOptions) {
     this.#options = options
   }
 

@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import type { InstallRequest, SnapshotPart } from '../../raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from '../group/group-codec.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../group/transaction-level.ts'
 
 const term = asLeaderEpoch
@@ -22,7 +22,7 @@ interface Piece extends Partial<Omit<InstallRequest, 'snapshot'>> {
 }
 
 /** Delivers a chunk of a four-byte snapshot at (2, 45), for a log that begins at 40. */
-function receive(group: LoneGroup, text: string, { sender = 2, snapshot, ...other }: Piece): void {
+function receive(group: RaftGroupHarness, text: string, { sender = 2, snapshot, ...other }: Piece): void {
   const message: InstallRequest = {
     kind: 'install',
     term: term(2),
@@ -40,7 +40,7 @@ function receive(group: LoneGroup, text: string, { sender = 2, snapshot, ...othe
 const REST = { snapshot: { from: 2 } }
 
 test('a snapshot is durable before its install takes effect', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   receive(group, 'ab', {})
   assert.equal(group.log.adopted, undefined)
@@ -68,7 +68,7 @@ const BROKEN: Readonly<Record<string, Piece>> = {
 }
 for (const [what, piece] of Object.entries(BROKEN)) {
   test(`a chunk of ${what} is discarded, and the snapshot is collected again from its start`, () => {
-    const group = new LoneGroup()
+    const group = new RaftGroupHarness()
     receive(group, 'ab', {})
     receive(group, piece.text ?? 'cd', piece)
     assert.equal(group.log.adopted, undefined)
@@ -81,7 +81,7 @@ for (const [what, piece] of Object.entries(BROKEN)) {
 }
 
 test('a partial snapshot is discarded when its leader disconnects, but not when another node does', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   receive(group, 'ab', {})
   group.goesDown(3)
   receive(group, 'cd', REST)
@@ -94,7 +94,7 @@ test('a partial snapshot is discarded when its leader disconnects, but not when 
 })
 
 test('a snapshot that does not fit on disk is refused, and its install has no effect', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   receive(group, 'abcd', {})
   group.log.adopted!(false)
   await nextTurns(3)
@@ -105,14 +105,14 @@ test('a snapshot that does not fit on disk is refused, and its install has no ef
 const ABOVE = { logStart: asOffset(10), epochs: [{ epoch: term(2), start: asOffset(5) }] }
 
 test('a log may begin above its log start, in a directory whose feature level allows it', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   receive(group, 'abcd', ABOVE)
   group.log.adopted!(true)
   await nextTurns(3)
   assert.ok(group.takeTrace().includes('install at 40, log start 10'))
   assert.deepEqual([group.log.logStart, group.log.localStart, group.log.end], [10, 40, at(2, 40)])
-  const older = new LoneGroup({ level: Level.TIERS - 1 })
+  const older = new RaftGroupHarness({ level: FeatureLevel.TIERS - 1 })
   older.takeTrace()
   receive(older, 'abcd', ABOVE)
   assert.deepEqual([older.log.adopted, older.takeKinds()], [undefined, ['deferred to 2']])
@@ -127,7 +127,7 @@ test('R5: if the leader has released a range that is damaged here, this replica 
     [5, 6, 0],
   ] as const
   for (const [from, to, localStart] of cases) {
-    const group = new LoneGroup({ damage: [from, to] })
+    const group = new RaftGroupHarness({ damage: [from, to] })
     const kept = Promise.withResolvers<void>()
     group.keeps = kept.promise
     const begin = { begin: asOffset(5), keep: at(1, 5), snapshot: { at: at(1, 6) } }
@@ -145,7 +145,7 @@ test('R5: if the leader has released a range that is damaged here, this replica 
 })
 
 test("a replica that lost its snapshot does not campaign until it has its leader's", async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   assert.ok(group.group.needSnapshot())
   assert.deepEqual(group.takeTrace(), ['heal'])
@@ -161,13 +161,13 @@ test("a replica that lost its snapshot does not campaign until it has its leader
 })
 
 test('a sole voter that lost its snapshot cannot get another', () => {
-  const group = new LoneGroup({ voters: 1, up: [] })
+  const group = new RaftGroupHarness({ voters: 1, up: [] })
   assert.equal(group.group.needSnapshot(), false)
   assert.equal(group.group.needsSnapshot, false)
 })
 
 test('a group that was closed meanwhile ignores the install', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   receive(group, 'abcd', {})
   group.group.close()
   group.takeTrace()
@@ -179,7 +179,7 @@ test('a group that was closed meanwhile ignores the install', async () => {
 // The leader
 
 /** Returns the messages sent to node 3 since the last call, with their snapshot bytes. */
-const takeSent = (group: LoneGroup): string[] =>
+const takeSent = (group: RaftGroupHarness): string[] =>
   group
     .takeSent()
     .filter(({ to }) => to === 3)
@@ -191,8 +191,8 @@ const takeSent = (group: LoneGroup): string[] =>
     })
 
 /** A leader established at offset 12, whose log starts at 4. Node 3 is empty. */
-function leading(): LoneGroup {
-  const group = new LoneGroup({ end: 12 }).established()
+function leading(): RaftGroupHarness {
+  const group = new RaftGroupHarness({ end: 12 }).established()
   void group.group.advanceLogStart(asOffset(4))
   group.goesDown(3)
   group.comesUp(3)
@@ -204,14 +204,14 @@ function leading(): LoneGroup {
 }
 
 /** Node 3 replies to the probe that its log is empty. */
-function hasNothing(group: LoneGroup): void {
+function hasNothing(group: RaftGroupHarness): void {
   const [prev, end] = [at(2, 12), at(-1, 0)]
   const mismatch = { kind: 'mismatch', term: term(2), prev, end, epochs: [] } as const
   group.receive(3, { ...mismatch, logStart: asOffset(0) })
 }
 
 /** Calls `pump` until the group has looked up and sent a snapshot, and returns the messages sent. */
-async function pumped(group: LoneGroup): Promise<string[]> {
+async function pumped(group: RaftGroupHarness): Promise<string[]> {
   group.group.pump()
   await nextTurns(3)
   group.group.pump()
@@ -267,7 +267,7 @@ test("if the leader's local start is above its log start, a build without suppor
   const group = leading()
   group.log.release(asOffset(7))
   group.log.saved.push(snapshot(8))
-  group.knows.set(3, Level.TIERS - 1)
+  group.knows.set(3, FeatureLevel.TIERS - 1)
   assert.deepEqual(await pumped(group), [])
   group.group.sendSnapshot(asNodeId(3))
   assert.deepEqual(await pumped(group), [])
@@ -288,7 +288,7 @@ test('a snapshot with transactions is withheld from an earlier build until that 
   const withTransactions = snapshot(8)
   withTransactions.bytes[0] = TRANSACTIONAL_SNAPSHOT_VERSION
   group.log.saved.push(withTransactions)
-  group.knows.set(3, Level.TRANSACTIONS - 1)
+  group.knows.set(3, FeatureLevel.TRANSACTIONS - 1)
   assert.deepEqual(await pumped(group), [])
   group.knows.clear()
   group.tick()
@@ -298,7 +298,7 @@ test('a snapshot with transactions is withheld from an earlier build until that 
 })
 
 test('no snapshot is looked up for a log that begins at 0', () => {
-  const group = new LoneGroup({ end: 12 }).established()
+  const group = new RaftGroupHarness({ end: 12 }).established()
   group.log.saved.push(snapshot(8))
   group.log.tombstonesRemovedBelow = asOffset(8)
   group.goesDown(3)
@@ -358,7 +358,7 @@ test('a log start that moves meanwhile is sent with the snapshot that covers it'
 })
 
 test('only the leader sends a snapshot to a follower that lost its own, and the follower keeps its log', async () => {
-  const group = new LoneGroup({ end: 12 }).established()
+  const group = new RaftGroupHarness({ end: 12 }).established()
   void group.group.advanceLogStart(asOffset(4))
   group.log.saved.push(snapshot(8))
   group.group.pump()

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
@@ -11,15 +11,15 @@ import { inSyncCountOf } from '../leader/in-sync.ts'
 import { judgeGroupLoss, type ReplicaReport } from '../loss/loss-verdicts.ts'
 import { tombstonesKeptFrom } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
-import { APPEND, LoneGroup } from '../testing/lone-group.ts'
+import { APPEND, RaftGroupHarness } from '../testing/lone-group.ts'
 
 const nodes = (...ids: number[]) => ids.map(asNodeId)
 const voters = (...ids: number[]) => nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
 const four = asNodeId(4)
 
 /** Node 4 is to replace node 3, and has been probed. */
-function withLearner(prepare: (lone: LoneGroup) => void = () => {}): LoneGroup {
-  const lone = new LoneGroup().established()
+function withLearner(prepare: (lone: RaftGroupHarness) => void = () => {}): RaftGroupHarness {
+  const lone = new RaftGroupHarness().established()
   prepare(lone)
   lone.up.add(4)
   lone.group.peers.setStep({ id: 10, voters: voters(1, 2, 4) })
@@ -28,7 +28,7 @@ function withLearner(prepare: (lone: LoneGroup) => void = () => {}): LoneGroup {
 }
 
 test('R7: a learner at the same position as the voters does not share their uncommitted append', () => {
-  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
   lone.ack(4)
   lone.write()
   lone.sync()
@@ -45,7 +45,7 @@ test('R7: a learner at the same position as the voters does not share their unco
 })
 
 test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", () => {
-  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
   lone.ack(4)
   lone.write()
   lone.sync()
@@ -60,7 +60,7 @@ test("a learner's copy rate counts the throttled bytes, from their first acknowl
 })
 
 test('a suspect learner lags even before the first commit, when it has nothing to copy', () => {
-  const lone = new LoneGroup().lead()
+  const lone = new RaftGroupHarness().lead()
   lone.up.add(4)
   lone.group.peers.setStandingLearners(voters(4))
   assert.deepEqual(lone.group.followers.lagging(30_000), [])
@@ -69,7 +69,7 @@ test('a suspect learner lags even before the first commit, when it has nothing t
 })
 
 test('the change waits for the learner and for its build, and an older step is ignored', () => {
-  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  const lone = withLearner((one) => one.knows.set(4, FeatureLevel.MEMBERSHIP - 1))
   const { peers } = lone.group
   peers.setStep({ id: 9, voters: voters(1, 2, 5) })
   assert.deepEqual(peers.learners, voters(4))
@@ -85,7 +85,7 @@ test('the change waits for the learner and for its build, and an older step is i
 })
 
 test('a change that the new set could not commit does not pause appends', () => {
-  const lone = new LoneGroup().established()
+  const lone = new RaftGroupHarness().established()
   lone.goesDown(2)
   lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
   assert.ok(lone.raft.acceptsAppends)
@@ -120,9 +120,9 @@ test('a learner whose node cannot read the bucket is not told to skip it', async
 })
 
 test('a directory below the feature level defers an append with a configuration, and raises its level', () => {
-  const lone = new LoneGroup({ level: Level.MEMBERSHIP - 1 })
+  const lone = new RaftGroupHarness({ level: FeatureLevel.MEMBERSHIP - 1 })
   lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 2, 4)) }] })
-  assert.ok(lone.takeTrace().includes(`raise level to ${Level.MEMBERSHIP}`))
+  assert.ok(lone.takeTrace().includes(`raise level to ${FeatureLevel.MEMBERSHIP}`))
   assert.deepEqual([lone.takeKinds().at(-1), String(lone.raft.voters)], ['deferred to 2', '1,2,3'])
 })
 

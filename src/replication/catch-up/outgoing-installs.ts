@@ -5,20 +5,20 @@
 // on the snapshot is valid for its log.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions } from '../../base/position.ts'
-import type { InstallPlan } from '../../raft/events.ts'
+import type { NextInstallSnapshot } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
-import { groupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import { encodeGroupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 import { isTransactionalSnapshot } from '../group/transaction-level.ts'
 
 const CHUNK_BYTES = 256 * 1024
 
 interface SnapshotTransfer {
-  readonly plan: InstallPlan
+  readonly plan: NextInstallSnapshot
   /** The result of the snapshot lookup, or undefined while that is in progress. */
   found: { readonly snapshot: Snapshot | undefined } | undefined
   sentBytes: number
@@ -26,8 +26,8 @@ interface SnapshotTransfer {
   running: boolean
 }
 
-export interface OutgoingInstallsOptions {
-  readonly node: GroupNode
+export interface SnapshotSenderOptions {
+  readonly node: RaftGroupServices
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
@@ -39,11 +39,11 @@ export interface OutgoingInstallsOptions {
   readonly snapshotWanted: () => boolean
 }
 
-export class OutgoingInstalls {
-  readonly #options: OutgoingInstallsOptions
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions
   readonly #sending = new Map<NodeId, SnapshotTransfer>()
 
-  constructor(options: OutgoingInstallsOptions) {
+  constructor(options: SnapshotSenderOptions) {
     this.#options = options
   }
 
@@ -51,13 +51,13 @@ export class OutgoingInstalls {
    * Whether the follower's build can decode this install. Older builds support neither voter configurations nor a local log that
    * begins above the log start offset.
    */
-  isReadable(to: NodeId, { begin, logStart, epochs }: InstallPlan): boolean {
-    if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, Level.MEMBERSHIP)
-    return begin === logStart || this.#options.node.knowsLevel(to, Level.TIERS)
+  isReadable(to: NodeId, { begin, logStart, epochs }: NextInstallSnapshot): boolean {
+    if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, FeatureLevel.MEMBERSHIP)
+    return begin === logStart || this.#options.node.knowsLevel(to, FeatureLevel.TIERS)
   }
 
   /** Returns true once the whole install is sent. Otherwise call it again after `ready`, or when the lane has drained. */
-  send(to: NodeId, plan: InstallPlan): boolean {
+  send(to: NodeId, plan: NextInstallSnapshot): boolean {
     let sending = this.#sending.get(to)
     if (sending === undefined || sending.plan.begin !== plan.begin) {
       this.forget(to)
@@ -67,7 +67,7 @@ export class OutgoingInstalls {
     const { snapshot } = sending.found
     const { node, stored, defer } = this.#options
     const hasTransactions = snapshot !== undefined && isTransactionalSnapshot(stored, snapshot.bytes)
-    if (hasTransactions && !node.knowsLevel(to, Level.TRANSACTIONS)) {
+    if (hasTransactions && !node.knowsLevel(to, FeatureLevel.TRANSACTIONS)) {
       this.forget(to)
       defer(to)
       return false
@@ -89,7 +89,7 @@ export class OutgoingInstalls {
     for (const to of [...this.#sending.keys()]) this.forget(to)
   }
 
-  #begin(to: NodeId, plan: InstallPlan): SnapshotTransfer {
+  #begin(to: NodeId, plan: NextInstallSnapshot): SnapshotTransfer {
     const { node, group, ready, defer } = this.#options
     const sending: SnapshotTransfer = { plan, found: undefined, sentBytes: 0, running: false }
     this.#sending.set(to, sending)
@@ -118,7 +118,7 @@ export class OutgoingInstalls {
    * commit yet, so it uses the oldest snapshot, which must have been committed before older records were deleted (see
    * `storage/log/snapshots.ts`). Returns undefined if the install must wait for a snapshot.
    */
-  async find({ begin }: InstallPlan): Promise<SnapshotTransfer['found']> {
+  async find({ begin }: NextInstallSnapshot): Promise<SnapshotTransfer['found']> {
     const { stored, raft, snapshotWanted } = this.#options
     const { held, read } = await stored.snapshots.survey()
     const usable = held.filter(({ offset }) => offset >= begin)
@@ -139,7 +139,7 @@ export class OutgoingInstalls {
     const from = sending.sentBytes
     const piece = snapshot?.bytes.subarray(from, from + CHUNK_BYTES)
     const part = snapshot === undefined ? undefined : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
-    const frame = groupFrame(group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
+    const frame = encodeGroupFrame(group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
     if (!node.send(to, 'data', frame)) return false
     sending.sentBytes += piece?.length ?? 0
     return true

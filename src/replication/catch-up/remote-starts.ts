@@ -3,7 +3,7 @@
 // local segments (law R10). If the node cannot read them, the learner copies the leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -17,7 +17,7 @@ const NOT_OPEN = -1
 /** Asks a learner's node to verify a range in tiered storage. The response is the end of the verified part, or NOT_OPEN. */
 export const VERIFY_REMOTE_RPC = defineRpc({
   name: 'VERIFY_REMOTE',
-  since: Level.MEMBERSHIP,
+  since: FeatureLevel.MEMBERSHIP,
   request: binaryBody(readLogRange, writeLogRange),
   response: binaryBody(
     (reader) => reader.int64(),

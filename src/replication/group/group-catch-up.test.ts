@@ -4,22 +4,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError } from '../../peers/rpc.ts'
-import { CatchUpThrottle, type ThrottledSides, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
+import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { RateMeter } from '../catch-up/catch-ups.ts'
 import { TieredStartVerifier } from '../catch-up/remote-starts.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
 const four = asNodeId(4)
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
 /** Node 3 has been behind for 5 s. Returns how the next append to it is throttled. */
-function throttlesOfLaggard(sides: ThrottledSides, isOtherCaughtUp: boolean): ThrottledSides[] {
-  const lone = new LoneGroup().established()
-  const asked: ThrottledSides[] = []
+function throttlesOfLaggard(sides: ApplicableThrottles, isOtherCaughtUp: boolean): ApplicableThrottles[] {
+  const lone = new RaftGroupHarness().established()
+  const asked: ApplicableThrottles[] = []
   lone.throttle.config = { ...lone.throttle.config, sidesOf: () => sides }
   lone.throttle.acquire = (to, wanted) => {
     if (to === 3) asked.push(wanted)
@@ -43,7 +43,7 @@ test('a lagging voter is throttled only if a throttle names it and commits do no
 
 /** Node 4 is a learner of a tiered partition. `answers` has one entry for each request to verify the bucket. */
 function withTieredLearner() {
-  const lone = new LoneGroup().established()
+  const lone = new RaftGroupHarness().established()
   const answers: ((start: undefined) => void)[] = []
   lone.remoteEnd = asOffset(4)
   lone.remoteStart = () => new Promise((resolve) => answers.push(resolve))
@@ -64,14 +64,14 @@ test('a learner whose replica is not open yet is asked again only after a pause'
   assert.equal(answers.length, 2)
 })
 
-const ENDS: Record<string, (lone: LoneGroup) => void> = {
+const ENDS: Record<string, (lone: RaftGroupHarness) => void> = {
   'its group is closed': (lone) => lone.group.close(),
   'its leadership has ended': (lone) => lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(9) }),
 }
 
 for (const [name, end] of Object.entries(ENDS)) {
   test(`a leader ignores a learner's late response once ${name}`, async () => {
-    const lone = new LoneGroup().established()
+    const lone = new RaftGroupHarness().established()
     const { promise, resolve } = Promise.withResolvers<Offset>()
     lone.remoteEnd = asOffset(4)
     lone.remoteStart = () => promise
@@ -95,7 +95,7 @@ test('a learner whose node does not respond skips nothing', async () => {
 })
 
 test('a learner is caught up at the commit position, although the log is longer', () => {
-  const lone = new LoneGroup().established()
+  const lone = new RaftGroupHarness().established()
   lone.up.add(4)
   lone.group.peers.setStandingLearners(voters(4))
   lone.group.pump()
@@ -106,14 +106,14 @@ test('a learner is caught up at the commit position, although the log is longer'
 })
 
 test('a step that only removes a voter begins a change', () => {
-  const lone = new LoneGroup().established()
+  const lone = new RaftGroupHarness().established()
   lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
   assert.ok(lone.raft.changingVoters)
 })
 
 test('the Raft core is notified of the learners only when they change', (t) => {
-  const lone = new LoneGroup().established()
-  lone.knows.set(4, Level.MEMBERSHIP - 1)
+  const lone = new RaftGroupHarness().established()
+  lone.knows.set(4, FeatureLevel.MEMBERSHIP - 1)
   const step = t.mock.method(lone.raft, 'step')
   for (const ids of [[4], [4], [4, 5], [5], [6]]) lone.group.peers.setStandingLearners(voters(...ids))
   const told = step.mock.calls.flatMap(({ arguments: [event] }) => (event.kind === 'learners' ? [event.nodes] : []))

@@ -5,24 +5,24 @@ import type { LocalLogStartOffset, LogId, NodeId, Offset } from '../../base/bran
 import type { LocalLogBounds } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { ThrottledSides } from '../catch-up/catch-up-throttle.ts'
+import type { ApplicableThrottles } from '../catch-up/catch-up-throttle.ts'
 import {
   bytesAbove,
-  type CatchUp,
-  type CopiedBytes,
+  type LearnerProgress,
+  type SegmentCopyProgress,
   estimateCopiedBytes,
   RateMeter,
-  withCopied,
+  advanceCopyProgress,
 } from '../catch-up/catch-ups.ts'
 import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 
 /** A follower that was caught up this recently is receiving live records, which are never throttled. */
 const CAUGHT_UP_MS = 1_000
 
 export interface GroupCatchUpOptions {
-  readonly node: GroupNode
+  readonly node: RaftGroupServices
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
@@ -40,7 +40,7 @@ interface Learner {
   /** The offset up to which the learner's node has verified tiered storage. */
   remoteStart: Offset | 'unknown' | 'asking'
   /** The bytes copied so far. They are counted, because offsets are a poor measure of progress when record sizes differ. */
-  copied: CopiedBytes | undefined
+  copied: SegmentCopyProgress | undefined
 }
 
 export class GroupCatchUp {
@@ -52,7 +52,7 @@ export class GroupCatchUp {
   }
 
   /** Returns the throttles for an append that starts at `from`, or undefined if it needs no permit. */
-  throttleOf(to: NodeId, from: Offset): ThrottledSides | undefined {
+  throttleOf(to: NodeId, from: Offset): ApplicableThrottles | undefined {
     const { node, group, stored, raft, followers } = this.#options
     if (from >= raft.commit.offset || stored.priority === 'metadata') return this.#uncounted(to)
     // Do not throttle during a voter change, because producers are waiting for it.
@@ -108,7 +108,7 @@ export class GroupCatchUp {
     learner.meter.add(bytes, node.clock.monotonicMs())
     const end = raft.followers.get(from)?.match.offset
     if (learner.copied === undefined || end === undefined) return
-    learner.copied = withCopied(learner.copied, stored.segments(), { end, bytes })
+    learner.copied = advanceCopyProgress(learner.copied, stored.segments(), { end, bytes })
   }
 
   /** Called when the learner's node is down, or it is no longer a learner. */
@@ -121,7 +121,7 @@ export class GroupCatchUp {
   }
 
   /** Returns the progress of each learner. Empty unless this replica leads. */
-  describe(): CatchUp[] {
+  describe(): LearnerProgress[] {
     const { node, group, stored, raft, followers } = this.#options
     const learners = [...raft.followers].filter(([nodeId]) => followers.isLearner(nodeId))
     return learners.map(([nodeId, { match }]) => {

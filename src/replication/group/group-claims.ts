@@ -2,17 +2,17 @@
 // the replica may have acted (law R9).
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 
 export class LeadershipAnnouncer {
   readonly #group: LogId
-  readonly #node: Pick<GroupNode, 'claim' | 'unclaim' | 'termChanged'>
+  readonly #node: Pick<RaftGroupServices, 'claim' | 'unclaim' | 'termChanged'>
   #led: LeaderEpoch | undefined
   #publishedEpoch: LeaderEpoch | undefined
 
   constructor(
     group: LogId,
-    node: Pick<GroupNode, 'claim' | 'unclaim' | 'termChanged'>,
+    node: Pick<RaftGroupServices, 'claim' | 'unclaim' | 'termChanged'>,
     vouched: LeaderEpoch | undefined,
   ) {
     this.#group = group

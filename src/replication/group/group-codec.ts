@@ -11,13 +11,13 @@ import { FrameKind } from '../../peers/frame-kinds.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
-import type { BatchRef, Message, SnapshotPart } from '../../raft/messages.ts'
-import { summarizeBatch, wholeBatchBytesAt, type BatchSummary } from '../../records/batch-header.ts'
+import type { BatchOffsetRange, Message, SnapshotPart } from '../../raft/messages.ts'
+import { summarizeBatch, completeBatchSizeAt, type BatchSummary } from '../../records/batch-header.ts'
 import { hasConfiguration, readEpochStarts, writeEpochStarts } from '../epoch-starts-codec.ts'
 import { readGroupId } from './group-id.ts'
 
 /** One batch inside the bytes of a message. */
-export interface WireBatch extends BatchRef {
+export interface WireBatch extends BatchOffsetRange {
   /** The message's buffer, in which the batch begins at `at`. */
   readonly within: Uint8Array
   readonly at: number
@@ -75,7 +75,7 @@ function numberOf(message: Message): number {
 export const SNAPSHOT_BYTES_MAX = 128 * 1024 * 1024
 
 /** Encodes a frame that holds one message. */
-export function groupFrame(group: LogId, message: Message, bytes?: readonly Uint8Array[]): Uint8Array[] {
+export function encodeGroupFrame(group: LogId, message: Message, bytes?: readonly Uint8Array[]): Uint8Array[] {
   const writer = new Writer(160)
   writer.int8(FrameKind.GROUP)
   encodeGroupMessage(writer, group, message, bytes)
@@ -246,7 +246,7 @@ export function parseWireBatches(bytes: Uint8Array): readonly WireBatch[] {
   let at = 0
   let next = -1
   while (at < bytes.length) {
-    const length = wholeBatchBytesAt(bytes, at)
+    const length = completeBatchSizeAt(bytes, at)
     if (length === undefined) throw new ProtocolError(`no whole batch at byte ${at}`)
     const summary = summarizeBatch(bytes, at)
     const { baseOffset, lastOffset } = summary

@@ -9,10 +9,10 @@ const GROUP_ID_BYTES_MAX = 255
 
 const utf8 = new TextDecoder()
 
-export const groupIdOf = (key: Uint8Array): LogId => asLogId(utf8.decode(key))
+export const decodeGroupId = (key: Uint8Array): LogId => asLogId(utf8.decode(key))
 
 /** The id in UTF-8. */
-export function groupKeyOf(id: LogId): Uint8Array {
+export function encodeGroupId(id: LogId): Uint8Array {
   const key = Uint8Array.from(Buffer.from(id))
   assert(key.length <= GROUP_ID_BYTES_MAX, 'a group id is too long')
   return key
@@ -23,7 +23,7 @@ export function readGroupId(reader: Reader): LogId {
   const length = reader.uint16()
   if (length === 0 || length > GROUP_ID_BYTES_MAX) reader.fail(`group id of ${length} bytes`)
   const outer = reader.enter(length)
-  const id = groupIdOf(reader.rest())
+  const id = decodeGroupId(reader.rest())
   reader.leave(outer)
   return id
 }

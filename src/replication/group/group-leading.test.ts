@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 /** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
@@ -14,10 +14,10 @@ const LAG_MS_MAX = 30_000
 const two = asNodeId(2)
 const three = asNodeId(3)
 
-const lagging = (group: LoneGroup): number[] => group.group.followers.lagging(LAG_MS_MAX)
+const lagging = (group: RaftGroupHarness): number[] => group.group.followers.lagging(LAG_MS_MAX)
 
 /** A leader of a later epoch announces itself and then disappears. */
-function depose(group: LoneGroup): void {
+function depose(group: RaftGroupHarness): void {
   const term = asLeaderEpoch(group.raft.term + 1)
   group.receive(2, { kind: 'higher-term', term })
   assert.equal(group.raft.role, 'follower')
@@ -26,7 +26,7 @@ function depose(group: LoneGroup): void {
 // Replica progress
 
 test('R2: a replica counts for a position only once it is durable there, the leader included', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.write()
   const end = at(2, 7)
   assert.equal(group.group.followers.holders(end), 0)
@@ -41,7 +41,7 @@ test('R2: a replica counts for a position only once it is durable there, the lea
 })
 
 test('a follower is in sync while it is caught up, or was within the lag limit', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.nowMs += 40_000
   assert.deepEqual(lagging(group), [])
   group.write()
@@ -59,7 +59,7 @@ test('a follower is in sync while it is caught up, or was within the lag limit',
 })
 
 test('R5: a suspect follower is not in sync, even if the leader is new or the follower is caught up', () => {
-  const group = new LoneGroup().lead()
+  const group = new RaftGroupHarness().lead()
   group.sync()
   group.group.pump()
   group.ack(2)
@@ -73,7 +73,7 @@ test('R5: a suspect follower is not in sync, even if the leader is new or the fo
 })
 
 test('an unreachable follower is not reported as lagging, and its old progress is ignored when it returns', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.nowMs += 2_000
   group.write()
   group.goesDown(3)
@@ -84,7 +84,7 @@ test('an unreachable follower is not reported as lagging, and its old progress i
 })
 
 test('all followers are in sync for the first second of an epoch, whatever their earlier state', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.nowMs += 40_000
   depose(group)
   group.lead()
@@ -95,7 +95,7 @@ test('all followers are in sync for the first second of an epoch, whatever their
 })
 
 test("a follower's last caught-up time is now, an earlier time or unknown", () => {
-  const group = new LoneGroup().lead()
+  const group = new RaftGroupHarness().lead()
   assert.equal(group.group.followers.caughtUpMs(two), undefined)
   group.sync()
   group.group.pump()
@@ -113,7 +113,7 @@ test("a follower's last caught-up time is now, an earlier time or unknown", () =
 })
 
 test('a follower can take over only if it has responded since it came up and is not suspect', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   assert.ok(group.group.followers.isCaughtUp(two, 1_000))
   group.write()
   group.nowMs += 1_000
@@ -136,7 +136,7 @@ test('a follower can take over only if it has responded since it came up and is 
 // Law R9: leadership confirmation
 
 test('R9: a leader confirms its leadership through its node, and a follower sends no request', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   assert.equal(await group.group.confirm(), false)
   assert.deepEqual(group.takeTrace(), [])
@@ -151,7 +151,7 @@ test('R9: a leader confirms its leadership through its node, and a follower send
   assert.deepEqual(group.takeTrace(), [])
 })
 
-const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
+const MEANWHILE: Readonly<Record<string, (group: RaftGroupHarness) => void>> = {
   'it lost its followers, and with them the leadership': (group) => {
     group.goesDown(2)
     group.goesDown(3)
@@ -166,7 +166,7 @@ const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
 }
 for (const [what, happens] of Object.entries(MEANWHILE)) {
   test(`R9: a confirmation is discarded if ${what}`, async () => {
-    const group = new LoneGroup().established()
+    const group = new RaftGroupHarness().established()
     const asked = Promise.withResolvers<boolean>()
     group.confirms = () => asked.promise
     const confirmed = group.group.confirm()
@@ -179,7 +179,7 @@ for (const [what, happens] of Object.entries(MEANWHILE)) {
 // Law R10: the log start
 
 test('R10: a log start advance completes once it is durable on a majority', async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const seen: string[] = []
   const moving = (offset: number): void =>
     void group.group.advanceLogStart(asOffset(offset)).then((reached) => seen.push(`${offset}: ${reached}`))
@@ -208,7 +208,7 @@ test('R10: a log start advance completes once it is durable on a majority', asyn
 })
 
 test('R10: a log start advance also waits for the leader, which would still serve the deleted records', async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise
   const seen: boolean[] = []
@@ -224,7 +224,7 @@ test('R10: a log start advance also waits for the leader, which would still serv
 })
 
 test('R10: a pending log start advance fails if the leadership ends first', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   assert.equal(await Promise.race([group.group.advanceLogStart(asOffset(2)), turn()]), false)
   group.established()
   const moved = group.group.advanceLogStart(asOffset(2))
@@ -236,7 +236,7 @@ test('R10: a pending log start advance fails if the leadership ends first', asyn
 })
 
 test('R10: a follower reports its log start once that is durable', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   const logStarts = (): number[] =>
     group.takeSent().map(({ message }) => (message.kind === 'ack' ? message.logStart : -1))
   group.append({ commit: at(2, 6) })
@@ -255,7 +255,7 @@ test('R10: a follower reports its log start once that is durable', async () => {
 })
 
 test('R10: an installed log starts where the leader said, and its listener sees an empty log', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   const epochs = [{ epoch: asLeaderEpoch(2), start: asOffset(20) }]
   const none = { tombstonesRemovedBelow: asOffset(0), snapshot: undefined }
@@ -279,7 +279,7 @@ test('R10: an installed log starts where the leader said, and its listener sees 
 })
 
 test('a log start waits until the listener has saved its state, and a later one may overtake it', async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const first = Promise.withResolvers<void>()
   group.keeps = first.promise
   void group.group.advanceLogStart(asOffset(2))
@@ -294,7 +294,7 @@ test('a log start waits until the listener has saved its state, and a later one 
 })
 
 test('the log start does not move if the group was closed meanwhile', async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise
   void group.group.advanceLogStart(asOffset(2))

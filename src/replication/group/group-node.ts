@@ -2,7 +2,7 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
-import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
+import type { FrameEntrySlot } from '../../peers/transport/frame-builder.ts'
 import type { FrameSendOptions } from '../../peers/transport/frames.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
@@ -17,7 +17,7 @@ import type { GroupObserver } from '../observer.ts'
 import type { TieredStartVerifier } from '../catch-up/remote-starts.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 
-export interface GroupNode {
+export interface RaftGroupServices {
   readonly nodeId: NodeId
   readonly store: Pick<Store, 'admits' | 'directoryId' | 'flush' | 'level'>
   readonly clock: Clock
@@ -43,7 +43,7 @@ export interface GroupNode {
    * Reserves space in the batched frame that is sent to the node at the end of this event loop turn. Returns undefined if the node
    * cannot read batched frames or the lane is full; use `send` instead.
    */
-  addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined
+  addEntry(to: NodeId, lane: Lane, bytes: number): FrameEntrySlot | undefined
   /** Schedules the group's `pump` for the end of this event loop turn. */
   markDirty(group: RaftGroup): void
   /** Schedules a call of the group's `tellCommit` after a short delay. */
@@ -64,7 +64,7 @@ export interface GroupNode {
 }
 
 export interface GroupOptions {
-  readonly node: GroupNode
+  readonly node: RaftGroupServices
   readonly stored: StoredLog
   readonly descriptor: RaftConfiguration
   /**

@@ -3,7 +3,7 @@
 // nearly caught up.
 
 import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet, voterSetProblem } from '../../base/voter-set.ts'
 import type { RaftEvent } from '../../raft/events.ts'
@@ -11,7 +11,7 @@ import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 
 /** The most that a new member may lag when a voter change starts, because appends pause until the new voters have the whole log. */
 const LAG_MS_MAX = 200
@@ -30,7 +30,7 @@ export interface CommittedConfiguration {
 }
 
 export interface GroupPeersOptions {
-  readonly node: Pick<GroupNode, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel'>
+  readonly node: Pick<RaftGroupServices, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel'>
   readonly stored: Pick<StoredLog, 'epochs'>
   readonly raft: Raft<WireBatch>
   readonly followers: FollowerTracker
@@ -126,11 +126,11 @@ export class GroupPeers {
     const { voters } = raft
     const isReached = to.length === voters.current.length && to.every((one) => voters.includes(one))
     if (isReached || voterSetProblem(voters.current, to) !== undefined) return false
-    if (node.store.level < Level.MEMBERSHIP) return false
+    if (node.store.level < FeatureLevel.MEMBERSHIP) return false
     const joint = new VoterSet(voters.current, to)
     const isCaughtUp = (peer: NodeId): boolean =>
-      peer === node.nodeId || (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, Level.MEMBERSHIP))
-    const isOlderBuild = (peer: NodeId): boolean => node.isUp(peer) && !node.knowsLevel(peer, Level.MEMBERSHIP)
+      peer === node.nodeId || (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, FeatureLevel.MEMBERSHIP))
+    const isOlderBuild = (peer: NodeId): boolean => node.isUp(peer) && !node.knowsLevel(peer, FeatureLevel.MEMBERSHIP)
     return (
       joint.nodes.every((peer) => (voters.has(peer) ? !isOlderBuild(peer) : isCaughtUp(peer))) &&
       joint.hasQuorum(isCaughtUp)

@@ -7,11 +7,11 @@ import { Prng } from '../../env/sim/prng.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { isBatchableAck } from '../batched/entry-codec.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
-const sentBy = (lone: LoneGroup) => lone.takeSent().map(({ onTaken: _, ...sent }) => sent)
+const sentBy = (lone: RaftGroupHarness) => lone.takeSent().map(({ onTaken: _, ...sent }) => sent)
 
-function stepLeader(lone: LoneGroup, random: Prng): void {
+function stepLeader(lone: RaftGroupHarness, random: Prng): void {
   const peer = 2 + random.below(2)
   const sentUpTo = lone.raft.followers.get(asNodeId(peer))!.next
   const usual = [
@@ -34,7 +34,7 @@ test('a batching leader that is pumped on demand sends the same messages as one 
   let entries = 0
   for (let seed = 0; seed < 30; seed++) {
     const [batched, plain] = [true, false].map((batches) => {
-      const lone = new LoneGroup({ commitMayWait: seed % 3 > 0 }).lead()
+      const lone = new RaftGroupHarness({ commitMayWait: seed % 3 > 0 }).lead()
       const random = new Prng(`sender ${seed}`)
       lone.batches = batches
       const turns = Array.from({ length: 40 }, () => {
@@ -51,7 +51,7 @@ test('a batching leader that is pumped on demand sends the same messages as one 
 })
 
 test('small appends are copied into entries and fill the window; a large one gets its own frame', () => {
-  const lone = new LoneGroup({ up: [2] }).established()
+  const lone = new RaftGroupHarness({ up: [2] }).established()
   lone.batches = true
   for (const bytes of [40_000, ...Array<number>(300).fill(30_000)]) {
     lone.write(bytes)
@@ -61,7 +61,7 @@ test('small appends are copied into entries and fill the window; a large one get
 })
 
 test('an acknowledgement that only advances a delayable commit requests no pump', () => {
-  const lone = new LoneGroup({ commitMayWait: true, up: [2] }).established()
+  const lone = new RaftGroupHarness({ commitMayWait: true, up: [2] }).established()
   lone.write()
   lone.group.pump()
   lone.sync()
@@ -71,7 +71,7 @@ test('an acknowledgement that only advances a delayable commit requests no pump'
 })
 
 test('an append asks for a pump, which frees its batches, even if every follower is down', () => {
-  const lone = new LoneGroup({ commitMayWait: true, voters: 1, up: [] })
+  const lone = new RaftGroupHarness({ commitMayWait: true, voters: 1, up: [] })
   lone.sync()
   lone.sync()
   lone.group.peers.setStandingLearners([{ nodeId: asNodeId(2), directoryId: 'd2' }])
@@ -83,7 +83,7 @@ test('an append asks for a pump, which frees its batches, even if every follower
 
 test('a follower sends the same acknowledgements as entries, unless an entry would omit a field', () => {
   const [batched, plain] = [true, false].map((batches) => {
-    const lone = new LoneGroup()
+    const lone = new RaftGroupHarness()
     lone.batches = batches
     lone.append({ round: 7 })
     lone.sync()
@@ -101,7 +101,7 @@ test('a follower sends the same acknowledgements as entries, unless an entry wou
 })
 
 test('a leader without followers keeps no batches for a pump, which a single node never runs', () => {
-  const lone = new LoneGroup({ commitMayWait: true, voters: 1, up: [] })
+  const lone = new RaftGroupHarness({ commitMayWait: true, voters: 1, up: [] })
   lone.sync()
   lone.sync()
   lone.takeTrace()
@@ -110,7 +110,7 @@ test('a leader without followers keeps no batches for a pump, which a single nod
 })
 
 test('a commit without records travels as an entry', () => {
-  const lone = new LoneGroup({ up: [2] }).established()
+  const lone = new RaftGroupHarness({ up: [2] }).established()
   lone.write()
   lone.group.pump()
   lone.sync()
@@ -123,7 +123,7 @@ test('a commit without records travels as an entry', () => {
 })
 
 test('R5: a suspect follower reports that it is suspect to a leader that takes entries', () => {
-  const lone = new LoneGroup({ suspect: true })
+  const lone = new RaftGroupHarness({ suspect: true })
   lone.batches = true
   lone.append()
   lone.sync()
@@ -132,7 +132,7 @@ test('R5: a suspect follower reports that it is suspect to a leader that takes e
 })
 
 test('a waiting commit is sent with one pump once consumers fetch from followers', () => {
-  const lone = new LoneGroup({ commitMayWait: true, up: [2] }).established()
+  const lone = new RaftGroupHarness({ commitMayWait: true, up: [2] }).established()
   lone.write()
   lone.group.pump()
   lone.sync()

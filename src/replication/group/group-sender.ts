@@ -4,17 +4,17 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Message } from '../../raft/messages.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import * as entry from '../batched/entry-codec.ts'
-import { groupFrame } from './group-codec.ts'
-import { groupKeyOf } from './group-id.ts'
-import type { GroupNode } from './group-node.ts'
+import { encodeGroupFrame } from './group-codec.ts'
+import { encodeGroupId } from './group-id.ts'
+import type { RaftGroupServices } from './group-node.ts'
 
 export class GroupSender {
   readonly key: Uint8Array
-  readonly #node: GroupNode
+  readonly #node: RaftGroupServices
   readonly #group: LogId
 
-  constructor(node: GroupNode, group: LogId) {
-    this.key = groupKeyOf(group)
+  constructor(node: RaftGroupServices, group: LogId) {
+    this.key = encodeGroupId(group)
     this.#node = node
     this.#group = group
   }
@@ -24,7 +24,7 @@ export class GroupSender {
       const space = this.#node.addEntry(to, 'control', entry.ackBytes(this.key))
       if (space !== undefined) return entry.putAck(space, this.key, message)
     }
-    const frame = groupFrame(this.#group, message)
+    const frame = encodeGroupFrame(this.#group, message)
     this.#node.send(to, 'control', frame)
   }
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { StoreError } from '../../storage/store.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 const term = asLeaderEpoch
 /** Lets the callbacks of settled promises run. */
@@ -14,7 +14,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 // The order within a step
 
 test('R2: a step saves the term, then its entries, then sends messages, then reports the role, then the commit', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
   assert.deepEqual(group.takeTrace(), [
@@ -34,7 +34,7 @@ test('R2: a step saves the term, then its entries, then sends messages, then rep
 })
 
 test('R2: a vote is saved before it is sent, and a term before the response that carries it', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   const request = { kind: 'vote', term: term(2), candidacy: 7 } as const
   group.receive(2, { ...request, end: at(1, 5) })
@@ -51,7 +51,7 @@ test('R2: a vote is saved before it is sent, and a term before the response that
 })
 
 test('R2: a step that did not reach storage sends no messages and notifies nobody', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   group.log.saveHardState = () => {}
   const request = { kind: 'vote', term: term(2), candidacy: 7, end: at(1, 5) } as const
@@ -60,7 +60,7 @@ test('R2: a step that did not reach storage sends no messages and notifies nobod
 })
 
 test('after an election, the epoch start is appended before the leadership is announced', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   group.campaign()
   assert.deepEqual(group.takeTrace(), [
@@ -81,7 +81,7 @@ test('after an election, the epoch start is appended before the leadership is an
 })
 
 test('a leader serves from its first commit on, and claims its leadership once', () => {
-  const group = new LoneGroup().lead()
+  const group = new RaftGroupHarness().lead()
   group.group.pump()
   group.sync()
   group.takeTrace()
@@ -90,7 +90,7 @@ test('a leader serves from its first commit on, and claims its leadership once',
 })
 
 test("the listener is notified of the leader's own sync, as it is of a follower's acknowledgement", () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.write()
   group.group.pump()
   for (const follower of [2, 3]) group.ack(follower)
@@ -100,7 +100,7 @@ test("the listener is notified of the leader's own sync, as it is of a follower'
 })
 
 test('a deposed leader reports its role change before a commit, which may not include its own appends', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.write()
   group.takeTrace()
   const starts = [{ epoch: term(3), start: asOffset(6) }]
@@ -123,7 +123,7 @@ test('a deposed leader reports its role change before a commit, which may not in
 // Starting and closing
 
 test('peers that are reachable when a group starts are asked for their votes and are sent the log', () => {
-  const group = new LoneGroup({ up: [2] })
+  const group = new RaftGroupHarness({ up: [2] })
   group.lead()
   group.sync()
   group.group.pump()
@@ -131,16 +131,16 @@ test('peers that are reachable when a group starts are asked for their votes and
 })
 
 test('a sole voter leads at once, and one of several waits for its election timeout', () => {
-  const alone = new LoneGroup({ voters: 1, up: [] })
+  const alone = new RaftGroupHarness({ voters: 1, up: [] })
   alone.sync()
   assert.equal(alone.raft.role, 'leader')
-  const several = new LoneGroup()
+  const several = new RaftGroupHarness()
   assert.equal(several.raft.role, 'follower')
   assert.deepEqual(several.takeSent(), [])
 })
 
 test("the node is notified when the group's deadline moves", () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   const knows = (): void => assert.equal(group.deadlineMs, group.group.deadlineMs)
   knows()
   group.tick()
@@ -152,7 +152,7 @@ test("the node is notified when the group's deadline moves", () => {
 })
 
 test('a closed group ignores all events', async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const moved = group.group.advanceLogStart(asOffset(3))
   group.write()
   group.takeTrace()
@@ -178,7 +178,7 @@ test('a closed group ignores all events', async () => {
 })
 
 test('a lost leadership is withdrawn once', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.receive(2, { kind: 'higher-term', term: term(3) })
   assert.ok(group.takeTrace().includes('unclaim'))
   group.receive(2, { kind: 'higher-term', term: term(4) })
@@ -189,7 +189,7 @@ test('a lost leadership is withdrawn once', () => {
 // Leadership claims in heartbeats
 
 test('R8: a withdrawn claim of a former leader does not affect the current leader', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.group.claimed(asNodeId(2), term(2))
   group.group.claimGone(asNodeId(3))
   assert.equal(group.raft.leader, 2)
@@ -200,7 +200,7 @@ test('R8: a withdrawn claim of a former leader does not affect the current leade
 })
 
 test('R9: a suspect replica cannot guarantee that it did nothing in a higher term', () => {
-  const suspect = new LoneGroup({ suspect: true })
+  const suspect = new RaftGroupHarness({ suspect: true })
   suspect.takeTrace()
   suspect.append()
   assert.equal(suspect.group.trustedEpoch, undefined)
@@ -212,7 +212,7 @@ test('R9: a suspect replica cannot guarantee that it did nothing in a higher ter
 })
 
 test('R8: a replica whose disk stalls does not campaign', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.group.setFit(false)
   group.tick()
   assert.deepEqual(group.takeSent(), [])
@@ -222,7 +222,7 @@ test('R8: a replica whose disk stalls does not campaign', () => {
 })
 
 test('a sole voter leads even if its node is stopping or its disk stalls, because no other replica can', () => {
-  const group = new LoneGroup({ voters: 1, up: [], started: false })
+  const group = new RaftGroupHarness({ voters: 1, up: [], started: false })
   group.group.setFit(false)
   group.group.start()
   group.sync()
@@ -232,7 +232,7 @@ test('a sole voter leads even if its node is stopping or its disk stalls, becaus
 // Damage
 
 test('R5: a damaged replica is repaired, and until then neither campaigns nor acknowledges past the damage', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.takeTrace()
   group.log.damaged(3, 4)
   assert.deepEqual(group.takeTrace(), ['heal'])
@@ -255,7 +255,7 @@ test('R5: a damaged replica is repaired, and until then neither campaigns nor ac
 })
 
 test('R5: damage found while the log was opened takes effect when the group starts', () => {
-  const group = new LoneGroup({ damage: [3, 4] })
+  const group = new RaftGroupHarness({ damage: [3, 4] })
   assert.ok(group.trace.includes('heal'))
   group.tick()
   assert.deepEqual(group.takeSent(), [])
@@ -267,7 +267,7 @@ test('R5: damage found while the log was opened takes effect when the group star
 })
 
 test('R5: a sole voter cannot be repaired, so it leads and commits with what it has', () => {
-  const group = new LoneGroup({ voters: 1, up: [], damage: [3, 4] })
+  const group = new RaftGroupHarness({ voters: 1, up: [], damage: [3, 4] })
   group.sync()
   assert.equal(group.raft.role, 'leader')
   group.log.damaged(2, 4)
@@ -277,7 +277,7 @@ test('R5: a sole voter cannot be repaired, so it leads and commits with what it 
 })
 
 test('R5: a repaired leader resumes sending to its followers at once', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.log.damaged(3, 4)
   group.log.damage = undefined
   group.takeTrace()
@@ -286,7 +286,7 @@ test('R5: a repaired leader resumes sending to its followers at once', () => {
 })
 
 test('R5: a leader does not discard its log', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.group.distrust()
   assert.deepEqual([group.raft.suspect, group.takeTrace()], [false, []])
 })
@@ -294,7 +294,7 @@ test('R5: a leader does not discard its log', () => {
 // A full disk
 
 test('a follower whose disk is full defers the append and stores none of its bytes', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.admits = () => false
   group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
   assert.deepEqual(group.takeKinds(), ['deferred to 2'])
@@ -306,7 +306,7 @@ test('a follower whose disk is full defers the append and stores none of its byt
 })
 
 test('an append without records is accepted even on a full disk', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.admits = () => false
   group.append({ commit: at(2, 6) })
   assert.deepEqual(group.log.end, at(2, 6))
@@ -314,7 +314,7 @@ test('an append without records is accepted even on a full disk', () => {
 })
 
 test('a follower with a full disk replies to a stale leader with only the higher term', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.append({ term: term(4) })
   group.takeSent()
   group.admits = () => false
@@ -336,7 +336,7 @@ const APPEND_OF_3 = {
 // A leader's own appends
 
 test('appends are accepted only by a leader that is not transferring leadership, and only for its epoch', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'not-leader' })
   group.established()
   const fenced = group.group.append(oneRecord(-1, 0), term(1))
@@ -350,7 +350,7 @@ test('appends are accepted only by a leader that is not transferring leadership,
 })
 
 test('a full disk rejects an append, and any other storage error is thrown', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.log.failure = new StoreError('storage-full', 'full')
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'storage-full' })
   group.log.failure = new StoreError('closed', 'closed')

@@ -7,31 +7,31 @@ import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import { Raft } from '../../raft/raft.ts'
-import type { Effects, RaftEvent } from '../../raft/events.ts'
+import type { RaftEffects, RaftEvent } from '../../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
 import { stampBatches } from '../../records/batch-header.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import { type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
-import type { CatchUp } from '../catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../catch-up/catch-ups.ts'
 import { FollowerTracker } from '../leader/followers.ts'
 import { type GroupAppendResult, rejectedGroupAppend } from './group-append.ts'
 import type { GroupMessage, WireBatch } from './group-codec.ts'
 import { GroupCatchUp } from './group-catch-up.ts'
 import { LeadershipAnnouncer } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
-import { acceptanceEvents, lossReportOf } from '../loss/group-loss.ts'
-import type { GroupNode, GroupOptions } from './group-node.ts'
+import { lossAcceptanceEvents, lossReportOf } from '../loss/group-loss.ts'
+import type { RaftGroupServices, GroupOptions } from './group-node.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
-import { releasableDamageEnd, lastIntactPosition } from '../loss/healing.ts'
-import { IncomingInstall } from '../catch-up/incoming-install.ts'
+import { tieredDamageEndOffset, lastIntactPosition } from '../loss/healing.ts'
+import { SnapshotReceiver } from '../catch-up/incoming-install.ts'
 import { assertConsistent } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
 import type { ReplicaReport } from '../loss/loss-verdicts.ts'
 import { Replicator } from '../leader/replicator.ts'
-import { canHealSuspect } from '../loss/spare.ts'
-import { canStore } from './storage-admission.ts'
+import { hasQuorumWithout } from '../loss/spare.ts'
+import { canStoreFromLeader } from './storage-admission.ts'
 
 /** A leader's batches were already validated or built locally, so storage need not check them again. */
 const JUST_CHECKED = { checked: true }
@@ -44,7 +44,7 @@ export class RaftGroup {
   readonly peers: GroupPeers
   /** The followers' progress, meaningful only while this replica leads. */
   readonly followers: FollowerTracker
-  readonly #node: GroupNode
+  readonly #node: RaftGroupServices
   readonly #listener: GroupListener
   readonly #raft: Raft<WireBatch>
   readonly #sender: GroupSender
@@ -53,7 +53,7 @@ export class RaftGroup {
   readonly #logStarts: LogStartTracker
   readonly #changes: LogOpApplier
   readonly #claims: LeadershipAnnouncer
-  readonly #incoming: IncomingInstall
+  readonly #incoming: SnapshotReceiver
   /** True if this replica has lost the snapshot of the state below its log start. */
   #needsSnapshot = false
   #nodeFit = true
@@ -105,7 +105,7 @@ export class RaftGroup {
       commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
       snapshotWanted: () => this.#listener.snapshotWanted(),
     })
-    this.#incoming = new IncomingInstall({
+    this.#incoming = new SnapshotReceiver({
       node,
       stored,
       install: (from, message) => this.#install(from, message),
@@ -223,7 +223,7 @@ export class RaftGroup {
    */
   distrust(): void {
     const { role, voters, self } = this.#raft
-    if (role === 'leader' || !canHealSuspect(voters, self)) return
+    if (role === 'leader' || !hasQuorumWithout(voters, self)) return
     this.#step({ kind: 'distrust' })
   }
 
@@ -237,7 +237,7 @@ export class RaftGroup {
    * Returns false if that is not possible, or if the call must be repeated.
    */
   acceptLoss(term: LeaderEpoch, voters?: readonly Voter[]): boolean {
-    const events = acceptanceEvents(this, this.#node, term, voters)
+    const events = lossAcceptanceEvents(this, this.#node, term, voters)
     for (const event of events) this.#step(event)
     return events.length > 0 && !this.#raft.suspect
   }
@@ -251,7 +251,7 @@ export class RaftGroup {
     if (this.#closed) return
     this.peers.track(from)
     if (message.kind === 'install') return this.#receiveInstall(from, message, bytes)
-    if (message.kind === 'append' && !canStore(this.#node, this.stored, message, bytes)) {
+    if (message.kind === 'append' && !canStoreFromLeader(this.#node, this.stored, message, bytes)) {
       return this.#defer(from, message)
     }
     this.#stepMessage(from, message)
@@ -267,7 +267,7 @@ export class RaftGroup {
   }
 
   #receiveInstall(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
-    if (!canStore(this.#node, this.stored, message, piece)) {
+    if (!canStoreFromLeader(this.#node, this.stored, message, piece)) {
       this.#send(from, { kind: 'deferred', term: message.term })
     } else if (message.snapshot === undefined) {
       this.#applyInstall(from, message)
@@ -279,7 +279,7 @@ export class RaftGroup {
   #applyInstall(from: NodeId, message: InstallRequest): void {
     this.#stepMessage(from, message)
     if (this.#closed || this.#raft.term !== message.term) return
-    const to = releasableDamageEnd(this.stored, message)
+    const to = tieredDamageEndOffset(this.stored, message)
     if (to === undefined) return
     const released = this.release(to)
     released.catch((error: unknown) => this.#node.failed(`the release of ${this.id}`, error))
@@ -315,7 +315,7 @@ export class RaftGroup {
   }
 
   /** Leader only. Returns the progress of the learners. */
-  catchUps(): readonly CatchUp[] {
+  catchUps(): readonly LearnerProgress[] {
     return this.#catchUp.describe()
   }
 
@@ -449,7 +449,7 @@ export class RaftGroup {
     if (this.#isDamaged) this.#onDamage()
   }
 
-  #applyEffects(effects: Effects<WireBatch>): void {
+  #applyEffects(effects: RaftEffects<WireBatch>): void {
     if (effects.hardState !== undefined) {
       this.stored.saveHardState(effects.hardState)
       this.#claims.publishEpoch(this.trustedEpoch)

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { type SimMember, SimGroup } from '../testing/sim-members.ts'
 
@@ -15,7 +15,7 @@ const names = (count: number, prefix = 'r'): string[] => Array.from({ length: co
 async function started(seed: number): Promise<{ group: SimGroup; simulation: Simulation }> {
   const simulation = new Simulation(seed)
   const group = new SimGroup(simulation, 3)
-  await group.start({ level: Level.TIERS })
+  await group.start({ level: FeatureLevel.TIERS })
   return { group, simulation }
 }
 

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { oneRecord } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 test('of an append that overlaps the log, only the bytes of the new batches are stored', (t) => {
-  const lone = new LoneGroup()
+  const lone = new RaftGroupHarness()
   const [held, added] = [oneRecord(2, 6, 20), oneRecord(2, 7, 20)]
   lone.append({}, [held])
   const { mock } = t.mock.method(lone.log, 'append')

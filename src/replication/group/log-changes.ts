@@ -2,19 +2,19 @@
 
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { LogOp } from '../../raft/events.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupListener } from './group-listener.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 import type { LogStartTracker } from './log-starts.ts'
 
 const REPLICATED = { replicated: true }
 
 export interface LogOpApplierOptions {
-  readonly node: Pick<GroupNode, 'failed' | 'store'>
+  readonly node: Pick<RaftGroupServices, 'failed' | 'store'>
   readonly stored: StoredLog
   readonly listener: GroupListener
   readonly logStarts: LogStartTracker
@@ -65,7 +65,7 @@ export class LogOpApplier {
     const at = { epoch: stored.epochs.epochAt(asOffset(to - 1)), offset: to }
     const canGo = (): boolean =>
       !isClosed() &&
-      node.store.level >= Level.TIERS &&
+      node.store.level >= FeatureLevel.TIERS &&
       to > stored.localStart &&
       comparePositions(at, commit()) <= 0 &&
       stored.epochs.holds(at, stored.end.offset)

@@ -2,10 +2,10 @@
 
 import type { LogId, Offset } from '../../base/brand.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 
 export interface LogStartTrackerOptions {
-  readonly node: Pick<GroupNode, 'store' | 'failed'>
+  readonly node: Pick<RaftGroupServices, 'store' | 'failed'>
   readonly group: LogId
   readonly stored: Pick<StoredLog, 'logStart'>
   /** Returns the log start that a majority has reached, given this replica's own. */

@@ -4,14 +4,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup, type LoneGroupOptions } from '../testing/lone-group.ts'
+import { RaftGroupHarness, type RaftGroupHarnessOptions } from '../testing/lone-group.ts'
 
 /** A follower of node 2 whose log ends at 6, with (2, 6) committed. */
-function following(options: LoneGroupOptions = {}): LoneGroup {
-  const group = new LoneGroup(options)
+function following(options: RaftGroupHarnessOptions = {}): RaftGroupHarness {
+  const group = new RaftGroupHarness(options)
   group.append({ commit: at(2, 6) })
   group.takeTrace()
   return group
@@ -21,7 +21,7 @@ interface Asked {
   outcome: boolean | undefined
 }
 
-function release(group: LoneGroup, to: number): Asked {
+function release(group: RaftGroupHarness, to: number): Asked {
   const asked: Asked = { outcome: undefined }
   void group.group.release(asOffset(to)).then((outcome) => (asked.outcome = outcome))
   return asked
@@ -46,9 +46,9 @@ test('records are released after their state is saved, and the release resolves 
 })
 
 test('nothing is released that is not committed, or before the feature level allows it', async () => {
-  const uncommitted = new LoneGroup()
+  const uncommitted = new RaftGroupHarness()
   uncommitted.append({ commit: at(1, 3) })
-  const older = following({ level: Level.TIERS - 1 })
+  const older = following({ level: FeatureLevel.TIERS - 1 })
   for (const group of [uncommitted, older]) {
     group.takeTrace()
     // This promise never resolves, so `release` would hang if it asked the listener to save its state.
@@ -59,7 +59,7 @@ test('nothing is released that is not committed, or before the feature level all
   }
 })
 
-const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
+const MEANWHILE: Readonly<Record<string, (group: RaftGroupHarness) => void>> = {
   'it has closed': (group) => group.group.close(),
   'another release went further': (group) => group.log.release(asOffset(5)),
   'its log has begun anew': (group) =>

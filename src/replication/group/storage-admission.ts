@@ -1,18 +1,18 @@
 // Decides whether a follower may store what its leader sends: the disk must have space, and the data directory must have the feature
 // level. A directory's level lags the metadata, and an older build that opened it would misread unknown formats.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { GroupNode } from './group-node.ts'
+import type { RaftGroupServices } from './group-node.ts'
 import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
 
 /** Returns false if the follower must defer, so that the leader retries. `bytes` is an append's batches or an install's snapshot chunk. */
-export function canStore(
-  node: Pick<GroupNode, 'store' | 'raiseLevel'>,
+export function canStoreFromLeader(
+  node: Pick<RaftGroupServices, 'store' | 'raiseLevel'>,
   stored: Pick<StoredLog, 'priority'>,
   message: AppendRequest<WireBatch> | InstallRequest,
   bytes: Uint8Array,
@@ -20,18 +20,18 @@ export function canStore(
   const { store } = node
   const { level } = store
   const starts = message.kind === 'append' ? message.starts : message.epochs
-  if (level < Level.MEMBERSHIP && hasConfiguration(starts)) {
+  if (level < FeatureLevel.MEMBERSHIP && hasConfiguration(starts)) {
     // Raise the directory's level now instead of waiting for the metadata, because the metadata record that raises it cannot commit
     // until this append is accepted.
-    node.raiseLevel(Level.MEMBERSHIP)
+    node.raiseLevel(FeatureLevel.MEMBERSHIP)
     return false
   }
   if (message.kind === 'install') {
-    if (message.begin > message.logStart && level < Level.TIERS) return false
+    if (message.begin > message.logStart && level < FeatureLevel.TIERS) return false
     const isFirstPiece = message.snapshot?.from === 0
-    return level >= Level.TRANSACTIONS || !isFirstPiece || !isTransactionalSnapshot(stored, bytes)
+    return level >= FeatureLevel.TRANSACTIONS || !isFirstPiece || !isTransactionalSnapshot(stored, bytes)
   }
   if (bytes.length === 0) return true
-  if (level < Level.TRANSACTIONS && hasTransactionalWireBatch(message.batches)) return false
+  if (level < FeatureLevel.TRANSACTIONS && hasTransactionalWireBatch(message.batches)) return false
   return store.admits(bytes.length, priorityOfAppend(stored.priority, bytes))
 }

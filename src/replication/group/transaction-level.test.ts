@@ -3,23 +3,23 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
 const term = asLeaderEpoch(2)
 const marker = () => buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
 
 test('a directory below the feature level defers transactional batches and snapshots', () => {
-  for (const level of [Level.TRANSACTIONS - 1, Level.TRANSACTIONS]) {
-    const group = new LoneGroup({ level })
+  for (const level of [FeatureLevel.TRANSACTIONS - 1, FeatureLevel.TRANSACTIONS]) {
+    const group = new RaftGroupHarness({ level })
     const batch = marker()
     stampBatch(batch, 0, asOffset(6), term)
     group.append({}, [batch])
-    assert.equal(group.log.end.offset, level === Level.TRANSACTIONS ? 7 : 6)
+    assert.equal(group.log.end.offset, level === FeatureLevel.TRANSACTIONS ? 7 : 6)
     group.takeSent()
     const [begin, none] = [asOffset(40), asOffset(0)]
     const install = {
@@ -32,12 +32,12 @@ test('a directory below the feature level defers transactional batches and snaps
       snapshot: { at: at(2, 45), totalBytes: 1, from: 0 },
     }
     group.receive(2, { kind: 'install', ...install }, [Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION)])
-    assert.equal(group.takeKinds().includes('deferred to 2'), level < Level.TRANSACTIONS)
+    assert.equal(group.takeKinds().includes('deferred to 2'), level < FeatureLevel.TRANSACTIONS)
   }
 })
 
 test('a follower whose disk is full stores markers from its reserve, but no records with them', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.admits = (_bytes, priority) => priority !== 'records'
   const batch = marker()
   stampBatch(batch, 0, asOffset(6), term)
@@ -48,8 +48,8 @@ test('a follower whose disk is full stores markers from its reserve, but no reco
 })
 
 test('a leader does not send transactional data to an older build', () => {
-  const group = new LoneGroup().established()
-  group.knows.set(3, Level.TRANSACTIONS - 1)
+  const group = new RaftGroupHarness().established()
+  group.knows.set(3, FeatureLevel.TRANSACTIONS - 1)
   group.group.append(marker(), undefined)
   group.group.pump()
   const sent = group.takeSent().filter(({ bytes }) => bytes.length > 0)

@@ -1,25 +1,25 @@
 // The encoded frame of one append from a leader. Followers at the same position share it, so its batches are read and checksummed once.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { payloadCrc } from '../../peers/transport/frames.ts'
-import type { SendPlan } from '../../raft/events.ts'
+import type { NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
-import { groupFrame, type WireBatch } from '../group/group-codec.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import { encodeGroupFrame, type WireBatch } from '../group/group-codec.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 
-export type AppendPlan = Extract<SendPlan, { kind: 'append' }>
+export type AppendPlan = Extract<NextReplicationMessage, { kind: 'append' }>
 
 export class AppendFrame {
   /** The follower's log end after it has accepted this append. */
   readonly upTo: Position
   /** The total size of the batches. */
   readonly bytes: number
-  readonly #node: GroupNode
+  readonly #node: RaftGroupServices
   readonly #plan: AppendPlan
   readonly #chunks: readonly Uint8Array[]
   readonly #batches: readonly Uint8Array[]
@@ -29,13 +29,13 @@ export class AppendFrame {
   #refCount = 1
 
   constructor(
-    of: { readonly node: GroupNode; readonly group: LogId; readonly raft: Raft<WireBatch> },
+    of: { readonly node: RaftGroupServices; readonly group: LogId; readonly raft: Raft<WireBatch> },
     plan: AppendPlan,
     read: StoredBytes | undefined,
   ) {
     const { prev, starts, probe } = plan
     const { term, commit, logStart, round } = of.raft.appendFields
-    this.#chunks = groupFrame(
+    this.#chunks = encodeGroupFrame(
       of.group,
       { kind: 'append', term, commit, logStart, round, prev, starts, probe, batches: [] },
       read?.chunks,
@@ -61,8 +61,8 @@ export class AppendFrame {
 
   /** Whether the follower's build can decode this frame. Older builds support neither voter configurations nor transactional batches. */
   isReadableBy(follower: NodeId): boolean {
-    if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
-    if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true
+    if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, FeatureLevel.MEMBERSHIP)
+    if (this.#node.knowsLevel(follower, FeatureLevel.TRANSACTIONS)) return true
     return !this.#batches.some(hasTransactionalBatch)
   }
 

@@ -6,11 +6,11 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from '../group/group-codec.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 import { FollowerLags, inSyncCountOf } from './in-sync.ts'
 
 export interface FollowerTrackerOptions {
-  readonly node: Pick<GroupNode, 'clock' | 'isUp'>
+  readonly node: Pick<RaftGroupServices, 'clock' | 'isUp'>
   readonly stored: Pick<StoredLog, 'durable'>
   readonly raft: Raft<WireBatch>
 }

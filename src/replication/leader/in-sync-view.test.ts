@@ -9,20 +9,20 @@ import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { encodeLagging, decodeLagging } from './in-sync.ts'
 import { InSyncView } from './in-sync-view.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const ALL = [one, two, three]
 
 class View {
-  readonly group: LoneGroup
+  readonly group: RaftGroupHarness
   readonly time = new FakeClock()
   leader: NodeId | undefined
   /** The reports sent, with their recipients. */
   readonly told: string[] = []
   readonly view: InSyncView
 
-  constructor(group: LoneGroup, leader: NodeId | undefined) {
+  constructor(group: RaftGroupHarness, leader: NodeId | undefined) {
     this.group = group
     this.leader = leader
     this.view = new InSyncView({
@@ -54,7 +54,7 @@ class View {
 
 /** A leader whose follower on node 3 has not been caught up for 40 seconds. */
 function leading(): View {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.write()
   group.group.pump()
   group.ack(2)
@@ -72,7 +72,7 @@ test("a leader's ISR consists of the reachable replicas that do not lag", () => 
 })
 
 test("another node combines the leader's report with the peers that it can reach itself", () => {
-  const view = new View(new LoneGroup(), two)
+  const view = new View(new RaftGroupHarness(), two)
   assert.deepEqual(view.inSync, [1, 2, 3])
   view.hears(two, three)
   view.hears(three, one)
@@ -87,7 +87,7 @@ test("another node combines the leader's report with the peers that it can reach
 })
 
 test('the strict ISR is unknown until the leader has reported, and has no grace period', () => {
-  const view = new View(new LoneGroup(), undefined)
+  const view = new View(new RaftGroupHarness(), undefined)
   const surely = () => view.view.surelyInSync(view.group.group.id, ALL)
   assert.equal(surely(), undefined)
   view.leader = two
@@ -102,7 +102,7 @@ test('the strict ISR is unknown until the leader has reported, and has no grace 
 })
 
 test("a node's report is discarded when it goes down", () => {
-  const view = new View(new LoneGroup(), two)
+  const view = new View(new RaftGroupHarness(), two)
   view.hears(two, three)
   view.view.peerDown(three)
   assert.deepEqual(view.inSync, [1, 2])
@@ -139,13 +139,13 @@ test('a node that comes back is notified at once that it lags, not after half a 
 })
 
 test('nothing is reported about groups that other nodes lead', () => {
-  const view = new View(new LoneGroup(), two)
+  const view = new View(new RaftGroupHarness(), two)
   view.view.watch()
   assert.deepEqual(view.told, [])
 })
 
 test('a learner is not in sync, even if it holds the whole log', () => {
-  const lone = new LoneGroup({ voters: 2, up: [2] }).established()
+  const lone = new RaftGroupHarness({ voters: 2, up: [2] }).established()
   lone.up.add(3)
   lone.group.peers.setStandingLearners([{ nodeId: three, directoryId: 'd3' }])
   lone.group.pump()

@@ -8,7 +8,7 @@ import { Writer } from '../../protocol/writer.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const TRANSFER_MS = 1_000
@@ -21,7 +21,7 @@ interface Leader {
 /** Node 1. By default it leads its groups, and nodes 2 and 3 are caught up. */
 class Node {
   readonly time = new FakeClock()
-  readonly groups: LoneGroup[]
+  readonly groups: RaftGroupHarness[]
   readonly unfit = new Set<number>()
   readonly asked: string[] = []
   readonly malformed: string[] = []
@@ -31,7 +31,7 @@ class Node {
   handler: CallHandler | undefined
   readonly transfers: LeaderTransfers
 
-  constructor(...groups: LoneGroup[]) {
+  constructor(...groups: RaftGroupHarness[]) {
     this.groups = groups
     this.transfers = new LeaderTransfers({
       nodeId: one,
@@ -57,7 +57,7 @@ class Node {
     })
   }
 
-  get group(): LoneGroup {
+  get group(): RaftGroupHarness {
     return this.groups[0]!
   }
 
@@ -87,9 +87,9 @@ function follow(promise: Promise<TransferOutcome>): { outcome: TransferOutcome |
   return followed
 }
 
-const leading = (): Node => new Node(new LoneGroup().established())
+const leading = (): Node => new Node(new RaftGroupHarness().established())
 
-const timeoutsNow = (group: LoneGroup): number[] =>
+const timeoutsNow = (group: RaftGroupHarness): number[] =>
   group
     .takeSent()
     .filter(({ message }) => message.kind === 'timeout-now')
@@ -117,7 +117,7 @@ test('a transfer does not wait for a target that has begun to stop', async () =>
 test('a transfer to the current leader is done at once, and one without a leader fails', async () => {
   const node = leading()
   assert.equal(await node.transfers.transfer(node.group.group.id, one), 'done')
-  const follower = new Node(new LoneGroup())
+  const follower = new Node(new RaftGroupHarness())
   assert.equal(await follower.transfers.transfer(follower.group.group.id, two), 'not-leader')
   follower.leader = { nodeId: two, epoch: asLeaderEpoch(1) }
   assert.equal(await follower.transfers.transfer(follower.group.group.id, two), 'done')
@@ -125,7 +125,7 @@ test('a transfer to the current leader is done at once, and one without a leader
 })
 
 test('a transfer is forwarded to a remote leader, with twice the timeout', async () => {
-  const node = new Node(new LoneGroup())
+  const node = new Node(new RaftGroupHarness())
   node.leader = { nodeId: three, epoch: asLeaderEpoch(1) }
   const { id } = node.group.group
   node.answer = () => Promise.resolve(Uint8Array.of(2))
@@ -228,8 +228,8 @@ test('closing ends transfers in progress with an unknown outcome, and starts no 
 })
 
 test('a node hands each leadership to the first eligible voter in preferred order', async () => {
-  const [a, b] = [new LoneGroup().established(), new LoneGroup().established()]
-  const others = [new LoneGroup(), new LoneGroup({ voters: 1, up: [] })]
+  const [a, b] = [new RaftGroupHarness().established(), new RaftGroupHarness().established()]
+  const others = [new RaftGroupHarness(), new RaftGroupHarness({ voters: 1, up: [] })]
   others[1]!.sync()
   const node = new Node(a, ...others)
   node.unfit.add(2)
@@ -274,7 +274,7 @@ test('moveAway transfers one leadership if a target exists, and does nothing on 
   node.transfers.moveAway(node.group.group)
   await node.time.advance(10)
   assert.deepEqual(timeoutsNow(node.group), [2])
-  const follower = new Node(new LoneGroup())
+  const follower = new Node(new RaftGroupHarness())
   follower.transfers.moveAway(follower.group.group)
   assert.equal(follower.time.timerCount, 0)
   assert.equal(

@@ -5,7 +5,7 @@ import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import { asNodeId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
@@ -26,9 +26,9 @@ export type TransferOutcome = 'done' | 'not-leader' | 'target-unfit' | 'timed-ou
 const OUTCOMES: readonly TransferOutcome[] = ['done', 'not-leader', 'target-unfit', 'timed-out']
 
 /** Asks a group's leader to transfer its leadership to the node `to`. */
-export const TRANSFER_RPC = defineRpc({
+export const TRANSFER_LEADERSHIP_RPC = defineRpc({
   name: 'TRANSFER',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: binaryBody(
     (reader) => ({ id: readGroupId(reader), to: asNodeId(reader.int32()) }),
     (writer, { id, to }) => {
@@ -42,7 +42,7 @@ export const TRANSFER_RPC = defineRpc({
   ),
 })
 
-export interface TransferNode {
+export interface LeaderTransferContext {
   readonly nodeId: NodeId
   readonly clock: Clock
   readonly timers: Timers
@@ -71,16 +71,16 @@ interface PendingTransfer {
 }
 
 export class LeaderTransfers {
-  readonly #node: TransferNode
+  readonly #node: LeaderTransferContext
   readonly #pending = new Map<LogId, PendingTransfer>()
   /** Targets to which a transfer has timed out. They are tried last, since they may have a problem that this node cannot see. */
   readonly #declined = new WeakMap<RaftGroup, Set<NodeId>>()
   #watching: Timer | undefined
   #closed = false
 
-  constructor(node: TransferNode) {
+  constructor(node: LeaderTransferContext) {
     this.#node = node
-    TRANSFER_RPC.serve(node.calls, ({ id, to }) => this.#transferLocal(id, to))
+    TRANSFER_LEADERSHIP_RPC.serve(node.calls, ({ id, to }) => this.#transferLocal(id, to))
   }
 
   /** Transfers the group's leadership, whichever node has it. Resolves within a few seconds, when the target leads or clearly will not. */
@@ -90,7 +90,7 @@ export class LeaderTransfers {
     if (leader === this.#node.nodeId) return this.#transferLocal(id, to)
     if (leader === to) return 'done'
     const waitMs = 2 * this.#node.timing.transferMs
-    return (await TRANSFER_RPC.tryCall(this.#node.calls, leader, { id, to }, waitMs)) ?? 'timed-out'
+    return (await TRANSFER_LEADERSHIP_RPC.tryCall(this.#node.calls, leader, { id, to }, waitMs)) ?? 'timed-out'
   }
 
   /**

@@ -5,25 +5,25 @@ import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
-import { QuorumDescriptions } from './quorum.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { QuorumDescriber } from './quorum.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 const one = asNodeId(1)
 
 class Node {
-  readonly group: LoneGroup
+  readonly group: RaftGroupHarness
   readonly time = new FakeClock()
   leader: NodeId | undefined
   handler: CallHandler | undefined
   asked: string[] = []
   readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
-  readonly quorums: QuorumDescriptions
+  readonly quorums: QuorumDescriber
 
-  constructor(group: LoneGroup, leader: number | undefined) {
+  constructor(group: RaftGroupHarness, leader: number | undefined) {
     this.group = group
     this.leader = leader === undefined ? undefined : asNodeId(leader)
-    this.quorums = new QuorumDescriptions({
+    this.quorums = new QuorumDescriber({
       nodeId: one,
       clock: { nowMs: () => 1_000_000 + group.nowMs, monotonicMs: () => group.nowMs },
       calls: {
@@ -39,13 +39,13 @@ class Node {
     })
   }
 
-  describe(): ReturnType<QuorumDescriptions['describe']> {
+  describe(): ReturnType<QuorumDescriber['describe']> {
     return this.quorums.describe(this.group.group.id)
   }
 }
 
 test("a leader reports each voter's log end, last contact and last caught-up time", async () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.write()
   group.nowMs += 500
   group.group.pump()
@@ -64,7 +64,7 @@ test("a leader reports each voter's log end, last contact and last caught-up tim
 })
 
 test('a voter that has not acknowledged yet or is down is reported with only its known log end', async () => {
-  const group = new LoneGroup({ up: [2] }).established()
+  const group = new RaftGroupHarness({ up: [2] }).established()
   group.comesUp(3)
   group.goesDown(2)
   const described = await new Node(group, 1).describe()
@@ -75,8 +75,8 @@ test('a voter that has not acknowledged yet or is down is reported with only its
 })
 
 test('another node gets the same description from the leader, and none if there is no leader', async () => {
-  const leader = new Node(new LoneGroup().established(), 1)
-  const other = new Node(new LoneGroup(), 3)
+  const leader = new Node(new RaftGroupHarness().established(), 1)
+  const other = new Node(new RaftGroupHarness(), 3)
   other.answer = () => leader.handler!(asNodeId(2), Buffer.from('fake'))
   assert.deepEqual(await other.describe(), await leader.describe())
   assert.deepEqual(other.asked, ['fake of 3'])
@@ -86,15 +86,15 @@ test('another node gets the same description from the leader, and none if there 
 })
 
 test('a node that no longer leads, or lacks the group, describes no quorum', async () => {
-  const follower = new Node(new LoneGroup(), 1)
+  const follower = new Node(new RaftGroupHarness(), 1)
   assert.equal(await follower.describe(), undefined)
-  const other = new Node(new LoneGroup(), 3)
+  const other = new Node(new RaftGroupHarness(), 3)
   other.answer = () => follower.handler!(asNodeId(2), Buffer.from('other'))
   assert.equal(await other.describe(), undefined)
 })
 
 test('a leader that does not respond counts as none, and so does a malformed response, which is reported', async () => {
-  const node = new Node(new LoneGroup(), 3)
+  const node = new Node(new RaftGroupHarness(), 3)
   node.answer = () => Promise.reject(new CallError('node 3 disconnected'))
   assert.equal(await node.describe(), undefined)
   node.answer = () => Promise.reject(new Error('broken'))

@@ -4,13 +4,13 @@ import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
 import { EMPTY_LOG_POSITION } from '../../raft/durability.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import { json } from '../../protocol/json.ts'
 import type { RaftGroup } from '../group/group.ts'
-import { groupIdOf, groupKeyOf } from '../group/group-id.ts'
-import type { TransferNode } from './leader-transfers.ts'
+import { decodeGroupId, encodeGroupId } from '../group/group-id.ts'
+import type { LeaderTransferContext } from './leader-transfers.ts'
 
 const quorumVoter = json.object({
   nodeId: json.integer,
@@ -40,21 +40,21 @@ const RPC_TIMEOUT_MS = 5_000
 const VERSION = 1
 
 /** The request is the group's id in UTF-8. `quorum` is null if the node does not lead the group. */
-export const QUORUM_RPC = defineRpc({
+export const DESCRIBE_QUORUM_RPC = defineRpc({
   name: 'QUORUM',
-  since: Level.FIRST,
-  request: { encode: groupKeyOf, decode: groupIdOf },
+  since: FeatureLevel.FIRST,
+  request: { encode: encodeGroupId, decode: decodeGroupId },
   response: jsonBody(json.object({ version: json.oneOf(VERSION), quorum: json.nullable(quorumDescription) })),
 })
 
-export type QuorumNode = Pick<TransferNode, 'nodeId' | 'clock' | 'calls' | 'get' | 'leaderOf'>
+export type QuorumDescriberContext = Pick<LeaderTransferContext, 'nodeId' | 'clock' | 'calls' | 'get' | 'leaderOf'>
 
-export class QuorumDescriptions {
-  readonly #node: QuorumNode
+export class QuorumDescriber {
+  readonly #node: QuorumDescriberContext
 
-  constructor(node: QuorumNode) {
+  constructor(node: QuorumDescriberContext) {
     this.#node = node
-    QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#describeLocal(id) ?? null }))
+    DESCRIBE_QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#describeLocal(id) ?? null }))
   }
 
   /** Returns undefined if no leader is known or the leader does not respond. */
@@ -62,7 +62,7 @@ export class QuorumDescriptions {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return undefined
     if (leader === this.#node.nodeId) return this.#describeLocal(id)
-    return (await QUORUM_RPC.tryCall(this.#node.calls, leader, id, RPC_TIMEOUT_MS))?.quorum ?? undefined
+    return (await DESCRIBE_QUORUM_RPC.tryCall(this.#node.calls, leader, id, RPC_TIMEOUT_MS))?.quorum ?? undefined
   }
 
   #describeLocal(id: LogId): QuorumDescription | undefined {

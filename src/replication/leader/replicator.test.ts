@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { StoreError } from '../../storage/store.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 /** Lets the callbacks of settled promises run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
@@ -14,7 +14,7 @@ const MIB = 1 << 20
 const term = asLeaderEpoch
 
 /** Returns the first offset and record count of each append sent to the follower since the last call. */
-function takeSentTo(group: LoneGroup, to: number): string[] {
+function takeSentTo(group: RaftGroupHarness, to: number): string[] {
   return group
     .takeSent()
     .filter((sent) => sent.to === to)
@@ -26,8 +26,8 @@ function takeSentTo(group: LoneGroup, to: number): string[] {
 }
 
 /** An established leader with a dozen further records of 1 MiB each, sent as far as the window allows. */
-function withFullWindow(): LoneGroup {
-  const group = new LoneGroup().established()
+function withFullWindow(): RaftGroupHarness {
+  const group = new RaftGroupHarness().established()
   for (let i = 0; i < 12; i++) group.write(MIB)
   group.group.pump()
   return group
@@ -54,14 +54,14 @@ test('a follower has at most 8 MB in flight, and acknowledgements free the windo
 })
 
 test('small records are sent together, from memory, in the turn in which they are appended', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   for (let i = 0; i < 5; i++) group.write()
   group.group.pump()
   assert.deepEqual(takeSentTo(group, 2), ['6 + 5'])
   assert.equal(group.log.reads.length, 0)
 })
 
-const LOST: Readonly<Record<string, (group: LoneGroup) => void>> = {
+const LOST: Readonly<Record<string, (group: RaftGroupHarness) => void>> = {
   'its connection ended': (group) => {
     group.goesDown(2)
     group.comesUp(2)
@@ -94,7 +94,7 @@ for (const [what, happens] of Object.entries(LOST)) {
 }
 
 test("appends in flight no longer occupy the window after a follower's log is reset", () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const takeSent = () => group.takeSent().filter(({ to }) => to === 2)
   for (let i = 0; i < 4; i++) group.write(MIB)
   group.group.pump()
@@ -146,7 +146,7 @@ test('other messages leave the in-flight window unchanged', () => {
 })
 
 test('an append that the connection refuses is sent after it drains', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   group.takes = () => false
   group.write()
   group.group.pump()
@@ -159,9 +159,9 @@ test('an append that the connection refuses is sent after it drains', () => {
 // From the disk
 
 /** An established leader whose records are evicted from memory at once. */
-function onDisk(records: number, voters = 3): LoneGroup {
+function onDisk(records: number, voters = 3): RaftGroupHarness {
   const up = Array.from({ length: voters - 1 }, (_, i) => i + 2)
-  const group = new LoneGroup({ voters, up }).established()
+  const group = new RaftGroupHarness({ voters, up }).established()
   for (let i = 0; i < records; i++) group.write()
   group.log.memoryStart = group.log.end.offset
   group.goesDown(3)
@@ -301,7 +301,7 @@ test('a read that fails for any other reason ends the process', async () => {
 // Shared frames and delayed commits
 
 test('followers at the same position share one read, which is released when both connections have consumed it', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   const before = group.log.lent
   group.write()
   group.group.pump()
@@ -318,7 +318,7 @@ test('followers at the same position share one read, which is released when both
 })
 
 test('followers get separate frames if their positions differ or one is being probed', () => {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   let taken = 0
   group.takes = () => taken++ !== 1
   group.write()
@@ -346,8 +346,8 @@ test('followers get separate frames if their positions differ or one is being pr
 })
 
 /** Returns a leader that has committed a record but not yet told any follower about the commit. */
-function withNewCommit(commitMayWait: boolean): LoneGroup {
-  const group = new LoneGroup({ commitMayWait }).established()
+function withNewCommit(commitMayWait: boolean): RaftGroupHarness {
+  const group = new RaftGroupHarness({ commitMayWait }).established()
   group.write()
   group.group.pump()
   group.sync()
@@ -357,7 +357,7 @@ function withNewCommit(commitMayWait: boolean): LoneGroup {
   return group
 }
 
-const commitsSent = (group: LoneGroup): number[] =>
+const commitsSent = (group: RaftGroupHarness): number[] =>
   group.takeSent().flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
 
 test('a commit is sent at once or, if it may wait, later or with the next records', () => {
@@ -385,7 +385,7 @@ test('a delayed commit is not sent if the replica has closed meanwhile', () => {
 })
 
 test('a new epoch, a probe and a log start are never delayed like a commit', () => {
-  const elected = new LoneGroup({ commitMayWait: true })
+  const elected = new RaftGroupHarness({ commitMayWait: true })
   elected.lead()
   elected.takeSent()
   elected.group.pump()
@@ -402,7 +402,7 @@ test('a new epoch, a probe and a log start are never delayed like a commit', () 
 })
 
 test('a follower that has caught up with an older epoch gets the start of the new one at once', () => {
-  const group = new LoneGroup({ commitMayWait: true })
+  const group = new RaftGroupHarness({ commitMayWait: true })
   group.lead()
   group.group.pump()
   const epochs = [{ epoch: term(1), start: asOffset(0) }]

@@ -3,18 +3,18 @@
 
 import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
-import type { InstallPlan, SendPlan } from '../../raft/events.ts'
+import type { NextInstallSnapshot, NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredBytes, StoredLog } from '../../storage/store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { AppendFrame, type AppendPlan } from './append-frame.ts'
-import { FreshBatches } from '../batched/fresh-batches.ts'
+import { UnsentBatches } from '../batched/fresh-batches.ts'
 import type { CatchUpPermit } from '../catch-up/catch-up-throttle.ts'
 import type { GroupCatchUp } from '../group/group-catch-up.ts'
 import type { WireBatch } from '../group/group-codec.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 import type { GroupSender } from '../group/group-sender.ts'
-import { OutgoingInstalls } from '../catch-up/outgoing-installs.ts'
+import { SnapshotSender } from '../catch-up/outgoing-installs.ts'
 import { SendWindow } from './send-window.ts'
 
 /** The size limit of one append. A single batch that exceeds it is still sent. */
@@ -30,7 +30,7 @@ interface Peer {
 }
 
 export interface ReplicatorOptions {
-  readonly node: GroupNode
+  readonly node: RaftGroupServices
   readonly group: LogId
   readonly stored: StoredLog
   readonly raft: Raft<WireBatch>
@@ -45,7 +45,7 @@ export interface ReplicatorOptions {
 }
 
 export class Replicator {
-  readonly #node: GroupNode
+  readonly #node: RaftGroupServices
   readonly #group: LogId
   readonly #stored: StoredLog
   readonly #raft: Raft<WireBatch>
@@ -54,14 +54,14 @@ export class Replicator {
   readonly #schedulePump: () => void
   readonly #commitWaits: (() => void) | undefined
   readonly #defer: (to: NodeId) => void
-  readonly #installs: OutgoingInstalls
+  readonly #installs: SnapshotSender
   readonly #peers = new Map<NodeId, Peer>()
   /**
    * The frames built during the current `pump`. Followers can share them, because the log and the commit do not change during that
    * call.
    */
   readonly #frames: AppendFrame[] = []
-  #fresh: FreshBatches | undefined
+  #fresh: UnsentBatches | undefined
   #promptEpoch: LeaderEpoch | undefined
 
   constructor(options: ReplicatorOptions) {
@@ -74,13 +74,13 @@ export class Replicator {
     this.#schedulePump = options.again
     this.#commitWaits = options.commitWaits
     this.#defer = options.defer
-    this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
+    this.#installs = new SnapshotSender({ ...options, ready: options.again })
   }
 
   /** Keeps the batches that the leader has just appended until the next `pump`, so that they can be sent without reading the log. */
   appended(batches: Uint8Array, from: Offset, end: Position): void {
     if (this.#fresh !== undefined) this.#fresh.add(batches, end)
-    else if (this.#raft.followers.size > 0) this.#fresh = new FreshBatches(batches, from, end)
+    else if (this.#raft.followers.size > 0) this.#fresh = new UnsentBatches(batches, from, end)
   }
 
   /**
@@ -275,7 +275,7 @@ export class Replicator {
     return true
   }
 
-  #sendInstall(node: NodeId, plan: InstallPlan): boolean {
+  #sendInstall(node: NodeId, plan: NextInstallSnapshot): boolean {
     if (!this.#installs.isReadable(node, plan)) {
       this.#defer(node)
       return false
@@ -288,12 +288,12 @@ export class Replicator {
     return true
   }
 
-  #next(node: NodeId): SendPlan | undefined {
+  #next(node: NodeId): NextReplicationMessage | undefined {
     const local = this.#catchUp.bytesFor(node)
     return local === undefined ? undefined : this.#raft.nextFor(node, local)
   }
 
-  get #startPlan(): InstallPlan {
+  get #startPlan(): NextInstallSnapshot {
     return this.#raft.startPlan(this.#stored)
   }
 

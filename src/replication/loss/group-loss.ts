@@ -7,7 +7,7 @@ import { acceptLossEvents, lossStateOf } from '../../raft/accepted-loss.ts'
 import type { RaftEvent } from '../../raft/events.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { WireBatch } from '../group/group-codec.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 import type { ReplicaReport } from './loss-verdicts.ts'
 
 type Replica = Pick<RaftGroup, 'raft' | 'stored'>
@@ -19,9 +19,9 @@ export function lossReportOf({ raft, stored }: Replica): ReplicaReport {
 }
 
 /** Returns the Raft events that accept the loss. An empty `voters` makes this replica the sole voter. */
-export function acceptanceEvents(
+export function lossAcceptanceEvents(
   { raft, stored }: Replica,
-  { nodeId, store, clock }: GroupNode,
+  { nodeId, store, clock }: RaftGroupServices,
   term: LeaderEpoch,
   voters: readonly Voter[] | undefined,
 ): readonly RaftEvent<WireBatch>[] {

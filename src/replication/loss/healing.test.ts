@@ -10,20 +10,20 @@ import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { StoreError } from '../../storage/store.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
-import { releasableDamageEnd, ReplicaRepairer } from './healing.ts'
+import { tieredDamageEndOffset, ReplicaRepairer } from './healing.ts'
 import { CallMethod } from '../../peers/methods.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
 
 /** The size of a response's header, before its batches. */
 const HEAD_BYTES = 9
 
 /** One node with one replica that may be damaged. Its leader is reached through `call`. */
 class Ward {
-  readonly group: LoneGroup
+  readonly group: RaftGroupHarness
   readonly healing: ReplicaRepairer
   /** The replica that the node returns for the group's id. */
-  present: LoneGroup | undefined
+  present: RaftGroupHarness | undefined
   /** The repair requests sent, as strings with the offset range and the target node. */
   readonly asked: string[] = []
   answer: (body: Uint8Array) => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
@@ -37,7 +37,7 @@ class Ward {
   readonly time = new FakeClock()
   readonly handlers = new Map<number, CallHandler>()
 
-  constructor(group: LoneGroup) {
+  constructor(group: RaftGroupHarness) {
     this.group = group
     this.present = group
 
@@ -114,7 +114,7 @@ class Ward {
 
 /** A follower of node 2, with the range from 2 to 4 damaged. */
 function sick(): Ward {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.append()
   group.log.damaged(2, 4)
   group.takeTrace()
@@ -123,7 +123,7 @@ function sick(): Ward {
 
 /** An established leader with all records on disk: six small ones, and three that are too large for one response. */
 function leading(): Ward {
-  const group = new LoneGroup().established()
+  const group = new RaftGroupHarness().established()
   for (let i = 0; i < 3; i++) group.write(150 * 1024)
   group.log.memoryStart = group.log.end.offset
   group.takeTrace()
@@ -219,7 +219,7 @@ test('an empty response repairs nothing', async () => {
 const ENDS: Readonly<Record<string, (ward: Ward) => void>> = {
   'the node ends': (ward) => ward.healing.close(),
   'the group is gone': (ward) => (ward.present = undefined),
-  'another replica is in its place': (ward) => (ward.present = new LoneGroup()),
+  'another replica is in its place': (ward) => (ward.present = new RaftGroupHarness()),
 }
 for (const [what, happens] of Object.entries(ENDS)) {
   test(`repair ends if ${what} while a response is in flight`, async () => {
@@ -246,7 +246,7 @@ test('a closing node starts no repair', async () => {
 })
 
 test('a sole replica has no source to repair from', async () => {
-  const ward = new Ward(new LoneGroup({ voters: 1, up: [], damage: [2, 4] }))
+  const ward = new Ward(new RaftGroupHarness({ voters: 1, up: [], damage: [2, 4] }))
   await ward.heal()
   assert.deepEqual([ward.handedOver, ward.time.timerCount], [0, 0])
   assert.deepEqual(ward.log.messages, ['the only replica of a partition has corrupt data'])
@@ -281,7 +281,7 @@ test('R10: tombstones removed below the damage on the leader, or up to its end l
 })
 
 test('a replica that lost its snapshot requests it from its leader, and retries after a delay', async () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   const ward = new Ward(group)
   assert.ok(group.group.needSnapshot())
   await ward.heal()
@@ -392,13 +392,13 @@ test("a release repairs damage only below a leader's local start that is above i
   const epochs = [{ epoch: asLeaderEpoch(1), start: asOffset(0) }]
   const leader = { logStart: asOffset(1), begin: asOffset(5), epochs }
   const log = { damage: { from: asOffset(2), to: asOffset(4) }, epochs: new EpochTable(epochs), end: at(1, 6) }
-  assert.equal(releasableDamageEnd(log, leader), 4)
-  assert.equal(releasableDamageEnd(log, { ...leader, begin: asOffset(3) }), 3)
-  assert.equal(releasableDamageEnd(log, { ...leader, begin: asOffset(2) }), undefined)
-  assert.equal(releasableDamageEnd(log, { ...leader, logStart: asOffset(5) }), undefined)
+  assert.equal(tieredDamageEndOffset(log, leader), 4)
+  assert.equal(tieredDamageEndOffset(log, { ...leader, begin: asOffset(3) }), 3)
+  assert.equal(tieredDamageEndOffset(log, { ...leader, begin: asOffset(2) }), undefined)
+  assert.equal(tieredDamageEndOffset(log, { ...leader, logStart: asOffset(5) }), undefined)
   const other = [...epochs, { epoch: asLeaderEpoch(2), start: asOffset(3) }]
-  assert.equal(releasableDamageEnd(log, { ...leader, epochs: other }), undefined)
-  assert.equal(releasableDamageEnd({ ...log, damage: undefined }, leader), undefined)
+  assert.equal(tieredDamageEndOffset(log, { ...leader, epochs: other }), undefined)
+  assert.equal(tieredDamageEndOffset({ ...log, damage: undefined }, leader), undefined)
 })
 
 test('a snapshot is sent to the voter that asks for it', async () => {
@@ -423,7 +423,7 @@ test('a request with an invalid range is rejected', async () => {
 // What a damaged replica acknowledges
 
 test('damage above the durable end does not lower the acknowledged position', () => {
-  const group = new LoneGroup()
+  const group = new RaftGroupHarness()
   group.append({}, [oneRecord(2, 6)])
   group.log.durable = at(2, 6)
   group.log.durableHardState = group.log.hardState

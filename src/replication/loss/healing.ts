@@ -16,7 +16,7 @@ import { Limiter } from '../../env/limiter.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../../storage/store.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody, emptyBody } from '../../peers/rpc-bodies.ts'
@@ -25,7 +25,7 @@ import type { Reader } from '../../protocol/reader.ts'
 import type { Writer } from '../../protocol/writer.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { type LogRange, readGroupId, readLogRange, writeLogRange } from '../group/group-id.ts'
-import { canSpareReplica } from './spare.ts'
+import { mayDiscardReplicaLog } from './spare.ts'
 
 /** The size limit of one response, which always has at least one batch. It is small because it shares the control lane with heartbeats. */
 const RESPONSE_BYTES_MAX = 256 * 1024
@@ -37,7 +37,7 @@ const HEALING_MAX = 2
 /** Fetches the batches of a damaged range from the leader. */
 export const FETCH_RANGE_RPC = defineRpc({
   name: 'FETCH_RANGE',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: binaryBody(readRange, writeLogRange),
   response: binaryBody(readFetchRangeResponse, writeFetchRangeResponse),
 })
@@ -45,7 +45,7 @@ export const FETCH_RANGE_RPC = defineRpc({
 /** Asks the leader for its snapshot, because the caller's replica has lost its own. The snapshot arrives as an install. */
 export const SNAPSHOT_RPC = defineRpc({
   name: 'SNAPSHOT',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: binaryBody(readGroupId, (writer, id) => writer.string(id, false)),
   response: emptyBody,
 })
@@ -68,7 +68,7 @@ export function lastIntactPosition({ damage, durable, epochs }: StoredLog): Posi
  * Returns the offset up to which a damaged replica can delete its local records instead of repairing them, or undefined. This applies
  * to damage below the leader's local start, where the records are in tiered storage, provided that both logs agree up to there.
  */
-export function releasableDamageEnd(
+export function tieredDamageEndOffset(
   { damage, epochs, end }: Pick<StoredLog, 'damage' | 'epochs' | 'end'>,
   { logStart, begin, epochs: leaders }: Pick<InstallRequest, 'logStart' | 'begin' | 'epochs'>,
 ): Offset | undefined {
@@ -163,7 +163,7 @@ export class ReplicaRepairer {
         if (!this.#isUnderRepair(group)) return false
         if (elsewhere) {
           // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete instead
-          // (`releasableDamageEnd`).
+          // (`tieredDamageEndOffset`).
           await this.#askForSnapshot(group, leader)
           return false
         }
@@ -205,7 +205,7 @@ export class ReplicaRepairer {
     const group = this.#options.groupOf(range.log)
     // Read `tombstonesRemovedBelow` after the records, because compaction may remove more tombstones during the read.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
-    const spared = group !== undefined && canSpareReplica(group, from)
+    const spared = group !== undefined && mayDiscardReplicaLog(group, from)
     const elsewhere = group !== undefined && group.raft.role === 'leader' && isReleasedRange(group, range.from)
     return { tombstonesRemovedBelow, spared, elsewhere, bytes }
   }

@@ -8,7 +8,7 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Random } from '../../env/env.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import {
   defineRpc,
   MalformedRpcError,
@@ -29,7 +29,7 @@ import {
   type ReplicaReport,
 } from './loss-verdicts.ts'
 
-/** The timeout of `LOSSES_RPC`, which is served from memory. */
+/** The timeout of `DESCRIBE_DATA_LOSS_RPC`, which is served from memory. */
 const QUERY_TIMEOUT_MS = 1_000
 /** The timeout of the RPCs that accept a loss, which may need a durable write. */
 const ORDER_MS_MAX = 5_000
@@ -52,7 +52,7 @@ export interface LossAcceptanceOptions {
  */
 export type LossCandidateGroups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
 
-export interface LossSurvey {
+export interface ReplicaLossReports {
   /** Nodes whose replacement disks are waiting for an intact majority. */
   readonly newDisks: readonly NodeId[]
   readonly silent: readonly NodeId[]
@@ -76,9 +76,9 @@ const replicaReport: json.Type<ReplicaReport> = json.object({
  * Asks a node for the state of its replicas. If the request has a fencing number, the node then ignores ACCEPT_LOSS requests with
  * lower numbers. The response has the highest number that the node has seen.
  */
-export const LOSSES_RPC = defineRpc({
+export const DESCRIBE_DATA_LOSS_RPC = defineRpc({
   name: 'LOSSES',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ groups: json.array(json.logId), number: json.optional(json.number) })),
   response: jsonBody(
     json.object({ number: json.number, newDisk: json.boolean, states: json.array(json.nullable(replicaReport)) }),
@@ -86,7 +86,7 @@ export const LOSSES_RPC = defineRpc({
 })
 
 /**
- * One replica whose data loss is accepted: its group, its new term and, from `Level.MEMBERSHIP` on, the voters from
+ * One replica whose data loss is accepted: its group, its new term and, from `FeatureLevel.MEMBERSHIP` on, the voters from
  * `LossJudgement.reconfigure`.
  */
 const clearance = json.tuple(
@@ -101,20 +101,20 @@ const clearance = json.tuple(
  */
 export const ACCEPT_LOSS_RPC = defineRpc({
   name: 'ACCEPT_LOSS',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({ number: json.number, clear: json.array(clearance) })),
   response: jsonBody(json.array(json.logId)),
 })
 
 export const ACCEPT_NEW_DISK_RPC = defineRpc({
   name: 'ACCEPT_NEW_DISK',
-  since: Level.FIRST,
+  since: FeatureLevel.FIRST,
   request: jsonBody(json.object({})),
   response: jsonBody(json.boolean),
 })
 
-type Question = RpcRequestOf<typeof LOSSES_RPC>
-type Answer = RpcResponseOf<typeof LOSSES_RPC>
+type Question = RpcRequestOf<typeof DESCRIBE_DATA_LOSS_RPC>
+type Answer = RpcResponseOf<typeof DESCRIBE_DATA_LOSS_RPC>
 type Order = RpcRequestOf<typeof ACCEPT_LOSS_RPC>
 type Clearance = json.Infer<typeof clearance>
 
@@ -131,7 +131,7 @@ export class LossAcceptance {
 
   constructor(options: LossAcceptanceOptions) {
     this.#options = options
-    this.#askNode = this.#open(LOSSES_RPC, QUERY_TIMEOUT_MS, (question) => this.#answer(question))
+    this.#askNode = this.#open(DESCRIBE_DATA_LOSS_RPC, QUERY_TIMEOUT_MS, (question) => this.#answer(question))
     this.#orderNode = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, (order) => this.#applyOrder(order))
     this.#acceptNewDisk = this.#open(ACCEPT_NEW_DISK_RPC, ORDER_MS_MAX, () => {
       options.formation.acceptLoss()
@@ -163,7 +163,7 @@ export class LossAcceptance {
     return typeof nodes === 'function' ? nodes() : nodes
   }
 
-  async look(groups: LossCandidateGroups): Promise<LossSurvey> {
+  async look(groups: LossCandidateGroups): Promise<ReplicaLossReports> {
     return lossSurveyOf(groups, await this.#ask(groups))
   }
 
@@ -242,7 +242,10 @@ function groupsOn(node: NodeId, groups: LossCandidateGroups): readonly LogId[] {
   return [...groups].flatMap(([id, voters]) => ('holders' in voters || voters.includes(node) ? [id] : []))
 }
 
-function lossSurveyOf(groups: LossCandidateGroups, answers: ReadonlyMap<NodeId, Answer | undefined>): LossSurvey {
+function lossSurveyOf(
+  groups: LossCandidateGroups,
+  answers: ReadonlyMap<NodeId, Answer | undefined>,
+): ReplicaLossReports {
   const states = new Map<LogId, Map<NodeId, ReplicaReport | undefined>>()
   for (const [id, voters] of groups) {
     states.set(id, new Map(knownOf(voters).holders.map((node) => [node, undefined])))

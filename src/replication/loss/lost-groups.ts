@@ -5,7 +5,7 @@
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -18,7 +18,12 @@ const ANSWER_MS_MAX = 1_000
 const logIds = jsonBody(json.array(json.logId))
 
 /** Asks a node which of its replicas of the listed groups may have lost acknowledged data. */
-export const SUSPECTS_RPC = defineRpc({ name: 'SUSPECTS', since: Level.FIRST, request: logIds, response: logIds })
+export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({
+  name: 'SUSPECTS',
+  since: FeatureLevel.FIRST,
+  request: logIds,
+  response: logIds,
+})
 
 export interface LostGroupDetectorOptions {
   readonly nodeId: NodeId
@@ -29,10 +34,12 @@ export interface LostGroupDetectorOptions {
 export class LostGroupDetector {
   readonly #options: LostGroupDetectorOptions
 
-  /** Starts serving `SUSPECTS_RPC`. */
+  /** Starts serving `LIST_SUSPECT_REPLICAS_RPC`. */
   constructor(options: LostGroupDetectorOptions) {
     this.#options = options
-    SUSPECTS_RPC.serve(options.calls, (ids) => ids.filter((id) => options.store.get(id)?.hardState.suspect === true))
+    LIST_SUSPECT_REPLICAS_RPC.serve(options.calls, (ids) =>
+      ids.filter((id) => options.store.get(id)?.hardState.suspect === true),
+    )
   }
 
   /**
@@ -52,7 +59,7 @@ export class LostGroupDetector {
     others.delete(nodeId)
     const asked = [...others].map(async (node) => {
       const shared = groups.flatMap(({ id, voters }) => (voters.has(node) ? [id] : []))
-      return [node, new Set(await SUSPECTS_RPC.tryCall(calls, node, shared, ANSWER_MS_MAX))] as const
+      return [node, new Set(await LIST_SUSPECT_REPLICAS_RPC.tryCall(calls, node, shared, ANSWER_MS_MAX))] as const
     })
     const suspectsOf = new Map(await Promise.all(asked))
     const lost = groups.filter(({ id, voters }) => !voters.hasQuorum((node) => suspectsOf.get(node)?.has(id) === false))

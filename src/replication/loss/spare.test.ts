@@ -4,15 +4,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
-import { LoneGroup } from '../testing/lone-group.ts'
-import { canSpareReplica, tombstonesKeptFrom } from './spare.ts'
+import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { mayDiscardReplicaLog, tombstonesKeptFrom } from './spare.ts'
 
 const two = asNodeId(2)
 
 test('R10: tombstones that a follower has yet to receive are kept, and those committed everywhere may be removed', () => {
-  const { group } = new LoneGroup().established()
+  const { group } = new RaftGroupHarness().established()
   assert.equal(tombstonesKeptFrom(group), 6)
-  const ahead = new LoneGroup().established()
+  const ahead = new RaftGroupHarness().established()
   ahead.write()
   ahead.group.pump()
   ahead.ack(3)
@@ -25,16 +25,16 @@ test('R10: tombstones that a follower has yet to receive are kept, and those com
 })
 
 test('R10: a group of two voters keeps all tombstones', () => {
-  const { group } = new LoneGroup({ voters: 2, up: [2] }).established()
+  const { group } = new RaftGroupHarness({ voters: 2, up: [2] }).established()
   assert.equal(tombstonesKeptFrom(group), 0)
 })
 
 test('R5: a replica can be spared while all others are intact, have responded and have the committed records', () => {
-  const group = new LoneGroup().established()
-  assert.ok(canSpareReplica(group.group, two))
+  const group = new RaftGroupHarness().established()
+  assert.ok(mayDiscardReplicaLog(group.group, two))
   group.goesDown(2)
-  assert.ok(canSpareReplica(group.group, two))
-  assert.ok(!canSpareReplica(group.group, asNodeId(3)))
+  assert.ok(mayDiscardReplicaLog(group.group, two))
+  assert.ok(!mayDiscardReplicaLog(group.group, asNodeId(3)))
   group.comesUp(2)
   group.group.pump()
   group.ack(2)
@@ -46,18 +46,18 @@ test('R5: a replica can be spared while all others are intact, have responded an
   group.comesUp(3)
   group.group.pump()
   group.ack(3, { durable: at(2, 6) })
-  assert.ok(!canSpareReplica(group.group, two))
+  assert.ok(!mayDiscardReplicaLog(group.group, two))
 })
 
 test('R5: a follower that has not responded yet or is suspect is not intact, even if nothing is committed yet', () => {
-  const group = new LoneGroup().lead()
+  const group = new RaftGroupHarness().lead()
   group.group.pump()
-  assert.ok(!canSpareReplica(group.group, two))
+  assert.ok(!mayDiscardReplicaLog(group.group, two))
   group.ack(3, { suspect: true })
-  assert.ok(!canSpareReplica(group.group, two))
+  assert.ok(!mayDiscardReplicaLog(group.group, two))
 })
 
 test('R5: only a leader can spare a replica, and never in a group of two voters', () => {
-  assert.ok(!canSpareReplica(new LoneGroup().group, two))
-  assert.ok(!canSpareReplica(new LoneGroup({ voters: 2, up: [2] }).established().group, two))
+  assert.ok(!mayDiscardReplicaLog(new RaftGroupHarness().group, two))
+  assert.ok(!mayDiscardReplicaLog(new RaftGroupHarness({ voters: 2, up: [2] }).established().group, two))
 })

@@ -23,9 +23,9 @@ export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
  * Leader only. Whether this follower may discard its log, which requires that all other voters are intact, reachable and have all
  * committed records.
  */
-export function canSpareReplica({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
+export function mayDiscardReplicaLog({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
   const { role, voters: voterSet } = raft
-  if (role !== 'leader' || !canHealSuspect(voterSet, node)) return false
+  if (role !== 'leader' || !hasQuorumWithout(voterSet, node)) return false
   for (const [other, { answered, suspect, match }] of raft.followers) {
     if (other === node || !voterSet.has(other)) continue
     if (!answered || suspect || comparePositions(match, raft.commit) < 0) return false
@@ -37,5 +37,5 @@ export function canSpareReplica({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId)
  * Whether each voter set has a majority without this node, which the node needs to recover after losing data (law R5). That requires
  * at least three voters.
  */
-export const canHealSuspect = (voterSet: VoterSet, node: NodeId): boolean =>
+export const hasQuorumWithout = (voterSet: VoterSet, node: NodeId): boolean =>
   voterSet.hasQuorum((voter) => voter !== node)

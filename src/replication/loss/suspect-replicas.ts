@@ -43,7 +43,7 @@ export const votersOf = ({ descriptor, epochs }: StoredLog): VoterSet | undefine
 const sizeOf = (voters: VoterSet | undefined): number =>
   Math.max(1, ...(voters?.sets.map(({ length }) => length) ?? []))
 
-export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
+export function listSuspectReplicas(store: Pick<Store, 'logs'>): readonly StoredLog[] {
   return [...store.logs()].filter(({ hardState }) => hardState.suspect)
 }
 
@@ -52,7 +52,7 @@ export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
  * ignored.
  */
 export function isStoreIntact(store: Pick<Store, 'logs' | 'suspect'>): boolean {
-  return !store.suspect && suspectsIn(store).every(hasTooFewVotersToRecover)
+  return !store.suspect && listSuspectReplicas(store).every(hasTooFewVotersToRecover)
 }
 
 /** Whether the replica's group has too few voters for a replica to ever recover from data loss. */

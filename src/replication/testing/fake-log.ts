@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary, batchPositionsIn, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
@@ -14,7 +14,7 @@ import type {
   Snapshots,
   StoredBytes,
   StoredHardState,
-  StoredInstall,
+  LogInstallState,
 } from '../../storage/store.ts'
 import { testBatch } from '../../storage/testing/batches.ts'
 
@@ -23,7 +23,7 @@ export const at = (epoch: number, offset: number): Position => ({
   offset: asOffset(offset),
 })
 
-export const show = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
+export const formatLogPosition = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
 
 /** A batch of one record with the given epoch and base offset. */
 export const oneRecord = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
@@ -62,7 +62,7 @@ export class FakeLog extends MemoryStoredLog {
   readonly #tell: (what: string) => void
 
   constructor({ end = 6, logStart = 0, suspect = false, damage }: FakeLogOptions, tell: (what: string) => void) {
-    const store = Object.assign(new MemoryStore(), { autoSync: false, level: KNOWN_LEVELS.max })
+    const store = Object.assign(new MemoryStore(), { autoSync: false, level: SUPPORTED_FEATURE_LEVELS.max })
     super(asLogId('fake'), store)
     this.#store = store
     this.#tell = tell
@@ -120,11 +120,11 @@ export class FakeLog extends MemoryStoredLog {
   }
 
   override truncate(to: Position): void {
-    this.#tell(`truncate to ${show(to)}`)
+    this.#tell(`truncate to ${formatLogPosition(to)}`)
     super.truncate(to)
   }
 
-  override install(point: StoredInstall): void {
+  override install(point: LogInstallState): void {
     const { logStart, begin = logStart } = point
     this.#tell(`install at ${begin}${begin > logStart ? `, log start ${logStart}` : ''}`)
     super.install(point)

@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
@@ -16,13 +16,13 @@ import { FrameKind } from '../../peers/frame-kinds.ts'
 import { RaftGroup } from '../group/group.ts'
 import { decodeGroupMessage, encodeGroupMessage, type WireBatch } from '../group/group-codec.ts'
 import type { GroupListener } from '../group/group-listener.ts'
-import type { GroupNode } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-node.ts'
 import { DEFAULT_TIMING } from '../options.ts'
 import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
-import { at, FakeLog, type FakeLogOptions, oneRecord, show } from './fake-log.ts'
+import { at, FakeLog, type FakeLogOptions, oneRecord, formatLogPosition } from './fake-log.ts'
 
-export interface LoneGroupOptions extends FakeLogOptions {
+export interface RaftGroupHarnessOptions extends FakeLogOptions {
   readonly voters?: number
   /** The peers that are reachable when the group starts. */
   readonly up?: readonly number[]
@@ -32,7 +32,7 @@ export interface LoneGroupOptions extends FakeLogOptions {
   readonly commitMayWait?: boolean
 }
 
-export interface Sent {
+export interface SentRaftMessage {
   readonly to: number
   readonly lane: Lane
   readonly message: Message<WireBatch>
@@ -42,7 +42,7 @@ export interface Sent {
 }
 
 /** A replica under test on node 1. Its log holds epoch 1 from offset 0, all of it durable. */
-export class LoneGroup {
+export class RaftGroupHarness {
   readonly log: FakeLog
   readonly group: RaftGroup
   /** The calls to the log, the node and the listener, in order. */
@@ -52,13 +52,13 @@ export class LoneGroup {
   /** The number of messages that were sent as entries of batched frames. */
   entries = 0
   /** The messages sent since `takeSent`. They are decoded lazily, because an entry is filled after it was added. */
-  readonly #sent: (() => Sent)[] = []
+  readonly #sent: (() => SentRaftMessage)[] = []
   nowMs = 1_000
   /** The group's deadline, as last reported to the node. */
   deadlineMs = Infinity
   /** The fake node's view of live peers, disk space, lanes and leadership confirmation. Tests may override these. */
   readonly up = new Set<number>()
-  admits: GroupNode['store']['admits'] = () => true
+  admits: RaftGroupServices['store']['admits'] = () => true
   takes: (lane: Lane) => boolean = () => true
   confirms: () => Promise<boolean> = () => Promise.resolve(true)
   /** Returned by the listener's `beforeLogStart`, so that a test can delay a log start. */
@@ -69,7 +69,7 @@ export class LoneGroup {
   readonly knows = new Map<number, number>()
   /** Limits concurrent snapshot transfers. */
   readonly installs = new Limiter(1)
-  readonly throttle: GroupNode['throttle'] = {
+  readonly throttle: RaftGroupServices['throttle'] = {
     acquire: () => ({ maxBytes: 1 << 20, sent: () => {}, release: () => {} }),
     config: { rate: () => Number.MAX_SAFE_INTEGER, sidesOf: () => UNTHROTTLED },
     hasProduced: false,
@@ -80,9 +80,9 @@ export class LoneGroup {
   remoteEnd: Offset | undefined
   #flushes: (() => void)[] = []
 
-  constructor(options: LoneGroupOptions = {}) {
+  constructor(options: RaftGroupHarnessOptions = {}) {
     const tell = (what: string): void => void this.trace.push(what)
-    const { voters = 3, up = [2, 3], started = true, level = KNOWN_LEVELS.max } = options
+    const { voters = 3, up = [2, 3], started = true, level = SUPPORTED_FEATURE_LEVELS.max } = options
     this.level = level
     for (const peer of up) this.up.add(peer)
     this.log = new FakeLog(options, tell)
@@ -107,7 +107,7 @@ export class LoneGroup {
     return this.trace.splice(0)
   }
 
-  takeSent(): Sent[] {
+  takeSent(): SentRaftMessage[] {
     return this.#sent.splice(0).map((decode) => decode())
   }
 
@@ -206,7 +206,7 @@ export class LoneGroup {
   #listener(group: RaftGroup, tell: (what: string) => void): GroupListener {
     return {
       onReplicated: (_, baseOffset) => tell(`replicated ${baseOffset}`),
-      onTruncated: (to) => tell(`truncated to ${show(to)}`),
+      onTruncated: (to) => tell(`truncated to ${formatLogPosition(to)}`),
       beforeLogStart: () => this.keeps,
       onLogStart: (logStart) => tell(`log start ${logStart}`),
       snapshotWanted: () => {
@@ -215,13 +215,13 @@ export class LoneGroup {
       },
       remoteEnd: () => this.remoteEnd,
       onSnapshot: () => tell('snapshot'),
-      onCommitted: (commit) => tell(`committed ${show(commit)}`),
+      onCommitted: (commit) => tell(`committed ${formatLogPosition(commit)}`),
       onAcknowledged: () => tell('acknowledged'),
       onRole: () => tell(`${group.raft.role} in ${group.raft.term}`),
     }
   }
 
-  #node(tell: (what: string) => void): GroupNode {
+  #node(tell: (what: string) => void): RaftGroupServices {
     return {
       nodeId: asNodeId(1),
       store: {
@@ -234,7 +234,7 @@ export class LoneGroup {
       remoteStarts: { ask: (_, __, range) => this.remoteStart(range) },
       established: () => {},
       raiseLevel: (level) => tell(`raise level to ${level}`),
-      knowsLevel: (node, level) => level <= (this.knows.get(node) ?? KNOWN_LEVELS.max),
+      knowsLevel: (node, level) => level <= (this.knows.get(node) ?? SUPPORTED_FEATURE_LEVELS.max),
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
       random: { float: () => 0.5, below: () => 0, bytes: (count) => new Uint8Array(count) },
       timing: DEFAULT_TIMING,
@@ -267,7 +267,7 @@ export class LoneGroup {
     }
   }
 
-  #addEntry(to: NodeId, lane: Lane, length: number): ReturnType<GroupNode['addEntry']> {
+  #addEntry(to: NodeId, lane: Lane, length: number): ReturnType<RaftGroupServices['addEntry']> {
     if (!this.batches || !this.takes(lane)) return undefined
     const frame = new Uint8Array(length).fill(0xee)
     this.entries++

@@ -74,7 +74,7 @@ const plannedVersion = object({
   /** The qualified subjects that the schema references. */
   references: array(string),
 })
-export type PlannedVersion = json.Infer<typeof plannedVersion>
+export type ImportedVersionSummary = json.Infer<typeof plannedVersion>
 
 /** `scope` is where IMPORT mode will be set. `configs` lists the scopes whose configs will be imported. */
 const importPlan = { scope: string, versions: array(plannedVersion), configs: array(string) }
@@ -86,7 +86,7 @@ const importVerdict = object({
   configs: array(nullable(string)),
   limits: object({ schemaBytes: number, versions: number, freeBytes: number, freeContexts: number }),
 })
-export type ImportVerdict = json.Infer<typeof importVerdict>
+export type ImportCheckResult = json.Infer<typeof importVerdict>
 
 const subjectVersion = object(versionFields)
 const mode = oneOf(...REGISTRY_MODES)

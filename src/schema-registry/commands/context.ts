@@ -4,7 +4,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { SchemaFormats } from '../../schemas/schema.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SchemaContent, SubjectVersion } from '../model.ts'
-import type { IdFloors, RegistryRecord } from '../state/records.ts'
+import type { MinimumSchemaIds, RegistryRecord } from '../state/records.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { contextOfSubject, GLOBAL_SCOPE, qualifySubject } from '../subjects.ts'
 import type { RegistryAccess } from './access.ts'
@@ -21,7 +21,7 @@ export interface RegistryQueryContext {
 
 /** The context for deciding a change. If the table changes while the decision is being made, the decision is discarded. */
 export interface RegistryChangeContext extends RegistryQueryContext {
-  readonly floors: IdFloors
+  readonly floors: MinimumSchemaIds
   readonly nowMs: number
   /** Throws RegistryError if `amount` exceeds the config. */
   checkLimit(config: RegistryLimit, amount: number): void

@@ -16,7 +16,7 @@ interface ContractRequest {
   readonly input: SchemaInput
 }
 
-export const statedVersion = ({ metadata }: DataContract): string | undefined =>
+export const confluentVersionProperty = ({ metadata }: DataContract): string | undefined =>
   metadata?.properties?.[VERSION_PROPERTY]
 
 function withoutVersion(metadata: SchemaMetadata | undefined): SchemaMetadata | undefined {
@@ -43,7 +43,7 @@ export function requestedContract(table: RegistryTable, { subject, input }: Cont
 /** Returns a new version's contract. It includes `confluent:version` if the request names a version or the metadata already has one. */
 export function contractOfNewVersion(table: RegistryTable, request: ContractRequest, version: number): DataContract {
   const contract = requestedContract(table, request)
-  if (request.input.version === undefined && statedVersion(contract) === undefined) return contract
+  if (request.input.version === undefined && confluentVersionProperty(contract) === undefined) return contract
   const stated = { properties: { [VERSION_PROPERTY]: String(version) } }
   return { ...contract, metadata: mergeMetadata(contract.metadata, stated) }
 }
@@ -57,14 +57,17 @@ export function isSameContract(a: DataContract, b: DataContract): boolean {
 }
 
 /** Whether the config's defaults and overrides would add nothing to the version. */
-export const followsConfig = (config: RegistryConfig, version: SubjectVersion): boolean =>
+export const contractIncludesConfigDefaults = (config: RegistryConfig, version: SubjectVersion): boolean =>
   isSameContract(version, configured(config, version))
 
 /**
  * Returns a predicate for versions that match the request's metadata and rules, as given or merged with the config's. A part that the
  * input omits matches anything.
  */
-export function hasContractOf(table: RegistryTable, request: ContractRequest): (version: SubjectVersion) => boolean {
+export function dataContractMatcher(
+  table: RegistryTable,
+  request: ContractRequest,
+): (version: SubjectVersion) => boolean {
   const { input } = request
   const merged = requestedContract(table, request)
   const agrees = (version: SubjectVersion, part: keyof DataContract): boolean =>

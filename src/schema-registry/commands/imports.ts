@@ -4,7 +4,7 @@ import { AclOperation } from '../../security/acl-operations.ts'
 import { contentDigest } from '../content.ts'
 import { nextSchemaId } from '../state/ids.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE } from '../subjects.ts'
-import type { PlannedVersion, RegistryCommand, RegistryResult } from './commands.ts'
+import type { ImportedVersionSummary, RegistryCommand, RegistryResult } from './commands.ts'
 import type { RegistryChangeContext, RegistryDecision, RegistryQueryContext } from './context.ts'
 
 /** Judges each version and config as if the command's scope were in IMPORT mode. */
@@ -16,7 +16,7 @@ export function checkImport(
     table.effectiveMode(scope, (one) => (one === command.scope ? 'IMPORT' : table.mode(one)))
   const modeProblem = (scope: string): string =>
     `it is in ${modeOf(scope)} mode here, by a setting that the import does not change`
-  const versionProblem = ({ subject, id, guid, digest, references }: PlannedVersion) => {
+  const versionProblem = ({ subject, id, guid, digest, references }: ImportedVersionSummary) => {
     if (!access.allows(AclOperation.write, subject)) return 'you need the ACL Write on its subject'
     const hidden = references.find((one) => !access.allows(AclOperation.read, one))
     if (hidden !== undefined) return `you need the ACL Read on the subject ${hidden}`

@@ -6,8 +6,13 @@ import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SubjectVersion } from '../model.ts'
 import { LATEST_VERSION, type RegistryCommand, type SchemaInput } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
-import { followsConfig, hasContractOf, isSameContract, statedVersion } from './data-contract.ts'
-import { canonicalize, schemaSourceOf, sortedByName } from './schemas.ts'
+import {
+  contractIncludesConfigDefaults,
+  dataContractMatcher,
+  isSameContract,
+  confluentVersionProperty,
+} from './data-contract.ts'
+import { canonicalizeSchema, schemaSourceOf, sortedByName } from './schemas.ts'
 
 interface Search {
   readonly subject: string
@@ -28,7 +33,7 @@ export async function lookUpVersion(
 ): Promise<SubjectVersion | undefined> {
   const { table } = context
   const { subject, input } = command
-  const schema = await canonicalize(context, { ...command, lenient: true })
+  const schema = await canonicalizeSchema(context, { ...command, lenient: true })
   const isGenerated =
     input.schemaType === 'PROTOBUF' && (isProtoDescriptor(input.schema) || input.schema.includes('map_entry'))
   const ignoresSpelling = command.normalize || table.effectiveConfig(subject).normalize === true || isGenerated
@@ -50,12 +55,14 @@ export async function findDuplicateVersion(
   const config = table.effectiveConfig(subject)
   const live = table.versions(subject).filter(isLiveVersion)
   const among = (candidates: readonly SubjectVersion[]) =>
-    search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) => followsConfig(config, one))
+    search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) =>
+      contractIncludesConfigDefaults(config, one),
+    )
   const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
   const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
   // If the request has an outdated `confluent:version`, its first registration stored a corrected one, so also compare with the
   // latest version.
-  const stated = Number(statedVersion(input))
+  const stated = Number(confluentVersionProperty(input))
   const next = (table.versions(subject).at(-1)?.version ?? 0) + 1
   if (found !== undefined || !(stated > 0) || stated === next) return found
   return among(live.slice(-1).filter((one) => hasNumberOf({ version: input.version }, one)))
@@ -63,10 +70,10 @@ export async function findDuplicateVersion(
 
 function hasNumberOf(input: Pick<SchemaInput, 'version' | 'metadata'>, one: SubjectVersion): boolean {
   const { version = LATEST_VERSION } = input
-  const stated = statedVersion(input)
+  const stated = confluentVersionProperty(input)
   return (
     (version === LATEST_VERSION || version === one.version) &&
-    (stated === undefined || stated === (statedVersion(one) ?? String(one.version)))
+    (stated === undefined || stated === (confluentVersionProperty(one) ?? String(one.version)))
   )
 }
 
@@ -76,13 +83,13 @@ async function search(
   isEligible: (version: SubjectVersion) => boolean = () => true,
 ): Promise<SubjectVersion | undefined> {
   const { subject, schema, candidates } = request
-  const hasContract = hasContractOf(context.table, request)
+  const hasContract = dataContractMatcher(context.table, request)
   const fits = (one: SubjectVersion): boolean => hasContract(one) && isEligible(one)
   const exact = candidates.filter((one) => isSameSchema(one, schema) && fits(one))
   const newest = exact.at(-1)
   // Prefer the original over a copy that differs only by having `confluent:version`.
   const isOriginal = (one: SubjectVersion): boolean =>
-    statedVersion(one) === undefined && isSameContract(one, newest ?? one)
+    confluentVersionProperty(one) === undefined && isSameContract(one, newest ?? one)
   if (newest !== undefined) return exact.findLast(isOriginal) ?? newest
   const alike = candidates.filter((one) => maySpellSameSchema(request, one) && fits(one))
   const wanted = alike.length === 0 ? undefined : await comparableDigest(context, subject, schema)

@@ -12,7 +12,7 @@ import { requestedContract } from './data-contract.ts'
 import { checkImport } from './imports.ts'
 import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
 import { lookUpVersion } from './matching.ts'
-import { canonicalize, compatibilityProblems, applySchemaFormat } from './schemas.ts'
+import { canonicalizeSchema, compatibilityProblems, applySchemaFormat } from './schemas.ts'
 
 /** The most subjects, versions or referrers returned for one id or version, because the response is not paged. */
 const USAGES_MAX = 5000
@@ -95,7 +95,7 @@ const QUERIES: Queries = {
     const isFirst = !table.versions(subject).some(isLiveVersion)
     if (isFirst && version !== undefined && version !== LATEST_VERSION) throw versionNotFound(version)
     const versions = version === undefined || isFirst ? undefined : [requireVersion(table, { subject, version }, false)]
-    const schema = await canonicalize(context, { ...command, lenient: false })
+    const schema = await canonicalizeSchema(context, { ...command, lenient: false })
     return compatibilityProblems(context, subject, { ...schema, ...requestedContract(table, command) }, versions)
   },
 

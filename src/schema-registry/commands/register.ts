@@ -15,9 +15,9 @@ import {
   type RegistryQueryContext,
   requireWritable,
 } from './context.ts'
-import { contractOfNewVersion, statedVersion } from './data-contract.ts'
+import { contractOfNewVersion, confluentVersionProperty } from './data-contract.ts'
 import { findDuplicateVersion } from './matching.ts'
-import { canonicalize, compatibilityProblems, applySchemaFormat } from './schemas.ts'
+import { canonicalizeSchema, compatibilityProblems, applySchemaFormat } from './schemas.ts'
 
 type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
@@ -32,7 +32,7 @@ const notPermitted = (message: string): RegistryError => new RegistryError('notP
  * If the schema is already registered, returns the existing version without queueing a change; otherwise undefined. Throws
  * RegistryError.
  */
-export async function findRegistered(
+export async function findExistingRegistration(
   context: RegistryQueryContext,
   command: Register,
 ): Promise<Registered | undefined> {
@@ -40,7 +40,7 @@ export async function findRegistered(
   const { table } = context
   const isImport = input.id !== undefined || table.effectiveMode(subject) === 'IMPORT'
   if (isImport || input.schema === '' || table.versions(subject).length === 0) return undefined
-  const schema = await canonicalize(context, { ...command, lenient: true })
+  const schema = await canonicalizeSchema(context, { ...command, lenient: true })
   const found = await findDuplicateVersion(context, command, schema)
   if (found !== undefined) requireNoImportFields(command, found)
   return found && { registered: await applySchemaFormat(context, found, command.format), isNew: false }
@@ -48,7 +48,7 @@ export async function findRegistered(
 
 /** Whether the registration is idempotent. A `confluent:version` below 1 asks for a new version each time. */
 export const isRepeatableRegistration = ({ input }: Register): boolean =>
-  input.id !== undefined || Number(statedVersion(input) ?? 1) > 0
+  input.id !== undefined || Number(confluentVersionProperty(input) ?? 1) > 0
 
 /** Outside IMPORT mode, a client can neither choose a GUID nor register a version as deleted. */
 function requireNoImportFields({ subject, input }: Register, version: SubjectVersion): void {
@@ -87,7 +87,7 @@ async function nextVersion(context: RegistryChangeContext, command: Register) {
   const schema =
     isContractOnly && latest !== undefined
       ? { schemaType: latest.schemaType, schema: latest.schema, references: latest.references }
-      : await canonicalize(context, { ...command, lenient: false })
+      : await canonicalizeSchema(context, { ...command, lenient: false })
   const existing = await findDuplicateVersion(context, command, schema)
   if (existing !== undefined) return { version: existing, isNew: false }
   requireWritable(table, subject)
@@ -120,7 +120,7 @@ async function importedVersion(context: RegistryChangeContext, command: Register
   const { table } = context
   const { subject, input } = command
   const content = {
-    ...(await canonicalize(context, { ...command, lenient: true, isImport: true })),
+    ...(await canonicalizeSchema(context, { ...command, lenient: true, isImport: true })),
     metadata: mergeMetadata(input.metadata),
     ruleSet: mergeRuleSets(input.ruleSet),
   }

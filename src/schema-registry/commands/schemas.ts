@@ -13,7 +13,7 @@ import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 const invalid = (message: string): RegistryError => new RegistryError('invalidSchema', `Invalid schema: ${message}`)
 
 /** Throws RegistryError. */
-export function requireSchemaValue<Value>(result: SchemaResult<Value>): Value {
+export function schemaResultOrThrow<Value>(result: SchemaResult<Value>): Value {
   if (result.ok) return result.value
   const { kind, message } = result.problem
   throw kind === 'busy' ? new RegistryError('unavailable', message) : invalid(message)
@@ -62,7 +62,7 @@ export interface CanonicalizeOptions {
 }
 
 /** The input's schema as it is stored and compared, without metadata and rules. Throws RegistryError. */
-export async function canonicalize(
+export async function canonicalizeSchema(
   { table, access, formats }: RegistryQueryContext,
   { subject, input, lenient, ...options }: CanonicalizeOptions,
 ): Promise<SchemaContent> {
@@ -83,7 +83,7 @@ export async function canonicalize(
   // Skip parsing if the same text is already stored, and therefore canonical. Serializers resend the same schemas often.
   if (!normalize && table.versions(subject).some((one) => isSameSchema(one, given))) return given
   const parse = async (schema: string) =>
-    requireSchemaValue(
+    schemaResultOrThrow(
       await formats.parse(schemaSourceOf(table, subject, { ...given, schema }), {
         lenient: lenient || config.validateNewSchemas === false,
       }),
@@ -121,7 +121,7 @@ export async function compatibilityProblems(
     const earlier = compared
       .splice(-VERSIONS_PER_CHECK)
       .map((one) => ({ version: one.version, schema: schemaSourceOf(table, subject, one) }))
-    const found = requireSchemaValue(await formats.check({ schema, earlier, level, policy }))
+    const found = schemaResultOrThrow(await formats.check({ schema, earlier, level, policy }))
     if (found.length > 0) return found.map(({ message }) => message)
   }
   return []
@@ -143,5 +143,5 @@ export async function applySchemaFormat<Version extends SubjectVersion>(
     // The "resolved" format reveals the text of every direct and indirect reference.
     if (format === 'resolved') access.require(AclOperation.read, referenced)
   })
-  return { ...version, schema: requireSchemaValue(await formats.render(source, format)) }
+  return { ...version, schema: schemaResultOrThrow(await formats.render(source, format)) }
 }

@@ -1,6 +1,7 @@
-// Rejects options of `Level.REGISTRY_OPTIONS` below that feature level, because an older leader would ignore them and report success.
+// Rejects options of `FeatureLevel.REGISTRY_OPTIONS` below that feature level, because an older leader would ignore them and report
+// success.
 
-import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { RegistryCluster } from '../cluster.ts'
 import { LATEST_VERSION, type RegistryCommand } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
@@ -34,7 +35,7 @@ export async function runAtFeatureLevel(
   command: RegistryCommand,
 ): Promise<unknown> {
   const option = newOptionOf(command)
-  const isActive = (): boolean => cluster.level() >= Level.REGISTRY_OPTIONS
+  const isActive = (): boolean => cluster.level() >= FeatureLevel.REGISTRY_OPTIONS
   if (option === undefined || isActive() || ((await cluster.caughtUp()) && isActive())) {
     return run(command)
   }
@@ -49,6 +50,6 @@ export async function runAtFeatureLevel(
   throw new RegistryError(
     // Answer 404, so that an importer treats the cluster like one of an older version.
     command.kind === 'checkImport' || command.kind === 'reserveIds' ? 'notFound' : 'notPermitted',
-    `${option} needs ${LEVEL_FEATURE} ${Level.REGISTRY_OPTIONS}: run "chronik cluster upgrade".`,
+    `${option} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.REGISTRY_OPTIONS}: run "chronik cluster upgrade".`,
   )
 }

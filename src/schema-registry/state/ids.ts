@@ -1,7 +1,7 @@
 // Which id a context assigns next. A backup lags behind its cluster, so a restored registry skips the ids that the lost cluster may have
 // assigned after the backup: clients still cache those ids, and records may still carry them.
 
-import type { IdFloors } from './records.ts'
+import type { MinimumSchemaIds } from './records.ts'
 import type { RegistryTable } from './table.ts'
 
 const RESTORE_LEAP = 100_000
@@ -15,7 +15,7 @@ const MS_PER_SKIPPED_ID = 10_000
  * Returns the lowest ids that may be assigned. In a restored topic they are raised, and the caller must write them first. `idleMs` is
  * the age of the last record.
  */
-export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: number): IdFloors {
+export function currentMinimumSchemaIds(table: RegistryTable, topicId: string, idleMs: number): MinimumSchemaIds {
   if (table.floors?.topicId === topicId) return table.floors
   const floors = table.floors ?? { topicId, contexts: {}, otherContexts: 1 }
   // Only an empty table counts as new. Ids without an ID_FLOORS record mean a restore from a backup that ended before that record.
@@ -28,7 +28,7 @@ export function currentIdFloors(table: RegistryTable, topicId: string, idleMs: n
   return { topicId, contexts: Object.fromEntries(contexts), otherContexts }
 }
 
-export function nextSchemaId(table: RegistryTable, floors: IdFloors, context: string): number {
+export function nextSchemaId(table: RegistryTable, floors: MinimumSchemaIds, context: string): number {
   const highest = table.highestIds.get(context)?.highest ?? 0
   return Math.max(highest + 1, floors.contexts[context] ?? floors.otherContexts)
 }

@@ -6,7 +6,7 @@ import { contentDigest, isSameContent } from '../content.ts'
 import { SCHEMA_ID_MAX, type SubjectVersion } from '../model.ts'
 import { contextOfSubject } from '../subjects.ts'
 import { nextSchemaId } from './ids.ts'
-import type { IdFloors, RegistryRecord } from './records.ts'
+import type { MinimumSchemaIds, RegistryRecord } from './records.ts'
 import { referencedSubject, type RegistryTable } from './table.ts'
 
 const nameOf = ({ subject, version, id }: SubjectVersion): string => `${subject} version ${version} (id ${id})`
@@ -77,7 +77,7 @@ function assertNewVersion(table: RegistryTable, value: SubjectVersion): void {
   }
 }
 
-function assertFloorsRise(table: RegistryTable, floors: IdFloors | null): void {
+function assertFloorsRise(table: RegistryTable, floors: MinimumSchemaIds | null): void {
   assert(floors !== null, 'the id floors are never removed')
   const old = table.floors
   if (old === undefined) return

@@ -7,7 +7,7 @@ import type { RegistryConfig, RegistryMode, SubjectVersion } from '../model.ts'
 import { GLOBAL_SCOPE } from '../subjects.ts'
 
 /** The lowest id that each context may assign. */
-export interface IdFloors {
+export interface MinimumSchemaIds {
   /** The id of the topic that this record was written to. A different current topic id means that the record was restored from a backup. */
   readonly topicId: string
   readonly contexts: Readonly<Record<string, number>>
@@ -29,7 +29,7 @@ interface RecordsByType {
   CONTEXT: Keyed<{ readonly context: string }, { readonly context: string }>
   /** Marks an id whose last version was deleted permanently, so that the id is not reused. This record is never removed. */
   RETIRED_ID: Keyed<{ readonly context: string; readonly id: number }, { readonly digest: string }>
-  ID_FLOORS: Keyed<object, IdFloors>
+  ID_FLOORS: Keyed<object, MinimumSchemaIds>
 }
 
 export type RegistryRecord = {

@@ -5,7 +5,7 @@ import { partitionPoint } from '../../base/binary-search.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
-import type { IdFloors, RegistryRecord } from './records.ts'
+import type { MinimumSchemaIds, RegistryRecord } from './records.ts'
 
 type Version = Omit<SubjectVersion, 'deleted'> & { deleted: boolean }
 
@@ -39,7 +39,7 @@ export class RegistryTable {
   readonly #contexts = new Set<string>()
   /** The sorted subject names. Built by the first listing, and maintained from then on. */
   #sorted: string[] | undefined
-  #floors: IdFloors | undefined
+  #floors: MinimumSchemaIds | undefined
   #versionCount = 0
   #bytes = 0
 
@@ -80,7 +80,7 @@ export class RegistryTable {
     return { subjects: this.#subjects.size, versions: this.#versionCount, bytes: this.#bytes }
   }
 
-  get floors(): IdFloors | undefined {
+  get floors(): MinimumSchemaIds | undefined {
     return this.#floors
   }
 

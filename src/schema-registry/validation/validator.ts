@@ -20,7 +20,7 @@ import type { SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
 
 /** The reason for rejecting a batch, or null if it may be appended. */
-export type SchemaIdVerdict = {
+export type SchemaIdValidationResult = {
   readonly error: ErrorCode
   readonly message: string
   readonly recordErrors: readonly RecordError[]
@@ -65,7 +65,7 @@ export class SchemaIdValidator {
   check(
     { topic, config }: { readonly topic: string; readonly config: TopicConfigs },
     batch: Uint8Array,
-  ): SchemaIdVerdict | Promise<SchemaIdVerdict> {
+  ): SchemaIdValidationResult | Promise<SchemaIdValidationResult> {
     let scanned
     try {
       scanned = scan(topic, config, batch)
@@ -78,7 +78,7 @@ export class SchemaIdValidator {
     return unknown.length === 0 ? null : this.#validateUses(unknown, batch)
   }
 
-  async #validateUses(uses: readonly Use[], batch: Uint8Array): Promise<SchemaIdVerdict> {
+  async #validateUses(uses: readonly Use[], batch: Uint8Array): Promise<SchemaIdValidationResult> {
     const answers = await Promise.all(uses.map(({ question }) => this.#lookUpFresh(question)))
     const errors = uses.flatMap(({ indexes }, i) => {
       const message = answers[i]
@@ -136,7 +136,7 @@ export class SchemaIdValidator {
     return asking
   }
 
-  #refusal(batch: Uint8Array, errors: readonly RecordError[], problem?: string): SchemaIdVerdict {
+  #refusal(batch: Uint8Array, errors: readonly RecordError[], problem?: string): SchemaIdValidationResult {
     // Report a corrupt batch as the retriable CORRUPT_MESSAGE, because its schema ids may have been damaged in transit.
     if (isDamaged(batch)) {
       return { error: ErrorCode.CORRUPT_MESSAGE, message: 'the batch is damaged', recordErrors: [] }
@@ -151,10 +151,10 @@ export class SchemaIdValidator {
 }
 
 function isDamaged(batch: Uint8Array): boolean {
-  const length = header.wholeBatchBytesAt(batch, 0)
+  const length = header.completeBatchSizeAt(batch, 0)
   if (length === undefined) return true
   if (header.magicAt(batch, 0) !== header.MAGIC_V2) return false
-  return crc32c(batch.subarray(header.ATTRIBUTES_AT, length)) !== header.crcAt(batch, 0)
+  return crc32c(batch.subarray(header.ATTRIBUTES_FIELD_POS, length)) !== header.crcAt(batch, 0)
 }
 
 /** The distinct ids of a batch, and the records that have none. A null key or value needs none. Throws as `recordsOf`. */

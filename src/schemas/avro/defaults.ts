@@ -1,7 +1,7 @@
 // Checks that a field's default value matches the field's type, as strictly as Apache Avro 1.12 does.
 
 import type { StepBudget } from '../errors.ts'
-import { exactInteger, type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
+import { jsonIntegerAsBigInt, type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { AvroType } from './types.ts'
 
 export function isValidAvroDefault(type: AvroType, value: ExactJson | undefined, budget: StepBudget): boolean {
@@ -14,7 +14,7 @@ export function isValidAvroDefault(type: AvroType, value: ExactJson | undefined,
       return typeof value === 'boolean'
     case 'int':
     case 'long':
-      return exactInteger(value, type.kind === 'int' ? 32 : 64) !== undefined
+      return jsonIntegerAsBigInt(value, type.kind === 'int' ? 32 : 64) !== undefined
     case 'float':
     case 'double':
       if (typeof value !== 'string') return value instanceof ExactNumber

@@ -2,7 +2,7 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { quoteExcerpt, StepBudget } from '../errors.ts'
-import { exactInteger, type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
+import { jsonIntegerAsBigInt, type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
 import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
 import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
@@ -128,7 +128,7 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
       const bits = type.kind === 'int' ? 32 : 64
       // Many programs write 64-bit integers as strings.
       const number = text === undefined ? value : new ExactNumber(String(integerLogicalType(type)?.parse(text) ?? text))
-      const integer = exactInteger(number, bits)
+      const integer = jsonIntegerAsBigInt(number, bits)
       return integer === undefined ? undefined : (writer) => writer.sint64(integer)
     }
     case 'float':

@@ -1,7 +1,7 @@
 // Converts Avro's logical types to and from text. As the specification requires, a logical type is ignored if it is unknown or does
 // not fit its underlying type.
 
-import { exactInteger } from '../exact-json.ts'
+import { jsonIntegerAsBigInt } from '../exact-json.ts'
 import {
   parseIsoDate,
   parseIsoTime,
@@ -60,8 +60,8 @@ export function bytesLogicalType(type: AvroType): AvroLogicalType<Buffer> | unde
   if (name === 'uuid' && size === 16) return UUID
   if (name === 'duration' && size === 12) return DURATION
   if (name !== 'decimal' || (size ?? 0) > PRECISION_MAX) return undefined
-  const precision = exactInteger(type.properties.get('precision'), 32) ?? 0n
-  const scale = exactInteger(type.properties.get('scale'), 32) ?? 0n
+  const precision = jsonIntegerAsBigInt(type.properties.get('precision'), 32) ?? 0n
+  const scale = jsonIntegerAsBigInt(type.properties.get('scale'), 32) ?? 0n
   if (precision < 1n || precision > PRECISION_MAX || scale < 0n || scale > precision) return undefined
   return decimal(Number(precision), Number(scale), size)
 }

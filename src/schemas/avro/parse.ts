@@ -1,7 +1,7 @@
 // Parses and validates an Avro schema (Avro specification 1.12, "Schema Declaration").
 
 import { withReferenceContext, InvalidSchemaError, quoteExcerpt, StepBudget } from '../errors.ts'
-import { exactInteger, type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
+import { jsonIntegerAsBigInt, type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
 import type { SchemaParseOptions, SchemaSource } from '../schema.ts'
 import { isValidAvroDefault } from './defaults.ts'
 import { printAvroDefinition } from './print.ts'
@@ -79,7 +79,7 @@ class AvroParser {
       case 'enum':
         return this.#enum(json, namespace)
       case 'fixed': {
-        const size = exactInteger(json.get('size'), 32) ?? -1n
+        const size = jsonIntegerAsBigInt(json.get('size'), 32) ?? -1n
         if (size < 0n) this.#fail('"size" must be a non-negative integer', json.offsetOf('size'))
         const named = this.#named(json, namespace, TYPE_KEYS)
         return this.#define(json, { kind, ...named, size: Number(size) })

@@ -4,7 +4,7 @@ import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { keywordList } from './keywords.ts'
 import {
-  boundDifferences,
+  minMaxDifferences,
   jsonDifference,
   type JsonSchemaRuleInput,
   changedKeywordDifferences,
@@ -71,7 +71,7 @@ export function arrayDifferences(input: JsonSchemaRuleInput): SchemaDifference[]
           'the writer allows duplicate items, and the reader does not',
         )
       : []),
-    ...boundDifferences(input, 'Items'),
+    ...minMaxDifferences(input, 'Items'),
     ...containsDifferences(input),
     ...additionalItemsWithoutTuple(input),
   ]
@@ -87,7 +87,7 @@ function containsDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const writers = input.writers
     .filter((writer) => input.same(reader.get('contains'), writer.get('contains')))
     .map(withDefault)
-  return boundDifferences({ ...input, reader: withDefault(reader), writers }, 'Contains')
+  return minMaxDifferences({ ...input, reader: withDefault(reader), writers }, 'Contains')
 }
 
 /**

@@ -11,7 +11,7 @@ import type { SchemaDifference } from '../schema.ts'
 import { arrayDifferences } from './array-rules.ts'
 import { SchemaEquivalence } from './equivalence.ts'
 import { keywordList } from './keywords.ts'
-import { conjunctsOf, type JsonSchemaGraph, type ResolvedRef } from './load.ts'
+import { flattenRefsAndAllOf, type JsonSchemaGraph, type ResolvedRef } from './load.ts'
 import { objectDifferences } from './object-rules.ts'
 import {
   jsonDifference,
@@ -217,7 +217,7 @@ class Inclusion {
   }
 
   #conjuncts(schemas: readonly ExactJson[]): ExactObject[] | undefined {
-    return conjunctsOf(schemas, (schema) => {
+    return flattenRefsAndAllOf(schemas, (schema) => {
       this.#budget.spend()
       return this.#refs.get(schema)
     })

@@ -4,10 +4,10 @@ import { printExactJson } from '../exact-json.ts'
 import type { SchemaFormat } from '../format.ts'
 import { jsonSchemaDifferences } from './compatibility.ts'
 import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
-import { MetaSchemas } from './meta-schemas.ts'
+import { MetaSchemaValidator } from './meta-schemas.ts'
 
 export function createJsonSchemaFormat(): SchemaFormat<JsonSchemaGraph> {
-  const metaSchemas = new MetaSchemas()
+  const metaSchemas = new MetaSchemaValidator()
   return {
     parse(source, { lenient = false }) {
       const graph = loadJsonSchema(source, lenient)

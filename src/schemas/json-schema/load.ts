@@ -127,7 +127,7 @@ class RefResolver {
 }
 
 /** Flattens `$ref` and `allOf` into the list of schemas that a value must all satisfy. Returns undefined if one of them is `false`. */
-export function conjunctsOf(
+export function flattenRefsAndAllOf(
   schemas: readonly ExactJson[],
   refOf: (schema: ExactObject) => ResolvedRef | undefined,
 ): ExactObject[] | undefined {

@@ -7,7 +7,7 @@ import { type ExactJson, ExactObject, toPlainJson } from '../exact-json.ts'
 import { createAjv, draftOf, type JsonSchemaDraft, metaSchemaUri } from './drafts.ts'
 import { jsonChild, pointerKeys } from './keywords.ts'
 
-export class MetaSchemas {
+export class MetaSchemaValidator {
   readonly #validators = new Map<JsonSchemaDraft, Ajv>()
 
   check(root: ExactJson, text: string): void {

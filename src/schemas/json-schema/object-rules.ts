@@ -4,7 +4,7 @@
 import { type ExactJson, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { keywordList, keywordMap, pointerToken } from './keywords.ts'
-import { boundDifferences, jsonDifference, type JsonSchemaRuleInput, keywordValues } from './rules.ts'
+import { minMaxDifferences, jsonDifference, type JsonSchemaRuleInput, keywordValues } from './rules.ts'
 
 export function objectDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
   const { reader, writers } = input
@@ -13,7 +13,7 @@ export function objectDifferences(input: JsonSchemaRuleInput): SchemaDifference[
     ...undeclaredProperties(input),
     ...requiredProperties(input),
     ...dependencies(input),
-    ...boundDifferences(input, 'Properties'),
+    ...minMaxDifferences(input, 'Properties'),
     ...input.compare('/propertyNames', reader.get('propertyNames') ?? true, [
       new ExactObject([['type', 'string']]),
       ...keywordValues(writers, 'propertyNames'),

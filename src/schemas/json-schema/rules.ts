@@ -22,7 +22,7 @@ export function jsonDifference(rule: string, path: string, description: string):
   return [{ rule, path, description }]
 }
 
-export function ruleName(keyword: string, change: string): string {
+export function keywordRuleName(keyword: string, change: string): string {
   return `${keyword.replace(/[A-Z]/g, '_$&').toUpperCase()}_${change}`
 }
 
@@ -52,7 +52,7 @@ const numeric = ({ text }: ExactNumber): number | bigint => (/^-?\d{1,40}$/.test
  * Compares a pair of min and max keywords. `suffix` is `Length` for `minLength` and `maxLength`, `imum` for `minimum` and `maximum`,
  * and so on.
  */
-export function boundDifferences({ reader, writers }: JsonSchemaRuleInput, suffix: string): SchemaDifference[] {
+export function minMaxDifferences({ reader, writers }: JsonSchemaRuleInput, suffix: string): SchemaDifference[] {
   return (['min', 'max'] as const).flatMap((side) => {
     const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
     return boundsOf(reader, side + suffix).flatMap(({ keyword, limit, isExclusive }) => {
@@ -66,7 +66,7 @@ export function boundDifferences({ reader, writers }: JsonSchemaRuleInput, suffi
       const change = written.length === 0 ? 'ADDED' : side === 'min' ? 'INCREASED' : 'DECREASED'
       const theirs = written[0] === undefined ? 'no such limit' : `${written[0].keyword} ${written[0].limit.text}`
       return jsonDifference(
-        ruleName(keyword, change),
+        keywordRuleName(keyword, change),
         `/${keyword}`,
         `the reader has ${keyword} ${limit.text}, and the writer has ${theirs}`,
       )
@@ -88,15 +88,15 @@ export function changedKeywordDifferences(
   if (writers.some((writer) => keywords.every((each) => input.same(reader.get(each), writer.get(each))))) return []
   const change = writers.some((writer) => writer.has(keyword)) ? 'CHANGED' : 'ADDED'
   const description = `the reader has a constraint (${keywords.join(', ')}) that the writer does not have in the same form`
-  return jsonDifference(ruleName(keyword, change), `/${keyword}`, description)
+  return jsonDifference(keywordRuleName(keyword, change), `/${keyword}`, description)
 }
 
 export function stringDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
-  return [...boundDifferences(input, 'Length'), ...changedKeywordDifferences(input, ['pattern'])]
+  return [...minMaxDifferences(input, 'Length'), ...changedKeywordDifferences(input, ['pattern'])]
 }
 
 export function numberDifferences(input: JsonSchemaRuleInput, isInteger: boolean): SchemaDifference[] {
-  const bounds = boundDifferences(input, 'imum')
+  const bounds = minMaxDifferences(input, 'imum')
   const step = input.reader.get('multipleOf')
   if (!(step instanceof ExactNumber)) return bounds
   const written = keywordValues(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
@@ -105,7 +105,7 @@ export function numberDifferences(input: JsonSchemaRuleInput, isInteger: boolean
     (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),
   )
   if (isImplied) return bounds
-  const rule = ruleName('multipleOf', written.length === 0 ? 'ADDED' : 'CHANGED')
+  const rule = keywordRuleName('multipleOf', written.length === 0 ? 'ADDED' : 'CHANGED')
   return [
     ...bounds,
     ...jsonDifference(

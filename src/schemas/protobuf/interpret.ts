@@ -7,7 +7,7 @@ import { quoteExcerpt } from '../errors.ts'
 import { defaultJsonName, packageScopeName, type ProtoFile, protoScopes } from './file.ts'
 import type { ProtoSymbols } from './link.ts'
 import { parseOptionValue, printOptionValue, type ProtoOption, type ProtoOptionValue } from './options.ts'
-import { cEscaped, protoInteger, protoStringLiteral, ProtoTokens } from './tokens.ts'
+import { escapeBytesCStyle, protoInteger, protoStringLiteral, ProtoTokens } from './tokens.ts'
 
 const FieldType = pb.FieldDescriptorProto_Type
 
@@ -119,7 +119,7 @@ function defaultValueText(
   if (file.proto.syntax === 'proto3') throw new Error('proto3 has no explicit defaults')
   if (field.label === pb.FieldDescriptorProto_Label.REPEATED) throw new Error('the field is repeated')
   if (field.type === FieldType.STRING) return stringOf(value).toString()
-  if (field.type === FieldType.BYTES) return cEscaped(stringOf(value))
+  if (field.type === FieldType.BYTES) return escapeBytesCStyle(stringOf(value))
   const text = printOptionValue(value)
   const type = FieldType[field.type].toLowerCase()
   const sign = text.startsWith('-') ? '-' : ''

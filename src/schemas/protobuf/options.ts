@@ -70,21 +70,21 @@ function parseKey(tokens: ProtoTokens): string {
 export function printOptionValue(value: ProtoOptionValue, sort = false): string {
   if (value.kind === 'scalar') return value.text
   if (value.kind === 'list') {
-    return commaBlock(
+    return printCommaSeparatedBlock(
       '[',
       value.items.map((item) => printOptionValue(item, sort)),
       ']',
     )
   }
   const entries = sort ? sortedByKey(value.entries) : value.entries
-  return commaBlock(
+  return printCommaSeparatedBlock(
     '{',
     entries.map(([key, item]) => `${key}: ${printOptionValue(item, sort)}`),
     '}',
   )
 }
 
-export function commaBlock(open: string, items: readonly string[], close: string): string {
+export function printCommaSeparatedBlock(open: string, items: readonly string[], close: string): string {
   return items.length === 0 ? open + close : `${open}\n${indentLines(items.join(',\n'))}\n${close}`
 }
 

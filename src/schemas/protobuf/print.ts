@@ -14,7 +14,7 @@ import {
   type TypeNameKey,
 } from './file.ts'
 import { placeholderMessageFor, placeholderMessagesOf } from './message-indexes.ts'
-import { commaBlock, indentLines, printOptionValue } from './options.ts'
+import { printCommaSeparatedBlock, indentLines, printOptionValue } from './options.ts'
 import { protoStringLiteral } from './tokens.ts'
 
 const Label = pb.FieldDescriptorProto_Label
@@ -280,7 +280,7 @@ class ProtoPrinter {
   #bracketOptions(element: object): string {
     const options = this.#options(element)
     if (options.length === 0) return ''
-    return options.length === 1 ? ` [${options.join()}]` : ` ${commaBlock('[', options, ']')}`
+    return options.length === 1 ? ` [${options.join()}]` : ` ${printCommaSeparatedBlock('[', options, ']')}`
   }
 
   #sorted<T>(items: readonly T[], compare: (a: T, b: T) => number): readonly T[] {

@@ -150,12 +150,12 @@ function escaped(char: string): string {
 }
 
 /** Escapes bytes in C style, as a descriptor stores the default value of a `bytes` field. */
-export function cEscaped(bytes: Buffer): string {
+export function escapeBytesCStyle(bytes: Buffer): string {
   return bytes.toString('latin1').replace(/[^ -~]|[\\'"]/g, escaped)
 }
 
 export function protoStringLiteral(value: string | Buffer): string {
   const text = value.toString()
-  if (typeof value !== 'string' && !Buffer.from(text).equals(value)) return `"${cEscaped(value)}"`
+  if (typeof value !== 'string' && !Buffer.from(text).equals(value)) return `"${escapeBytesCStyle(value)}"`
   return `"${text.replace(/[\0-\x1f\x7f\\"]/g, escaped)}"`
 }

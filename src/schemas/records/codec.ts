@@ -12,7 +12,10 @@ export interface DecodedRecord {
   readonly warning?: string
 }
 
-/** Converts between payloads and JSON. A payload is what follows the schema id (`framedPayload`). The methods throw InvalidRecordError. */
+/**
+ * Converts between payloads and JSON. A payload is what follows the schema id (`payloadAfterSchemaId`). The methods throw
+ * InvalidRecordError.
+ */
 export interface RecordCodec {
   decode(payload: Uint8Array): DecodedRecord
   encode(value: ExactJson, message: string | undefined): Uint8Array

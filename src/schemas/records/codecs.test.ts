@@ -7,10 +7,10 @@ import type { SchemaSource, SchemaType } from '../schema.ts'
 import { SchemaFuzzer } from '../testing/fuzz.ts'
 import { inlineSchemaEnv, unwrapSchemaResult } from '../testing/inline.ts'
 import type { RecordInput } from './batches.ts'
-import { recordCodecs } from './codecs.ts'
-import { framedPayload, frameWithSchemaId, readSchemaId } from './framing.ts'
+import { createRecordCodecs } from './codecs.ts'
+import { payloadAfterSchemaId, frameWithSchemaId, readSchemaId } from './framing.ts'
 
-const codecs = recordCodecs(inlineSchemaEnv())
+const codecs = createRecordCodecs(inlineSchemaEnv())
 const source = (type: SchemaType, schema: unknown): SchemaSource => ({
   type,
   text: typeof schema === 'string' ? schema : JSON.stringify(schema),
@@ -41,10 +41,10 @@ describe('framing', () => {
   it('reads an id before the payload, and a GUID with message indexes in a header', () => {
     const framed = frameWithSchemaId(258, Uint8Array.of(9))
     assert.deepEqual([...framed], [0, 0, 0, 1, 2, 9])
-    assert.deepEqual([readSchemaId(framed), [...framedPayload(framed)]], [{ id: 258 }, [9]])
+    assert.deepEqual([readSchemaId(framed), [...payloadAfterSchemaId(framed)]], [{ id: 258 }, [9]])
     const header = Buffer.from(`01${'00112233445566778899aabbccddeeff'}0202`, 'hex')
     assert.deepEqual(readSchemaId(framed, header), { guid: '00112233-4455-6677-8899-aabbccddeeff' })
-    assert.deepEqual([...framedPayload(Uint8Array.of(9), header)], [2, 2, 9])
+    assert.deepEqual([...payloadAfterSchemaId(Uint8Array.of(9), header)], [2, 2, 9])
     for (const text of ['', '\0\0\0\0', '{"a":1}']) assert.equal(readSchemaId(Buffer.from(text)), undefined)
   })
 })

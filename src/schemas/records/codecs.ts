@@ -1,7 +1,7 @@
 // Decodes and encodes records in a dedicated worker thread, so that reading records never delays a schema registration.
 
 import type { SchemaResult, SchemaSource } from '../schema.ts'
-import { schemaCharacters, type SchemaEnv, SchemaWorker } from '../worker.ts'
+import { schemaTextLength, type SchemaEnv, SchemaWorker } from '../worker.ts'
 import type { RecordInput, RecordResult } from './batches.ts'
 import type { DecodedRecord } from './codec.ts'
 
@@ -10,7 +10,7 @@ import type { DecodedRecord } from './codec.ts'
  * of records. A call returns one result per record, or fails as a whole if the schema is invalid or a limit is exceeded.
  */
 export interface RecordCodecs {
-  /** `payloads` come from `framedPayload`. Decoding stops after about 4 MB of JSON, so call again with the remaining payloads. */
+  /** `payloads` come from `payloadAfterSchemaId`. Decoding stops after about 4 MB of JSON, so call again with the remaining payloads. */
   decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
   /**
    * Encodes records to payloads, which still need `frameWithSchemaId`. `message` selects a Protobuf message type, by default the
@@ -25,18 +25,18 @@ export interface RecordCodecs {
 }
 
 /** Creates the record codecs. Their worker thread starts on first use. */
-export function recordCodecs(env: SchemaEnv): RecordCodecs {
+export function createRecordCodecs(env: SchemaEnv): RecordCodecs {
   const worker = new SchemaWorker(env)
   return {
     decode(schema, views) {
       // Copy each payload, because posting a view to the worker thread would copy its entire underlying buffer.
       const payloads = views.map((view) => new Uint8Array(view))
-      const size = payloads.reduce((sum, { length }) => sum + length, schemaCharacters(schema))
+      const size = payloads.reduce((sum, { length }) => sum + length, schemaTextLength(schema))
       return worker.run({ job: 'decode', schema, payloads }, schema, size)
     },
     encode(schema, inputs, message) {
       const texts = inputs.flatMap((input) => (typeof input === 'string' ? input : [...input.values()]))
-      const size = texts.reduce((sum, { length }) => sum + length, schemaCharacters(schema))
+      const size = texts.reduce((sum, { length }) => sum + length, schemaTextLength(schema))
       return worker.run({ job: 'encode', schema, inputs, message }, schema, size)
     },
     close: () => worker.close(),

@@ -4,20 +4,20 @@
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SchemaSource } from '../schema.ts'
-import { schemaCharacters } from '../worker.ts'
+import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'
-import { type FramedSchemaId, framedPayload, readSchemaId, SCHEMA_ID_HEADERS } from './framing.ts'
+import { type FramedSchemaId, payloadAfterSchemaId, readSchemaId, SCHEMA_ID_HEADERS } from './framing.ts'
 
 export type RecordPart = 'key' | 'value'
 
-export interface FramedRecord {
+export interface UndecodedRecord {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
 }
 
 /** A key or value decoded with its schema. It has either `json` or `error`. */
-export interface DecodedPart<Schema extends SchemaSource = SchemaSource> {
+export interface DecodedKeyOrValue<Schema extends SchemaSource = SchemaSource> {
   readonly schemaId: FramedSchemaId
   readonly schema?: Schema
   readonly json?: string
@@ -29,8 +29,8 @@ export interface DecodedPart<Schema extends SchemaSource = SchemaSource> {
 }
 
 /** The decoded key and value of a record. A part without a schema id is absent. */
-export type DecodedParts<Schema extends SchemaSource = SchemaSource> = {
-  [Part in RecordPart]?: DecodedPart<Schema>
+export type DecodedKeyAndValue<Schema extends SchemaSource = SchemaSource> = {
+  [Part in RecordPart]?: DecodedKeyOrValue<Schema>
 }
 
 export interface RecordDecoderOptions<Schema> {
@@ -80,8 +80,12 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
    * Decodes records in order until the output limit or the monotonic time `untilMs` is reached, and returns the results so far. At
    * least one record is always decoded. Rejects if the schema lookup rejects.
    */
-  async decode(topic: string, records: readonly FramedRecord[], untilMs = Infinity): Promise<DecodedParts<Schema>[]> {
-    const results = records.map((): DecodedParts<Schema> => ({}))
+  async decode(
+    topic: string,
+    records: readonly UndecodedRecord[],
+    untilMs = Infinity,
+  ): Promise<DecodedKeyAndValue<Schema>[]> {
+    const results = records.map((): DecodedKeyAndValue<Schema> => ({}))
     let end = records.length
     let characters = 0
     for (const group of this.#groupsOf(records)) {
@@ -103,8 +107,8 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
   }
 
   /** Builds a result that reports `error` for each part of the record that has a schema id. */
-  failed(record: FramedRecord, error: string): DecodedParts<Schema> {
-    const result: DecodedParts<Schema> = {}
+  failed(record: UndecodedRecord, error: string): DecodedKeyAndValue<Schema> {
+    const result: DecodedKeyAndValue<Schema> = {}
     for (const part of this.#options.parts) {
       const frame = frameOf(record, part)
       if (frame !== undefined) result[part] = { schemaId: frame.schemaId, error }
@@ -112,7 +116,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     return result
   }
 
-  #groupsOf(records: readonly FramedRecord[]): Iterable<Group> {
+  #groupsOf(records: readonly UndecodedRecord[]): Iterable<Group> {
     const groups = new Map<string, Group>()
     for (const [index, record] of records.entries()) {
       for (const part of this.#options.parts) {
@@ -133,7 +137,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     schemaId: FramedSchemaId,
     schema: Schema | string,
     payloads: readonly Uint8Array[],
-  ): Promise<DecodedPart<Schema>[]> {
+  ): Promise<DecodedKeyOrValue<Schema>[]> {
     if (typeof schema === 'string') return payloads.map(() => ({ schemaId, error: schema }))
     const job = await this.#options.codecs.decode(schema, payloads)
     if (!job.ok) return payloads.map(() => ({ schemaId, schema, error: job.problem.message }))
@@ -155,17 +159,17 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     const isMissing = typeof found === 'string'
     const untilMs = isMissing ? clock.monotonicMs() + MISSING_SCHEMA_MS : Infinity
     this.#schemas.set(name, { found, untilMs })
-    if (!isMissing) this.#cachedCharacters += schemaCharacters(found)
+    if (!isMissing) this.#cachedCharacters += schemaTextLength(found)
     return found
   }
 }
 
 /** Whether the key or value appears to carry a schema id. */
-export const hasSchemaIdFraming = (record: FramedRecord, part: RecordPart): boolean =>
+export const hasSchemaIdFraming = (record: UndecodedRecord, part: RecordPart): boolean =>
   frameOf(record, part) !== undefined
 
 function frameOf(
-  record: FramedRecord,
+  record: UndecodedRecord,
   part: RecordPart,
 ): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
   const bytes = record[part]
@@ -174,7 +178,7 @@ function frameOf(
   const schemaId = readSchemaId(bytes, header)
   // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema id 0.
   if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
-  return { schemaId, payload: framedPayload(bytes, header) }
+  return { schemaId, payload: payloadAfterSchemaId(bytes, header) }
 }
 
 function jobAt(payloads: readonly Uint8Array[], start: number): readonly Uint8Array[] {

@@ -25,7 +25,7 @@ export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): Fra
  * Returns the bytes after the schema id, which a codec decodes. For Protobuf they begin with the message indexes, which are stored
  * next to the id.
  */
-export function framedPayload(bytes: Uint8Array, header?: Uint8Array | null): Uint8Array {
+export function payloadAfterSchemaId(bytes: Uint8Array, header?: Uint8Array | null): Uint8Array {
   const frame = header ?? bytes
   const rest = frame.subarray(frame[0] === MAGIC_GUID ? GUID_FRAME_BYTES : ID_FRAME_BYTES)
   if (frame === bytes) return rest

@@ -4,15 +4,15 @@
 import { equalMacs } from '../mac.ts'
 import {
   clientKeyOf,
-  credentialOf,
-  hmac,
+  deriveScramCredential,
+  scramHmac,
   saltPassword,
   SCRAM_ITERATIONS,
   type ScramMechanism,
 } from './scram-credential.ts'
 import {
-  clientFinal,
-  clientFirst,
+  formatScramClientFinal,
+  buildScramClientFirst,
   type ClientFirst,
   readServerFinal,
   readServerFirst,
@@ -39,7 +39,7 @@ export class ScramClient {
   }) {
     this.#mechanism = options.mechanism
     this.#password = options.password
-    this.#first = clientFirst(options.user, options.nonce, options.isToken)
+    this.#first = buildScramClientFirst(options.user, options.nonce, options.isToken)
   }
 
   /** Returns the client-first message. */
@@ -62,13 +62,13 @@ export class ScramClient {
       throw new Error(`the server asks for ${server.iterations} iterations, which are too few`)
     }
     const salted = saltPassword(this.#mechanism, this.#password, server)
-    const { storedKey, serverKey } = credentialOf(this.#mechanism, salted, server)
+    const { storedKey, serverKey } = deriveScramCredential(this.#mechanism, salted, server)
     const withoutProof = `c=${toBase64(this.#first.gs2Header)},r=${server.nonce}`
     const signed = `${this.#first.bare},${answered},${withoutProof}`
-    const signature = hmac(this.#mechanism, storedKey, signed)
+    const signature = scramHmac(this.#mechanism, storedKey, signed)
     const proof = clientKeyOf(this.#mechanism, salted).map((byte, i) => byte ^ signature[i]!)
-    this.#expected = hmac(this.#mechanism, serverKey, signed)
-    return clientFinal({ withoutProof, proof })
+    this.#expected = scramHmac(this.#mechanism, serverKey, signed)
+    return formatScramClientFinal({ withoutProof, proof })
   }
 
   /** Verifies the server-final message. Throws unless it proves that the server has the user's credential. */

@@ -34,12 +34,12 @@ export function scramMechanismOf(number: number): ScramMechanism | undefined {
   return names.find((name) => SCRAM_MECHANISMS[name].number === number)
 }
 
-export function hmac(mechanism: ScramMechanism, key: Uint8Array, text: string): Uint8Array {
+export function scramHmac(mechanism: ScramMechanism, key: Uint8Array, text: string): Uint8Array {
   const mac = createHmac(SCRAM_MECHANISMS[mechanism].hash, key).update(text, 'utf8')
   return new Uint8Array(mac.digest())
 }
 
-export function hash(mechanism: ScramMechanism, bytes: Uint8Array): Uint8Array {
+export function scramHash(mechanism: ScramMechanism, bytes: Uint8Array): Uint8Array {
   return new Uint8Array(digest(SCRAM_MECHANISMS[mechanism].hash, bytes, 'buffer'))
 }
 
@@ -54,9 +54,9 @@ export function saltPassword(
 }
 
 export const clientKeyOf = (mechanism: ScramMechanism, saltedPassword: Uint8Array): Uint8Array =>
-  hmac(mechanism, saltedPassword, 'Client Key')
+  scramHmac(mechanism, saltedPassword, 'Client Key')
 
-export function credentialOf(
+export function deriveScramCredential(
   mechanism: ScramMechanism,
   saltedPassword: Uint8Array,
   { salt, iterations }: Pick<ScramCredential, 'salt' | 'iterations'>,
@@ -64,8 +64,8 @@ export function credentialOf(
   return {
     salt,
     iterations,
-    storedKey: hash(mechanism, clientKeyOf(mechanism, saltedPassword)),
-    serverKey: hmac(mechanism, saltedPassword, 'Server Key'),
+    storedKey: scramHash(mechanism, clientKeyOf(mechanism, saltedPassword)),
+    serverKey: scramHmac(mechanism, saltedPassword, 'Server Key'),
   }
 }
 
@@ -107,7 +107,7 @@ export function saltPasswordForAllMechanisms(
  * so a client cannot distinguish an unknown user from a wrong password.
  */
 export function decoyScramCredential(mechanism: ScramMechanism, seed: Uint8Array, user: string): ScramCredential {
-  const part = (what: string): Uint8Array => hmac(mechanism, seed, `${mechanism} ${what} ${user}`)
+  const part = (what: string): Uint8Array => scramHmac(mechanism, seed, `${mechanism} ${what} ${user}`)
   return {
     salt: scramSaltFrom(part('salt')),
     iterations: SCRAM_ITERATIONS.min,

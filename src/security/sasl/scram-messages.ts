@@ -61,7 +61,7 @@ export function readClientFirst(text: string): ClientFirst | undefined {
   }
 }
 
-export function clientFirst(user: string, nonce: string, isToken = false): ClientFirst {
+export function buildScramClientFirst(user: string, nonce: string, isToken = false): ClientFirst {
   const bare = `n=${escaped(user)},r=${nonce}${isToken ? ',tokenauth=true' : ''}`
   return { gs2Header: 'n,,', authorizationId: '', user, isToken, nonce, bare }
 }
@@ -73,7 +73,7 @@ export function readServerFirst(text: string): ServerFirst | undefined {
   return { nonce, salt: bytesOf(salt), iterations: Number(iterations) }
 }
 
-export const serverFirst = ({ nonce, salt, iterations }: ServerFirst): string =>
+export const formatScramServerFirst = ({ nonce, salt, iterations }: ServerFirst): string =>
   `r=${nonce},s=${toBase64(salt)},i=${iterations}`
 
 export function readClientFinal(text: string): ClientFinal | undefined {
@@ -83,7 +83,7 @@ export function readClientFinal(text: string): ClientFinal | undefined {
   return { channelBinding, nonce, proof: bytesOf(proof), withoutProof }
 }
 
-export const clientFinal = ({ withoutProof, proof }: Pick<ClientFinal, 'withoutProof' | 'proof'>) =>
+export const formatScramClientFinal = ({ withoutProof, proof }: Pick<ClientFinal, 'withoutProof' | 'proof'>) =>
   `${withoutProof},p=${toBase64(proof)}`
 
 /** Returns the server signature from the server-final message, or undefined if it is malformed. */
@@ -92,4 +92,4 @@ export function readServerFinal(text: string): Uint8Array | undefined {
   return match === null ? undefined : bytesOf(match[1] ?? '')
 }
 
-export const serverFinal = (signature: Uint8Array): string => `v=${toBase64(signature)}`
+export const formatScramServerFinal = (signature: Uint8Array): string => `v=${toBase64(signature)}`

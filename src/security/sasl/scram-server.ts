@@ -1,13 +1,13 @@
 // The server side of SASL/SCRAM, which responds to the client's two messages.
 
 import { equalMacs } from '../mac.ts'
-import { hash, hmac, type ScramCredential, type ScramMechanism } from './scram-credential.ts'
+import { scramHash, scramHmac, type ScramCredential, type ScramMechanism } from './scram-credential.ts'
 import {
   type ClientFirst,
   readClientFinal,
   readClientFirst,
-  serverFinal,
-  serverFirst,
+  formatScramServerFinal,
+  formatScramServerFirst,
   toBase64,
 } from './scram-messages.ts'
 
@@ -70,7 +70,7 @@ export class ScramServer {
     }
     const credential = this.#options.credentialOf(first)
     const nonce = first.nonce + this.#options.nonce
-    const answered = serverFirst({ ...credential, nonce })
+    const answered = formatScramServerFirst({ ...credential, nonce })
     this.#begun = { first, credential, answered }
     return { kind: 'goes-on', text: answered }
   }
@@ -87,14 +87,14 @@ export class ScramServer {
       return refused('the channel binding differs from the first SCRAM message')
     }
     const signed = `${first.bare},${answered},${last.withoutProof}`
-    const signature = hmac(mechanism, credential.storedKey, signed)
+    const signature = scramHmac(mechanism, credential.storedKey, signed)
     if (last.proof.byteLength !== signature.byteLength) return refused('the SCRAM proof has the wrong length')
     const clientKey = signature.map((byte, i) => byte ^ last.proof[i]!)
-    if (!equalMacs(hash(mechanism, clientKey), credential.storedKey)) {
+    if (!equalMacs(scramHash(mechanism, clientKey), credential.storedKey)) {
       return refused(first.isToken ? WRONG_TOKEN : 'there is no such user, or the password is wrong')
     }
-    const proof = hmac(mechanism, credential.serverKey, signed)
+    const proof = scramHmac(mechanism, credential.serverKey, signed)
     const { user, isToken } = first
-    return { kind: 'proven', text: serverFinal(proof), user, isToken, credential }
+    return { kind: 'proven', text: formatScramServerFinal(proof), user, isToken, credential }
   }
 }

@@ -7,15 +7,15 @@ import { encodeSaslPlainMessage, readPlainToken } from './plain.ts'
 import { ScramClient } from './scram-client.ts'
 import {
   clientKeyOf,
-  credentialOf,
+  deriveScramCredential,
   decoyScramCredential,
-  hmac,
+  scramHmac,
   scramSaltFrom,
   saltPassword,
   type ScramCredential,
   type ScramMechanism,
 } from './scram-credential.ts'
-import { clientFinal, readClientFirst, readServerFirst } from './scram-messages.ts'
+import { formatScramClientFinal, readClientFirst, readServerFirst } from './scram-messages.ts'
 import { ScramServer } from './scram-server.ts'
 
 const fromBase64 = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
@@ -23,7 +23,7 @@ const MECHANISMS: readonly ScramMechanism[] = ['SCRAM-SHA-256', 'SCRAM-SHA-512']
 
 function made(mechanism: ScramMechanism, password: string, salt: Uint8Array): ScramCredential {
   const options = { salt, iterations: 4096 }
-  return credentialOf(mechanism, saltPassword(mechanism, password, options), options)
+  return deriveScramCredential(mechanism, saltPassword(mechanism, password, options), options)
 }
 
 test('client and server produce the messages of RFC 7677', () => {
@@ -124,10 +124,10 @@ function endedWith(withoutProof: string, begin = 'n,,'): string {
   const first = server.step(`${begin}n=a,r=abc`)
   if (first.kind !== 'goes-on') return first.kind
   const signed = `n=a,r=abc,${first.text},${withoutProof}`
-  const signature = hmac(mechanism, credential.storedKey, signed)
+  const signature = scramHmac(mechanism, credential.storedKey, signed)
   const clientKey = clientKeyOf(mechanism, saltPassword(mechanism, 'b', credential))
   const proof = clientKey.map((byte, i) => byte ^ signature[i]!)
-  return server.step(clientFinal({ withoutProof, proof })).kind
+  return server.step(formatScramClientFinal({ withoutProof, proof })).kind
 }
 
 test('an older librdkafka client that repeats its nonce is accepted', () => {

@@ -8,7 +8,7 @@ import { ANONYMOUS } from '../principal.ts'
 import { AclOperation, AclResource } from '../acl-operations.ts'
 import { AclAuthorizer } from '../acl-authorizer.ts'
 
-export const SCENARIOS = 200
+export const ACL_SCENARIO_COUNT = 200
 const QUESTIONS = 500
 
 export interface AuthorizationQuery {
@@ -20,7 +20,7 @@ export interface AuthorizationQuery {
   readonly name: string | null
 }
 
-export interface Scenario {
+export interface AclScenario {
   readonly superusers: readonly string[]
   readonly allowsUnruled: boolean
   readonly rules: readonly AclBinding[]
@@ -58,7 +58,7 @@ function rule(random: Random): AclBinding {
   }
 }
 
-export function scenario(seed: number): Scenario {
+export function randomAclScenario(seed: number): AclScenario {
   const random = mulberry32(seed)
   const count = pick(random, [0, 3, 10, 40, 200])
   const rules = Array.from({ length: count }, () => rule(random))
@@ -83,7 +83,7 @@ export function scenario(seed: number): Scenario {
 }
 
 /** Returns Chronik's decisions, one digit per query: 1 for allowed, 0 for denied. */
-export function decisions({ superusers, allowsUnruled, rules, questions }: Scenario): string {
+export function evaluateAclScenario({ superusers, allowsUnruled, rules, questions }: AclScenario): string {
   const known = rules.reduce((all, one) => all.with(one), AclIndex.EMPTY)
   const authorizer = new AclAuthorizer({
     rules: () => known,

@@ -10,7 +10,7 @@ import { isUndecided } from '../../controller/commands.ts'
 import type { ControllerCommands } from '../../controller/command-table.ts'
 import type { Store } from '../../storage/store.ts'
 
-export interface AdmissionOptions {
+export interface JoinRequestHandlerOptions {
   readonly membership: MemberTable
   readonly store: Pick<Store, 'replacedDirectories'>
   readonly isUp: (node: NodeId) => boolean
@@ -19,11 +19,11 @@ export interface AdmissionOptions {
 const refused = (reason: string): MemberResponse => ({ kind: 'refused', reason })
 const retry = (reason: string): MemberResponse => ({ kind: 'retry', reason })
 
-export class Admission {
-  readonly #options: AdmissionOptions
+export class JoinRequestHandler {
+  readonly #options: JoinRequestHandlerOptions
   #controller: Pick<ControllerCommands, 'changeMember'> | undefined
 
-  constructor(options: AdmissionOptions) {
+  constructor(options: JoinRequestHandlerOptions) {
     this.#options = options
   }
 

@@ -4,16 +4,16 @@
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
 import type { Voter } from '../../base/voter.ts'
-import { isDuplicateOf, type OtherCluster } from '../../peers/membership/duplicate-cluster.ts'
+import { isDuplicateOf, type ForeignClusterInfo } from '../../peers/membership/duplicate-cluster.ts'
 import { isSameAddress, type Member } from '../../peers/membership/member-list.ts'
 import type { MemberTable } from '../../peers/membership/member-table.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import type { NetAddress } from '../../env/network.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { WrongClusterStop } from './wrong-cluster.ts'
+import { WrongClusterShutdown } from './wrong-cluster.ts'
 
-export interface ClusterGuardOptions {
+export interface DuplicateClusterDetectorOptions {
   readonly env: Pick<Env, 'disk' | 'host' | 'timers'>
   readonly nodeId: NodeId
   readonly dataDir: string
@@ -27,18 +27,18 @@ export interface ClusterGuardOptions {
 /** How long to wait for another cluster's members to connect. This equals the `FoundingDelay` of a one-node cluster. */
 const LISTEN_MS = 2_000
 
-export class ClusterGuard {
-  readonly #options: ClusterGuardOptions
-  readonly #stop: WrongClusterStop
+export class DuplicateClusterDetector {
+  readonly #options: DuplicateClusterDetectorOptions
+  readonly #stop: WrongClusterShutdown
   /** The ids of the cluster's initial nodes. Empty until this node belongs to a cluster. */
   #founders: readonly NodeId[] = []
   /** The last known address of each founder, kept here because the metadata and the member list forget removed nodes. */
   readonly #founderAddresses = new Map<NodeId, Member>()
   #metadata: Pick<MetadataView, 'image'> | undefined
 
-  constructor(options: ClusterGuardOptions) {
+  constructor(options: DuplicateClusterDetectorOptions) {
     this.#options = options
-    this.#stop = new WrongClusterStop(options.env, options.dataDir)
+    this.#stop = new WrongClusterShutdown(options.env, options.dataDir)
     options.membership.onChange(() => this.#noteFounderAddresses())
   }
 
@@ -82,7 +82,7 @@ export class ClusterGuard {
     return listeners?.length ? listeners.map(({ port }) => port) : undefined
   }
 
-  onOtherCluster(other: OtherCluster): void {
+  onOtherCluster(other: ForeignClusterInfo): void {
     const { nodeId, membership, shards, kafkaPorts } = this.#options
     const { list } = membership
     const founders = this.#founders

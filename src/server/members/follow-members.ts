@@ -1,6 +1,6 @@
 // Applies joins and removals from the metadata to this node's member list.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Member } from '../../peers/membership/member-list.ts'
 import type { MemberTable } from '../../peers/membership/member-table.ts'
 import type { PeerAddress } from '../../peers/transport/transport.ts'
@@ -12,7 +12,7 @@ import type { NetAddress } from '../../env/network.ts'
  * Keeps `membership` in sync with the metadata, and returns a function that unsubscribes. `configured` holds the founders' addresses
  * from this node's options, which covers founders that have not registered yet.
  */
-export function followMembers(
+export function syncMembersFromMetadata(
   metadata: Pick<MetadataView, 'image' | 'onChange'>,
   membership: MemberTable,
   configured: readonly PeerAddress[],
@@ -20,7 +20,7 @@ export function followMembers(
   let merged: MetadataImage['members'] | undefined
   const follow = (): void => {
     const { image } = metadata
-    if (levelOf(image) < Level.MEMBERSHIP || image.members === merged) return
+    if (levelOf(image) < FeatureLevel.MEMBERSHIP || image.members === merged) return
     merged = image.members
     const members = [...merged.values()].flatMap(({ nodeId, directoryId, raft }): Member[] => {
       const address = configured.find((peer) => peer.nodeId === nodeId) ?? addressOf(raft)

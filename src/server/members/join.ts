@@ -2,11 +2,11 @@
 // member.
 
 import { asNodeId } from '../../base/brand.ts'
-import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { type MemberFile, writeMemberFile } from '../../peers/membership/member-file.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
-import { callMember, type JoinRequest, type MemberResponse } from '../../peers/membership/member-messages.ts'
+import { sendMemberRequest, type JoinRequest, type MemberResponse } from '../../peers/membership/member-messages.ts'
 import { type DialContext, dialMember, HandshakeError } from '../../peers/transport/client-lane.ts'
 import { type Encryption, transportEncryption } from '../../peers/transport/encryption.ts'
 import { NONCE_BYTES } from '../../peers/transport/handshake-messages.ts'
@@ -20,7 +20,7 @@ import type { Store } from '../../storage/store.ts'
 import { type ClusterOptions, foundersOf, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, DEFAULT_LISTENERS, OptionsError } from '../options.ts'
 
-export interface JoinParts {
+export interface JoinClusterOptions {
   readonly env: Env
   readonly dataDir: string
   readonly store: Store
@@ -51,7 +51,11 @@ const OTHER_SECRET = "the cluster secrets differ; give this node a copy of the m
  * Joins the cluster and persists the member file. Retries for as long as no member is reachable. Fails with OptionsError if the join
  * is refused.
  */
-export async function joinCluster(options: ChronikOptions, cluster: ClusterOptions, parts: JoinParts): Promise<void> {
+export async function joinCluster(
+  options: ChronikOptions,
+  cluster: ClusterOptions,
+  parts: JoinClusterOptions,
+): Promise<void> {
   const { env, dataDir, store, file, onWaiting } = parts
   const request = { ...requestOf(options, cluster, file), isEmpty: !isUsed(store) }
   const known = [...(cluster.join ?? []), ...(file?.list.members ?? [])]
@@ -96,7 +100,7 @@ function requestOf(
   cluster: ClusterOptions,
   file: MemberFile | undefined,
 ): Omit<JoinRequest, 'isEmpty'> {
-  const { nodeId, machine = null, levels = KNOWN_LEVELS, listeners = DEFAULT_LISTENERS } = options
+  const { nodeId, machine = null, levels = SUPPORTED_FEATURE_LEVELS, listeners = DEFAULT_LISTENERS } = options
   return {
     kind: 'join',
     list: file?.list ?? null,
@@ -109,7 +113,7 @@ function requestOf(
   }
 }
 
-function dialContext({ secret }: ClusterOptions, parts: JoinParts): DialContext {
+function dialContext({ secret }: ClusterOptions, parts: JoinClusterOptions): DialContext {
   const { env, store } = parts
   const key = secret === undefined ? undefined : new TextEncoder().encode(secret)
   const bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
@@ -129,7 +133,7 @@ async function ask(context: DialContext, seed: NetAddress, request: JoinRequest)
   const { timers } = context.env
   try {
     const connection = await dialMember(context, seed, CONNECT_MS_MAX)
-    const response = await callMember(connection, request, { timers, timeoutMs: RESPONSE_MS_MAX })
+    const response = await sendMemberRequest(connection, request, { timers, timeoutMs: RESPONSE_MS_MAX })
     if (response.kind === 'list') throw new ProtocolError('it is not a response to a join')
     return response
   } catch (error) {

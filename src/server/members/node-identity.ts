@@ -3,10 +3,10 @@
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
-import { type ClusterOptions, founderOf, raftAddressOf } from '../cluster-options.ts'
+import { type ClusterOptions, findOwnFounderEntry, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 import { setAsideNodeData } from './set-aside.ts'
-import { refuseWrongCluster } from './wrong-cluster.ts'
+import { checkWrongClusterMarker } from './wrong-cluster.ts'
 
 /** The node was removed from its cluster, and its options do not allow it to rejoin. Restarting will not help. */
 export class NodeRemovedError extends Error {
@@ -20,7 +20,7 @@ export class NodeRemovedError extends Error {
   }
 }
 
-export interface StartIdentity {
+export interface ResolvedNodeIdentity {
   /** The node's id. While `isJoining` is true, this is a placeholder that is never stored or sent. */
   readonly nodeId: NodeId
   /** True if the directory must get a node id from a cluster. */
@@ -38,9 +38,9 @@ export async function resolveNodeIdentity(
   asked: ChronikOptions,
   env: Pick<Env, 'disk' | 'log'>,
   dataDir: string,
-): Promise<StartIdentity> {
+): Promise<ResolvedNodeIdentity> {
   const { cluster } = asked
-  await refuseWrongCluster(env.disk, dataDir)
+  await checkWrongClusterMarker(env.disk, dataDir)
   let file = await readMemberFile(env.disk, dataDir)
   if (file !== undefined && file.nodeId !== null && file.list.removed.includes(file.nodeId)) {
     const mayJoin = cluster?.join !== undefined && asked.nodeId !== file.nodeId
@@ -83,7 +83,7 @@ function knownIdOf(
   dataDir: string,
 ): number | undefined {
   const mayJoin = cluster?.join !== undefined
-  const founder = cluster && founderOf(given, cluster)
+  const founder = cluster && findOwnFounderEntry(given, cluster)
   if (file === undefined) {
     if (cluster?.lostDirectory !== undefined && isSoleFounder(cluster)) {
       if (mayJoin) return undefined

@@ -8,9 +8,9 @@ export class IdentityChanged extends Error {
 }
 
 /** Settles as `work` does, or fails with IdentityChanged once the member file says that the node was removed. */
-export type UnlessRemoved = <T>(work: Promise<T>) => Promise<T>
+export type AbortOnRemoval = <T>(work: Promise<T>) => Promise<T>
 
-export function removalWatch(membership: MemberTable, onUnrecorded: () => Error): UnlessRemoved {
+export function createAbortOnRemoval(membership: MemberTable, onUnrecorded: () => Error): AbortOnRemoval {
   const fail = async (): Promise<never> => {
     await membership.removed
     throw (await membership.flush()) ? new IdentityChanged() : onUnrecorded()

@@ -2,7 +2,7 @@
 // to a text file in the data directory, which blocks restarts until an operator deletes it. No data is deleted.
 
 import { hostPort } from '../../base/hosts.ts'
-import type { OtherCluster } from '../../peers/membership/duplicate-cluster.ts'
+import type { ForeignClusterInfo } from '../../peers/membership/duplicate-cluster.ts'
 import type { MemberList } from '../../peers/membership/member-list.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
@@ -16,14 +16,14 @@ export class WrongClusterError extends Error {
 }
 
 /** Throws WrongClusterError if the data directory contains WRONG_CLUSTER_FILE. May also fail with DiskError. */
-export async function refuseWrongCluster(disk: Disk, dataDir: string): Promise<void> {
+export async function checkWrongClusterMarker(disk: Disk, dataDir: string): Promise<void> {
   if ((await disk.stat(dataDir))?.kind !== 'directory') return
   const bytes = await readFileIfExists(disk, `${dataDir}/${WRONG_CLUSTER_FILE}`)
   if (bytes === undefined) return
   throw new WrongClusterError(explained(dataDir, new TextDecoder().decode(bytes).trim()))
 }
 
-export class WrongClusterStop {
+export class WrongClusterShutdown {
   readonly #env: Pick<Env, 'disk' | 'host'>
   readonly #dataDir: string
   #isStopping = false
@@ -34,7 +34,7 @@ export class WrongClusterStop {
   }
 
   /** Writes the reason to WRONG_CLUSTER_FILE and exits the process, even if the write fails. */
-  stop(own: MemberList, { list: other, caller }: OtherCluster): void {
+  stop(own: MemberList, { list: other, caller }: ForeignClusterInfo): void {
     if (this.#isStopping) return
     this.#isStopping = true
     const { disk, host } = this.#env

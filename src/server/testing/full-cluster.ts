@@ -10,8 +10,8 @@ import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
 import { Producer } from '../../client/producer/producer.ts'
 
-export const REMEDIES = ['delete', 'retention', 'trim', 'remove damaged.1', 'enlarge'] as const
-export type Remedy = (typeof REMEDIES)[number]
+export const DISK_FULL_REMEDIES = ['delete', 'retention', 'trim', 'remove damaged.1', 'enlarge'] as const
+export type DiskFullRemedy = (typeof DISK_FULL_REMEDIES)[number]
 
 /** Writes must resume within this time after a remedy. */
 export const RESUME_MS_MAX = 30_000
@@ -20,7 +20,7 @@ const KEPT_TOPIC = 'kept'
 const FILL_PARTITIONS = 3
 const GROUP = 'readers'
 
-export interface FullClusterOptions {
+export interface DiskFullDrillOptions {
   readonly client: Cluster
   readonly recordBytes: number
   readonly segmentBytes: number
@@ -32,14 +32,14 @@ export interface FullClusterOptions {
   readonly isFull: () => Promise<boolean>
 }
 
-export class FullCluster {
-  readonly #options: FullClusterOptions
+export class DiskFullDrill {
+  readonly #options: DiskFullDrillOptions
   /** The acknowledged values of KEPT_TOPIC, by offset. */
   readonly #kept = new Map<number, string>()
   #sent = 0
   #fills = 0
 
-  constructor(options: FullClusterOptions) {
+  constructor(options: DiskFullDrillOptions) {
     this.#options = options
   }
 
@@ -83,7 +83,7 @@ export class FullCluster {
   }
 
   /** Resolves to the milliseconds from the start of the remedy to the first acknowledged record. */
-  async apply(remedy: Remedy): Promise<number> {
+  async apply(remedy: DiskFullRemedy): Promise<number> {
     const { clock } = this.#options.client.env
     const startedMs = clock.monotonicMs()
     await this.#act(remedy)
@@ -116,7 +116,7 @@ export class FullCluster {
     assert.deepEqual([...missing.keys()], [], 'acknowledged records are missing')
   }
 
-  async #act(remedy: Remedy): Promise<void> {
+  async #act(remedy: DiskFullRemedy): Promise<void> {
     const { client, onMachines } = this.#options
     const topic = this.#topic
     if (remedy === 'delete') return deleteTopic(client, topic)

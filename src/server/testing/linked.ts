@@ -1,7 +1,7 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
 import { currentLinkProblems } from '../../base/link-report.ts'
-import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-filter.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -10,11 +10,11 @@ import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-
 import { Coordinator } from '../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
 import { groupByLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import type { Env } from '../../env/env.ts'
 import { LinkRun } from '../../link/link-run.ts'
 import { describeLinks, readLinkStates } from '../../link/link-state.ts'
-import type { LinkedTopic, PromoteOptions, TopicPlan } from '../../link/link-types.ts'
+import type { LinkedTopic, PromoteOptions, DestinationTopicSettings } from '../../link/link-types.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AnyApi, RequestOf, ResponseOf } from '../../protocol/message.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
@@ -40,7 +40,7 @@ export function linkOptions(env: Env, source: Cluster, destination: Cluster): Pr
     includesTopic: () => true,
     includesGroup: () => true,
     async planTopics(topics) {
-      const plans = new Map<string, TopicPlan>()
+      const plans = new Map<string, DestinationTopicSettings>()
       for (const { name } of topics) {
         const own = (await describeConfig(source, { type: 'topic', name })).filter(({ isDefault }) => !isDefault)
         plans.set(name, {
@@ -84,7 +84,7 @@ export function dumpLog(
 ): Promise<LogDump> {
   const offsetAt = async (at: 'beginning' | 'end') =>
     (await findOffsets(client, [{ topic, partition, at }], TIMEOUT_MS, isolation))[0]!.offset
-  return retrying(client, { timeoutMs: TIMEOUT_MS }, async () => {
+  return retryKafkaRequest(client, { timeoutMs: TIMEOUT_MS }, async () => {
     const leader = await leaderOf(client, { topic, partition })
     const [start, end] = [await offsetAt('beginning'), await offsetAt('end')]
     const records: DumpedRecord[] = []
@@ -102,7 +102,7 @@ export function dumpLog(
       const bytes = fetched.records ?? new Uint8Array(0)
       if (bytes.length === 0)
         throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `offset ${next} of ${topic}-${partition}`)
-      const filter = new AbortedFilter(fetched.abortedTransactions ?? [])
+      const filter = new AbortedBatchFilter(fetched.abortedTransactions ?? [])
       for (const at of header.batchPositionsIn(bytes)) {
         next = header.nextOffsetAt(bytes, at)
         if (filter.isAborted(bytes, at)) continue
@@ -129,7 +129,7 @@ export function writeBatch(
   const topicData = [
     { name: place.topic, partitionData: [{ index: place.partition, records: buildBatch(batch, options) }] },
   ]
-  return retrying(client, { timeoutMs: client.requestTimeoutMs }, async () => {
+  return retryKafkaRequest(client, { timeoutMs: client.requestTimeoutMs }, async () => {
     const leader = await leaderOf(client, place)
     const { responses } = await leader.request(produce, () => ({ acks: -1, timeoutMs: 2_000, topicData }), BY_NAME)
     const { errorCode, errorMessage, baseOffset } = responses[0]!.partitionResponses[0]!
@@ -138,12 +138,21 @@ export function writeBatch(
   })
 }
 
-export function commitAt(client: Cluster, group: string, place: TopicPartition, offset: number): Promise<void> {
+export function commitGroupOffset(
+  client: Cluster,
+  group: string,
+  place: TopicPartition,
+  offset: number,
+): Promise<void> {
   const offsets = [{ ...place, offset, metadata: `at ${offset}` }]
   return commitOffsets(new Coordinator(client, group), group, offsets, NO_MEMBER, client.requestTimeoutMs)
 }
 
-export async function committedAt(client: Cluster, group: string, place: TopicPartition): Promise<number | undefined> {
+export async function fetchGroupOffset(
+  client: Cluster,
+  group: string,
+  place: TopicPartition,
+): Promise<number | undefined> {
   return (await fetchCommitted(new Coordinator(client, group), group, [place], TIMEOUT_MS))[0]?.offset
 }
 

@@ -1,7 +1,7 @@
 // Test support: replaces lost disks, and accepts the resulting data loss as an operator would.
 
 import assert from 'node:assert/strict'
-import type { Losses } from '../../admin/loss-admin.ts'
+import type { DataLossReport } from '../../admin/loss-admin.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 /** Kills the nodes, wipes their disks, and sets `--lost-directory` for their next start. */
@@ -18,13 +18,13 @@ export async function replaceDisks(cluster: SimCluster, ...ids: readonly number[
 }
 
 /** Resolves with undefined while the node waits for the controller. */
-export const lossesOf = (cluster: SimCluster, id: number): Promise<Losses | undefined> =>
+export const lossesOf = (cluster: SimCluster, id: number): Promise<DataLossReport | undefined> =>
   cluster.settle(cluster.node(id).losses.losses(), 20_000)
 
 /** Accepts losses repeatedly, as an operator would, until none are left. */
-export async function acceptAll(cluster: SimCluster, id: number): Promise<string[]> {
+export async function acceptAllDataLoss(cluster: SimCluster, id: number): Promise<string[]> {
   const accepted: string[] = []
-  let found: Losses | undefined
+  let found: DataLossReport | undefined
   for (let rounds = 0; rounds < 60; rounds++, await cluster.pass(1_000)) {
     found = await lossesOf(cluster, id)
     if (found === undefined) continue

@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { groupByLeader } from '../../client/partition-offsets.ts'
-import { retrying } from '../../client/retrying.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
 import { alterLinks, describeLinks } from '../../link/link-state.ts'
 import type { LinkedTopic } from '../../link/link-types.ts'
-import { releaseTopics } from '../../link/switchover/release.ts'
-import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
+import { makeLinkedTopicsWritable } from '../../link/switchover/release.ts'
+import { LinkAction, writeLinkedApi } from '../../protocol/messages/link.ts'
 import { batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { BatchWriteBuilder } from '../../restore/batch-cut.ts'
 
@@ -60,11 +60,11 @@ export class ManualLink {
     assert.ok(cut.add({ piece: { to, object: name }, bytes, at: 0 }))
     const records = Buffer.concat(cut.parts)
     const writes = [{ topicId, partition: 0, generation, at: cut.from, logStart, records }]
-    this.#end = await retrying(client, { timeoutMs: 10_000 }, async () => {
+    this.#end = await retryKafkaRequest(client, { timeoutMs: 10_000 }, async () => {
       await client.refresh([name])
       const [node] = (await groupByLeader(client, [{ topic: name, partition: 0 }])).keys()
       const leader = await client.connectionTo(node!)
-      const { results } = await leader.request(writeLinked, () => ({ writes }))
+      const { results } = await leader.request(writeLinkedApi, () => ({ writes }))
       const { errorCode, errorMessage, end } = results[0]!
       throwIfError(errorCode, `topic ${name}`, errorMessage)
       return end
@@ -72,6 +72,6 @@ export class ManualLink {
   }
 
   async promote(): Promise<void> {
-    await releaseTopics(this.#client, await describeLinks(this.#client))
+    await makeLinkedTopicsWritable(this.#client, await describeLinks(this.#client))
   }
 }

@@ -11,14 +11,14 @@ import type { Env } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import {
-  ATTRIBUTES_AT,
+  ATTRIBUTES_FIELD_POS,
   baseOffsetAt,
   batchBytesAt,
   batchPositionsIn,
   nextOffsetAt,
 } from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
-import { retireProducerIds } from '../../records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../../records/retired-producer-ids.ts'
 import type { RestoreOptions } from '../../restore/restore-run.ts'
 import { RestoreRun } from '../../restore/restore-run.ts'
 import type { BackedUpCluster } from './backed-up.ts'
@@ -72,7 +72,7 @@ export async function newRestoreRun(
   return new RestoreRun({ env, cluster: client, store, backup, sealer: undefined, topics: undefined, ...options })
 }
 
-export interface ReadLog {
+export interface PartitionLogSummary {
   readonly logStart: number
   readonly end: number
   /** One string per batch, excluding filler batches: its offset range, length and checksum, ignoring the producer id. */
@@ -80,7 +80,7 @@ export interface ReadLog {
 }
 
 /** Reads the log as a consumer would. */
-export async function readLog(client: Cluster, topic: string, partition = 0): Promise<ReadLog> {
+export async function readLog(client: Cluster, topic: string, partition = 0): Promise<PartitionLogSummary> {
   const places = (['beginning', 'end'] as const).map((at) => ({ topic, partition, at }))
   const [first, last] = [await findOffsets(client, places.slice(0, 1)), await findOffsets(client, places.slice(1))]
   const [logStart, end] = [first[0]!.offset, last[0]!.offset]
@@ -94,10 +94,10 @@ export async function readLog(client: Cluster, topic: string, partition = 0): Pr
     const answer = await session.fetch(new Map([[fetchPositionKey(place), place]]), limits)
     const { bytes = new Uint8Array(0), errorCode = 0 } = answer.partitions[0] ?? {}
     if (errorCode !== 0) throw new Error(`${topic}-${partition} at ${offset}: ${errorCode}`)
-    retireProducerIds(bytes)
+    remapRestoredProducerIds(bytes)
     for (const at of batchPositionsIn(bytes)) {
       const [first, next] = [baseOffsetAt(bytes, at), nextOffsetAt(bytes, at)]
-      const content = bytes.subarray(at + ATTRIBUTES_AT, at + batchBytesAt(bytes, at))
+      const content = bytes.subarray(at + ATTRIBUTES_FIELD_POS, at + batchBytesAt(bytes, at))
       const text = `${first}-${next - 1} ${content.length} ${crc32c(content)}`
       if (!isFillerAt(bytes, at)) batches.push(text)
       offset = next

@@ -16,12 +16,12 @@ import type { ChronikOptions, ListenerOptions } from '../options.ts'
 const KAFKA_PORT = 9092
 const RAFT_PORT = 9192
 /** The port of the SASL listener. */
-export const LOGIN_PORT = 9093
+export const SIM_SASL_PORT = 9093
 
 const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
   name: 'SASL_PLAINTEXT',
   securityProtocol: 'SASL_PLAINTEXT',
-  port: LOGIN_PORT,
+  port: SIM_SASL_PORT,
 }
 
 export const SIM_SECRET = 'known to all nodes of this test'
@@ -268,7 +268,7 @@ export class SimCluster {
   }
 
   /** Resolves when the partitions have leaders that all running nodes know. */
-  async create(name: string, options: CreateOptions = {}): Promise<void> {
+  async create(name: string, options: SimTopicOptions = {}): Promise<void> {
     const { partitions = 1, replicas, assignments = [], configs = {} } = options
     const client = await this.connect(this.up[0]!)
     const { topics } = await this.settle(
@@ -311,7 +311,7 @@ export class SimCluster {
   }
 }
 
-export interface CreateOptions {
+export interface SimTopicOptions {
   readonly partitions?: number
   readonly replicas?: number
   /** Brokers by partition. */

@@ -7,7 +7,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../objects/testing/sim-s3.ts'
 import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { buildBatch } from '../../records/build.ts'
-import { MARK_FILE } from '../../tiering/fence/directory-mark.ts'
+import { COPY_DETECTION_FILE } from '../../tiering/fence/directory-mark.ts'
 import type { TierCheckPage } from '../../tiering/tier-admin.ts'
 import { TIER_INTERVALS } from '../../tiering/tier-intervals.ts'
 import { SimCluster } from './sim-cluster.ts'
@@ -15,10 +15,10 @@ import { SimCluster } from './sim-cluster.ts'
 /** Shortened tiering intervals. With these, the bucket lease is renewed every 500 ms. */
 const PACE = { ...TIER_INTERVALS, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
 /** Long enough for all pending uploads, local deletions and remote deletions to finish. */
-export const SETTLED_MS = 6000
+export const TIERING_SETTLE_MS = 6000
 const VALUE = Buffer.alloc(3000, 'x')
 
-export class TieredWorld {
+export class TieredStorageSimulation {
   readonly lines: string[] = []
   readonly simulation = new Simulation(1, { log: (line) => void this.lines.push(line) })
   readonly s3 = new SimS3(this.simulation)
@@ -77,7 +77,7 @@ export class TieredCluster {
       assert.equal((await this.sim.settle(produce(client, 't', batch))).errorCode, 0)
     }
     client.close()
-    await this.sim.pass(SETTLED_MS)
+    await this.sim.pass(TIERING_SETTLE_MS)
   }
 
   /** How many records a consumer gets from the beginning. */
@@ -97,7 +97,7 @@ export class TieredCluster {
     const client = await this.sim.connect(1)
     await this.sim.settle(client.send(deleteTopics, 5, { topicNames: ['t'], timeoutMs: 1000 }))
     client.close()
-    await this.sim.pass(SETTLED_MS)
+    await this.sim.pass(TIERING_SETTLE_MS)
   }
 
   check(remove = false): Promise<TierCheckPage> {
@@ -140,7 +140,7 @@ export class TieredCluster {
       files.clear()
       files.makeDirectory('/data/logs')
       for (const { path, bytes } of contents) {
-        if (how === 'snapshot' && path.endsWith(MARK_FILE)) continue
+        if (how === 'snapshot' && path.endsWith(COPY_DETECTION_FILE)) continue
         files.makeDirectory(path.slice(0, path.lastIndexOf('/')))
         const file = files.createFile(path, 'copy')
         file.write(bytes, 0)

@@ -43,7 +43,7 @@ export interface ScriptedTransaction {
 }
 
 /** Sends the values in the producer's open transaction, or in a new one, and then commits, aborts or leaves it open. */
-export async function transact(
+export async function runScriptedTransaction(
   producer: TransactionalProducer,
   { topic, values, end, bytes = 0 }: ScriptedTransaction,
 ): Promise<void> {
@@ -60,7 +60,7 @@ const textOf = (value: Uint8Array | null): string =>
     .trimEnd()
 
 /** The values in partition 0, without their padding, as far as a consumer can read at this moment. */
-export async function valuesOf(
+export async function consumeAllValues(
   client: Cluster,
   topic: string,
   isolation: Isolation = 'read_committed',

@@ -7,11 +7,11 @@ import { BatchBuilder, type NewRecord } from '../../records/build.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
-import type { SharePartitionId, ShareSource } from '../ports.ts'
+import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 
 export interface DeadLetterRequest {
   readonly id: SharePartitionId
-  readonly source: ShareSource
+  readonly source: ShareSourceReplica
   /** Ascending; at least one. */
   readonly ranges: readonly DeliveryRange[]
   readonly copiesRecords: boolean

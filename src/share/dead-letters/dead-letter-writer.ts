@@ -8,14 +8,14 @@ import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { DeliveryWindow } from '../delivery/delivery-window.ts'
-import type { SharePartitionId, ShareSource } from '../ports.ts'
+import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import { buildDeadLetters } from './dead-letter-batch.ts'
 import { type DeadLetterTopics, outcomeText } from './dead-letter-topics.ts'
 
 export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly id: SharePartitionId
-  readonly source: ShareSource
+  readonly source: ShareSourceReplica
   readonly window: Pick<DeliveryWindow, 'archiving' | 'archive'>
   readonly topics: DeadLetterTopics
   readonly configs: () => GroupConfigs

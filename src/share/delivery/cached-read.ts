@@ -6,7 +6,7 @@ import { partitionPoint } from '../../base/binary-search.ts'
 import * as header from '../../records/batch-header.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { StoredBytes } from '../../storage/store.ts'
-import type { SourceRead } from '../ports.ts'
+import type { ShareReadResult } from '../ports.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
 
 /** A record batch, together with any offset gap that precedes it. */
@@ -31,7 +31,7 @@ export class CachedRead {
   #holders = 1
 
   /** `records` must end above `from`. */
-  constructor(from: number, records: StoredBytes, aborted: SourceRead['aborted']) {
+  constructor(from: number, records: StoredBytes, aborted: ShareReadResult['aborted']) {
     this.bytes = records.bytes
     this.#release = records.release
     const isAborted = abortedBatchFilter(aborted)
@@ -105,7 +105,7 @@ function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
 }
 
 /** Returns a test for aborted batches, as a `read_committed` consumer applies it. It must be called for every batch, in order. */
-function abortedBatchFilter(aborted: SourceRead['aborted']): (chunk: Uint8Array, at: number) => boolean {
+function abortedBatchFilter(aborted: ShareReadResult['aborted']): (chunk: Uint8Array, at: number) => boolean {
   const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
   const producers = new Set<number>()
   return (chunk, at) => {

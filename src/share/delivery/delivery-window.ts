@@ -48,7 +48,7 @@ export interface DeliveryRules {
  * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a back-off, so that the
  * next leader can continue it.
  */
-export interface DeliveryTime {
+export interface ClockReadings {
   readonly monotonicMs: number
   readonly wallMs: number
 }
@@ -67,7 +67,7 @@ export class DeliveryWindow {
   #isChanged = false
   #nextDueMs = Infinity
 
-  constructor(stored: DeliveryProgress, rules: DeliveryRules, now: DeliveryTime) {
+  constructor(stored: DeliveryProgress, rules: DeliveryRules, now: ClockReadings) {
     this.rules = rules
     assert(stored.startOffset >= 0, 'a share partition is loaded before its start offset is chosen')
     this.#ranges = new DeliveryRanges(stored.startOffset)
@@ -159,7 +159,7 @@ export class DeliveryWindow {
   }
 
   /** Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are ignored. */
-  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], now: DeliveryTime): string | undefined {
+  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], now: ClockReadings): string | undefined {
     for (const { firstOffset, lastOffset, type } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
         return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
@@ -182,14 +182,14 @@ export class DeliveryWindow {
   }
 
   /** Releases every record that the member holds. */
-  release(memberId: string, now: DeliveryTime): void {
+  release(memberId: string, now: ClockReadings): void {
     this.#ranges.update(EVERYTHING, (part) =>
       part.delivery.memberId === memberId ? this.#failed(part, now) : undefined,
     )
   }
 
   /** Expires locks and ends back-offs. Also shortens running back-offs if the configured back-off was lowered. */
-  tick(now: DeliveryTime): void {
+  tick(now: ClockReadings): void {
     this.#nextDueMs = Infinity
     this.#ranges.update(EVERYTHING, (part) => {
       const { delivery } = part
@@ -225,7 +225,7 @@ export class DeliveryWindow {
     return { startOffset, stateBatches, totals: { ...this.#totals } }
   }
 
-  #acknowledged(part: DeliveryRange, type: number, now: DeliveryTime): RecordDelivery {
+  #acknowledged(part: DeliveryRange, type: number, now: ClockReadings): RecordDelivery {
     const { delivery } = part
     switch (type) {
       case AcknowledgeType.ACCEPT:
@@ -242,7 +242,7 @@ export class DeliveryWindow {
   }
 
   /** Handles a delivery that was neither accepted nor rejected: the record is retried, or given up at the delivery limit. */
-  #failed(part: DeliveryRange, now: DeliveryTime): RecordDelivery {
+  #failed(part: DeliveryRange, now: ClockReadings): RecordDelivery {
     const { count } = part.delivery
     if (count >= this.rules.deliveryLimit) return this.#giveUp(part, false)
     const waitMs = this.#backoffMs(count)

@@ -5,7 +5,7 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { parseOffsetReset } from '../../base/config/offset-reset.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
-import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSource } from '../ports.ts'
+import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSourceReplica } from '../ports.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
 
@@ -20,7 +20,7 @@ export const NO_SHARE_STATE: ShareOutcome = {
 export interface ShareStateLoadOptions {
   readonly id: SharePartitionId
   readonly leaderEpoch: number
-  readonly source: ShareSource
+  readonly source: ShareSourceReplica
   readonly client: Pick<ShareStateClient, 'send'>
   readonly configs: GroupConfigs
   readonly nowMs: number

@@ -13,7 +13,7 @@ import {
   type ShareCluster,
   type ShareOutcome,
   type SharePartitionId,
-  type ShareSource,
+  type ShareSourceReplica,
 } from '../ports.ts'
 import { DeliveryState } from '../state/share-state.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
@@ -21,11 +21,11 @@ import { newStateCommand, type ShareStateReport, StateCommandKind } from '../sta
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import type { DeliveredBatches, CachedBatch } from './cached-read.ts'
-import { type DeliveryRules, type DeliveryTime, DeliveryWindow } from './delivery-window.ts'
+import { type DeliveryRules, type ClockReadings, DeliveryWindow } from './delivery-window.ts'
 import { loadShareState, NO_SHARE_STATE } from './load-state.ts'
 import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
-import { StateWriter } from './state-writer.ts'
+import { ShareStateWriter } from './state-writer.ts'
 
 /** The dependencies shared by all share partitions of a node. */
 export interface SharePartitionContext {
@@ -37,14 +37,14 @@ export interface SharePartitionContext {
   readonly onClosed: (partition: SharePartition) => void
 }
 
-export interface ShareWaiter {
+export interface WaitingShareFetch {
   /** Called when there are records to acquire, or when the share partition has closed. */
   wake(): void
 }
 
 interface Loaded {
   readonly window: DeliveryWindow
-  readonly writer: StateWriter
+  readonly writer: ShareStateWriter
   readonly deadLetters: DeadLetterWriter
   reader: ShareReader
 }
@@ -66,12 +66,12 @@ export const NO_LOCKS_HELD: ShareOutcome = {
 
 export class SharePartition {
   readonly id: SharePartitionId
-  readonly source: ShareSource
+  readonly source: ShareSourceReplica
   readonly leaderEpoch: number
   readonly #context: SharePartitionContext
   readonly #stopWatching: () => void
   /** Waiting fetches, in arrival order. */
-  readonly #waiters = new Set<ShareWaiter>()
+  readonly #waiters = new Set<WaitingShareFetch>()
   #loaded: Loaded | undefined
   #isLoading = false
   #loadProblem = SHARE_SUCCESS
@@ -84,7 +84,7 @@ export class SharePartition {
   #timerDueMs = Infinity
   #closed = false
 
-  constructor(id: SharePartitionId, source: ShareSource, leaderEpoch: number, context: SharePartitionContext) {
+  constructor(id: SharePartitionId, source: ShareSourceReplica, leaderEpoch: number, context: SharePartitionContext) {
     this.id = id
     this.source = source
     this.leaderEpoch = leaderEpoch
@@ -138,7 +138,7 @@ export class SharePartition {
     await flushed
   }
 
-  addWaiter(waiter: ShareWaiter): void {
+  addWaiter(waiter: WaitingShareFetch): void {
     this.#waiters.add(waiter)
     const loaded = this.#loaded
     if (loaded === undefined) return this.load()
@@ -148,7 +148,7 @@ export class SharePartition {
     void loaded.writer.flush()
   }
 
-  removeWaiter(waiter: ShareWaiter): void {
+  removeWaiter(waiter: WaitingShareFetch): void {
     this.#waiters.delete(waiter)
   }
 
@@ -258,7 +258,7 @@ export class SharePartition {
     return this.#context.cluster.groupConfigs(this.id.groupId)
   }
 
-  #now(): DeliveryTime {
+  #now(): ClockReadings {
     const { clock } = this.#context.env
     return { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() }
   }
@@ -301,7 +301,7 @@ export class SharePartition {
     const { id, leaderEpoch, source } = this
     const epochs = { leaderEpoch, stateEpoch: state.stateEpoch }
     const window = new DeliveryWindow(state, rulesOf(this.#configs), this.#now())
-    const writer = new StateWriter({
+    const writer = new ShareStateWriter({
       timers: env.timers,
       takeUpdate: () => window.takeUpdate(),
       write: async (update) =>

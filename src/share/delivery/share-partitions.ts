@@ -2,7 +2,7 @@
 // dead letters are pending.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'
+import { type SharePartitionId, sharePartitionKey, type ShareSourceReplica } from '../ports.ts'
 import { SharePartition, type SharePartitionContext } from './share-partition.ts'
 
 export class SharePartitions {
@@ -23,7 +23,7 @@ export class SharePartitions {
   }
 
   /** Returns undefined unless this node leads the partition. The caller must attach a session to the result, or load it. */
-  open(id: SharePartitionId, source: ShareSource): SharePartition | undefined {
+  open(id: SharePartitionId, source: ShareSourceReplica): SharePartition | undefined {
     const { leaderEpoch } = source
     if (leaderEpoch === undefined) return undefined
     const key = sharePartitionKey(id)
@@ -31,7 +31,7 @@ export class SharePartitions {
     return getOrInsert(this.#all, key, () => new SharePartition(id, source, leaderEpoch, this.#context))
   }
 
-  resumeDeadLetters(id: SharePartitionId, source: ShareSource): void {
+  resumeDeadLetters(id: SharePartitionId, source: ShareSourceReplica): void {
     this.open(id, source)?.load()
   }
 

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { fillerBatch } from '../../records/filler.ts'
-import type { ShareSource, SourceRead } from '../ports.ts'
+import type { ShareSourceReplica, ShareReadResult } from '../ports.ts'
 import { CachedRead, DeliveredBatches } from './cached-read.ts'
 import { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
@@ -17,7 +17,7 @@ function batchAt(offset: number, count: number, { producerId = -1, control = fal
   const records = Array.from({ length: count }, () => ({ key: null, value: null, timestampMs: 1 }))
   const producer = { producerId, producerEpoch: 0, baseSequence: 0 }
   const batch = buildBatch(records, producerId < 0 ? {} : { producer, transactional: true, control })
-  header.putInt32(batch, header.LAST_OFFSET_DELTA_AT, span - 1)
+  header.putInt32(batch, header.LAST_OFFSET_DELTA_FIELD_POS, span - 1)
   header.stampBatch(batch, 0, asOffset(offset), EPOCH)
   return batch
 }
@@ -46,11 +46,11 @@ test('markers, aborted batches, fillers and compacted records are not offered', 
 test('tiered records are read once for all consumers, reread after a failure, and kept until the response is sent', async () => {
   const time = new FakeClock()
   let [released, ready] = [0, 0]
-  const remote: SourceRead[] = [
+  const remote: ShareReadResult[] = [
     { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: undefined, aborted: [] },
     { errorCode: ErrorCode.NONE, records: stored([batchAt(0, 3)], () => void released++), aborted: [] },
   ]
-  const source: Pick<ShareSource, 'endOffset' | 'read'> = {
+  const source: Pick<ShareSourceReplica, 'endOffset' | 'read'> = {
     endOffset: () => 3,
     read: () => ({
       errorCode: ErrorCode.NONE,
@@ -62,7 +62,7 @@ test('tiered records are read once for all consumers, reread after a failure, an
   const cache = new ShareReadCache(1 << 20)
   const reader = new ShareReader({
     timers: time.timers,
-    source: source as ShareSource,
+    source: source as ShareSourceReplica,
     cache,
     readCommitted: false,
     onReady: () => void ready++,

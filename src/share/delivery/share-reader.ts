@@ -3,13 +3,13 @@
 
 import type { Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { ShareSource, SourceRead } from '../ports.ts'
+import type { ShareSourceReplica, ShareReadResult } from '../ports.ts'
 import { CachedRead, type CachedBatch } from './cached-read.ts'
 import type { ShareReadCache } from './read-cache.ts'
 
 export interface ShareReaderOptions {
   readonly timers: Timers
-  readonly source: ShareSource
+  readonly source: ShareSourceReplica
   readonly cache: ShareReadCache
   readonly readCommitted: boolean
   /** Called when a `batchAt` call that returned undefined is worth retrying. */
@@ -104,7 +104,7 @@ export class ShareReader {
     return undefined
   }
 
-  #keep(offset: number, endOffset: number, { errorCode, records, aborted }: SourceRead): CachedRead | undefined {
+  #keep(offset: number, endOffset: number, { errorCode, records, aborted }: ShareReadResult): CachedRead | undefined {
     this.#errorCode = fetchErrorOf(errorCode)
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)

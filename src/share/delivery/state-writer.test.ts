@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { NO_DELIVERY_TOTALS, type StateBatch } from '../state/share-state.ts'
-import { StateWriter } from './state-writer.ts'
+import { ShareStateWriter } from './state-writer.ts'
 
 const { NONE, COORDINATOR_NOT_AVAILABLE: UNKNOWN, FENCED_LEADER_EPOCH: FENCED } = ErrorCode
 
@@ -11,7 +11,7 @@ function writerRig() {
   const time = new FakeClock()
   const changes: StateBatch[] = []
   const writes: { readonly offsets: number[]; readonly end: (errorCode: ErrorCode) => void }[] = []
-  const writer = new StateWriter({
+  const writer = new ShareStateWriter({
     timers: time.timers,
     takeUpdate: () => ({ startOffset: 0, stateBatches: changes.splice(0), totals: NO_DELIVERY_TOTALS }),
     write: ({ stateBatches }) =>

@@ -5,7 +5,7 @@ import type { Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type DeliveryProgress, mergeProgress } from '../state/share-state.ts'
 
-export interface StateWriterOptions {
+export interface ShareStateWriterOptions {
   readonly timers: Timers
   readonly takeUpdate: () => DeliveryProgress
   /** Resolves with NONE, with COORDINATOR_NOT_AVAILABLE if the outcome is unknown, or with the error that fenced this writer. */
@@ -18,8 +18,8 @@ const WRITES_IN_FLIGHT_MAX = 3
 /** How long a change may be delayed if no request waits for it, so that it can be batched into another write. */
 const LINGER_MS = 50
 
-export class StateWriter {
-  readonly #options: StateWriterOptions
+export class ShareStateWriter {
+  readonly #options: ShareStateWriterOptions
   readonly #inFlight = new Set<Promise<ErrorCode>>()
   /** The result of the next write. Undefined until one is requested. */
   #next: PromiseWithResolvers<ErrorCode> | undefined
@@ -30,7 +30,7 @@ export class StateWriter {
   #fencedBy: ErrorCode | undefined
   #stopped = false
 
-  constructor(options: StateWriterOptions) {
+  constructor(options: ShareStateWriterOptions) {
     this.#options = options
   }
 

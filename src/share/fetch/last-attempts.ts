@@ -26,7 +26,7 @@ export interface LastAttemptIsolationOptions {
 }
 
 /** A partition of a session whose next record has one attempt left. */
-export interface LastAttempt {
+export interface LastAttemptPartition {
   /** Its `topicPartitionKey`. */
   readonly key: string
   readonly partition: SharePartition
@@ -37,11 +37,11 @@ export interface LastAttempt {
  * - `free`: anything except a last attempt.
  * - `asking`: nothing yet. The fetch is woken within one RPC.
  * - `paused`: nothing. The fetch is interrupted when the pause ends.
- * - a `LastAttempt`: only that record.
+ * - a `LastAttemptPartition`: only that record.
  */
-export type FetchPermit = 'free' | 'asking' | 'paused' | LastAttempt
+export type FetchPermit = 'free' | 'asking' | 'paused' | LastAttemptPartition
 
-interface Reservation extends LastAttempt {
+interface Reservation extends LastAttemptPartition {
   readonly session: ShareSession
   phase: 'asking' | 'waiting' | 'granted' | 'delivered'
   /** The deadline of the current phase, on the monotonic clock. */
@@ -75,7 +75,7 @@ export class LastAttemptIsolation {
    * Decides what a fetch may acquire. `next` is a record on its last delivery attempt that the fetch could take; if given, the member
    * is reserved for that record unless it already has a reservation.
    */
-  permit(session: ShareSession, next: LastAttempt | undefined): FetchPermit {
+  permit(session: ShareSession, next: LastAttemptPartition | undefined): FetchPermit {
     const key = sessionKey(session)
     if (this.#pauses.has(key)) return 'paused'
     const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
@@ -103,7 +103,7 @@ export class LastAttemptIsolation {
     this.#pauses.clear()
   }
 
-  #reserve(session: ShareSession, { key, partition }: LastAttempt): Reservation {
+  #reserve(session: ShareSession, { key, partition }: LastAttemptPartition): Reservation {
     const reservation: Reservation = {
       session,
       key,

@@ -1,7 +1,7 @@
 // The RPC by which a node stops the other nodes' deliveries to one member of a share group.
 
 import type { NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc, type RpcRequestOf } from '../../peers/define-rpc.ts'
 import { structBody } from '../../peers/rpc-bodies.ts'
 import { bool, field, int32, string } from '../../protocol/schema.ts'
@@ -11,7 +11,7 @@ const CALL_TIMEOUT_MS = 1_000
 
 export const SHARE_PAUSE_RPC = defineRpc({
   name: 'SHARE_PAUSE',
-  since: Level.SHARE_PAUSES,
+  since: FeatureLevel.SHARE_PAUSES,
   request: structBody('SharePauseRequest', [
     field('groupId', string),
     field('memberId', string),

@@ -20,18 +20,18 @@ import {
   type AcquisitionScope,
 } from '../delivery/acquisition.ts'
 import { DeliveredBatches } from '../delivery/cached-read.ts'
-import type { SharePartition, ShareWaiter } from '../delivery/share-partition.ts'
+import type { SharePartition, WaitingShareFetch } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
-import { SHARE_SUCCESS, type ShareOutcome, type ShareSource } from '../ports.ts'
-import type { LastAttempt, LastAttemptIsolation } from './last-attempts.ts'
-import type { ShareAttachment, ShareSession } from './share-sessions.ts'
+import { SHARE_SUCCESS, type ShareOutcome, type ShareSourceReplica } from '../ports.ts'
+import type { LastAttemptPartition, LastAttemptIsolation } from './last-attempts.ts'
+import type { SessionSharePartition, ShareSession } from './share-sessions.ts'
 
 /** The client connection that a request arrived on. */
-export interface ShareCaller {
+export interface ShareClientConnection {
   /** In the format of `principalText`. */
   readonly principal: string
   /** Returns the local replica if there is one and the caller may read it for the group, otherwise an error code. */
-  access(partition: ShareTopicPartition): ShareSource | ErrorCode
+  access(partition: ShareTopicPartition): ShareSourceReplica | ErrorCode
   /** Charges the bytes to the caller's quota. Returns false if the quota is exhausted. */
   mayFetch(bytes: number): boolean
   onConnectionClosed(callback: () => void): () => void
@@ -51,7 +51,7 @@ export interface ShareFetchOperationOptions {
   readonly partitions: SharePartitions
   readonly lastAttempts: Pick<LastAttemptIsolation, 'permit' | 'onDelivered'>
   readonly session: ShareSession
-  readonly caller: ShareCaller
+  readonly caller: ShareClientConnection
   readonly limits: AcquisitionLimits
   /** The request's acknowledgements, by `topicPartitionKey`. */
   readonly acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>
@@ -67,12 +67,12 @@ export interface ShareFetchPartitionResult extends ShareTopicPartition {
 interface Target {
   readonly key: string
   readonly of: ShareTopicPartition
-  attachment: ShareAttachment | undefined
+  attachment: SessionSharePartition | undefined
   errorCode: ErrorCode
   isConfirmed: boolean
 }
 
-export class ShareFetchOperation implements ShareWaiter {
+export class ShareFetchOperation implements WaitingShareFetch {
   readonly #options: ShareFetchOperationOptions
   readonly #targets: Target[]
   readonly #result = Promise.withResolvers<ShareFetchPartitionResult[]>()
@@ -183,7 +183,7 @@ export class ShareFetchOperation implements ShareWaiter {
   }
 
   /** Verifies the state in the background, so that an unavailable coordinator blocks no other partition. May outlive this request. */
-  #verify(attachment: ShareAttachment): void {
+  #verify(attachment: SessionSharePartition): void {
     attachment.verification = 'running'
     void attachment.partition.verify().then((isVerified) => {
       attachment.verification = isVerified ? 'done' : 'needed'
@@ -279,7 +279,7 @@ function isDeliverable({ attachment, isConfirmed, errorCode }: Target): boolean 
   return attachment.partition.hasAvailable()
 }
 
-function firstLastAttempt(ready: readonly Target[]): LastAttempt | undefined {
+function firstLastAttempt(ready: readonly Target[]): LastAttemptPartition | undefined {
   const target = ready.find(({ attachment }) => attachment!.partition.isLastAttemptNext())
   return target && { key: target.key, partition: target.attachment!.partition }
 }

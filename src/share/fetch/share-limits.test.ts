@@ -8,7 +8,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { SharePartition, type SharePartitionContext } from '../delivery/share-partition.ts'
-import type { ShareCluster, ShareSource } from '../ports.ts'
+import type { ShareCluster, ShareSourceReplica } from '../ports.ts'
 import { ShareSession, ShareSessions } from './share-sessions.ts'
 
 const range = (topicId: string, from: number, length: number): ShareTopicPartition[] =>
@@ -97,7 +97,7 @@ test('a share partition without state backs off from polling the coordinator', a
     cluster: { groupConfigs: () => ({}) },
     client: { send: async () => ({ errorCode, states: [] }) },
   } as unknown as SharePartitionContext
-  const source = { watch: () => () => undefined, eraStarts: [] } as unknown as ShareSource
+  const source = { watch: () => () => undefined, eraStarts: [] } as unknown as ShareSourceReplica
   const id = { groupId: 'g', topicId: 'jobs', partition: 0 }
   new SharePartition(id, source, 1, context).addWaiter({ wake: () => undefined })
   const delays: number[] = []

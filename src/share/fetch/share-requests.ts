@@ -15,7 +15,7 @@ import { LastAttemptIsolation } from './last-attempts.ts'
 import {
   type ShareFetchPartitionResult,
   type LongPoll,
-  type ShareCaller,
+  type ShareClientConnection,
   ShareFetchOperation,
 } from './share-fetch-operation.ts'
 import { ShareSession, ShareSessions, topicPartitionKey } from './share-sessions.ts'
@@ -65,7 +65,7 @@ export class ShareRequestHandler {
   }
 
   /** Updates the session and applies acknowledgements synchronously, so that requests on one connection take effect in order. */
-  async fetch(request: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
+  async fetch(request: FetchRequest, caller: ShareClientConnection): Promise<ShareRequestResult> {
     const { cluster, partitions, longPoll } = this.#options
     const named = requestedPartitions(request)
     const problem = fetchProblem(request, named)
@@ -102,7 +102,7 @@ export class ShareRequestHandler {
     return resultOf(named, acknowledged, [])
   }
 
-  async acknowledge(request: AcknowledgeRequest, caller: ShareCaller): Promise<ShareRequestResult> {
+  async acknowledge(request: AcknowledgeRequest, caller: ShareClientConnection): Promise<ShareRequestResult> {
     if (request.shareSessionEpoch === ShareSessionEpoch.OPEN) {
       const errorMessage = 'Only ShareFetch can open a share session.'
       return { errorCode: ErrorCode.INVALID_SHARE_SESSION_EPOCH, errorMessage, partitions: [] }
@@ -117,14 +117,18 @@ export class ShareRequestHandler {
 
   #begin(
     { groupId, memberId, shareSessionEpoch: epoch }: AcknowledgeRequest,
-    { principal, onConnectionClosed }: ShareCaller,
+    { principal, onConnectionClosed }: ShareClientConnection,
     changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
   ): ShareSession | ShareOutcome {
     return this.sessions.begin({ groupId, memberId, epoch, principal, onConnectionClosed, ...changes })
   }
 
   /** As in Kafka, a session limit error is delayed by `maxWaitMs`, because clients retry immediately. */
-  async #refuse(refusal: ShareOutcome, { maxWaitMs }: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
+  async #refuse(
+    refusal: ShareOutcome,
+    { maxWaitMs }: FetchRequest,
+    caller: ShareClientConnection,
+  ): Promise<ShareRequestResult> {
     if (refusal.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED && maxWaitMs > 0) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const cancel = this.#options.longPoll(maxWaitMs, resolve)
@@ -140,7 +144,7 @@ export class ShareRequestHandler {
     session: ShareSession,
     named: ReadonlyMap<string, RequestedPartition>,
     { isRenewAck }: AcknowledgeRequest,
-    caller: ShareCaller,
+    caller: ShareClientConnection,
   ): Map<string, Promise<ShareOutcome>> {
     const outcomes = new Map<string, Promise<ShareOutcome>>()
     for (const [key, { of, batches }] of named) {
@@ -157,7 +161,7 @@ export class ShareRequestHandler {
   async #acknowledgeOne(
     session: ShareSession,
     key: string,
-    source: ReturnType<ShareCaller['access']>,
+    source: ReturnType<ShareClientConnection['access']>,
     acknowledgements: readonly Acknowledgement[] | string,
   ): Promise<ShareOutcome> {
     if (typeof source === 'number') return { errorCode: source, errorMessage: null }

@@ -19,7 +19,7 @@ const EPOCH_MAX = 2 ** 31 - 1
 const UNKNOWN_PARTITIONS_MAX = 100
 
 /** Links a session to a share partition that it fetches from or holds locks in. */
-export interface ShareAttachment {
+export interface SessionSharePartition {
   readonly partition: SharePartition
   /** A share partition that was already in memory must be verified with the coordinator, because it may predate an offset reset. */
   verification: 'needed' | 'running' | 'done'
@@ -34,7 +34,7 @@ export class ShareSession {
   readonly memberId: string
   /** The partitions to fetch, by `topicPartitionKey`. A partition that returned records moves to the end. */
   readonly partitions = new Map<string, ShareTopicPartition>()
-  readonly #attachments = new Map<string, ShareAttachment>()
+  readonly #attachments = new Map<string, SessionSharePartition>()
   /** Keys of partitions that were removed from the session. They stay attached while the member still has records to acknowledge. */
   readonly #forgotten = new Set<string>()
   /** The epoch that the next request must carry. */
@@ -55,15 +55,15 @@ export class ShareSession {
   }
 
   /** Returns undefined if there is no attachment, or if its share partition has closed. */
-  attachment(key: string): ShareAttachment | undefined {
+  attachment(key: string): SessionSharePartition | undefined {
     const attachment = this.#attachments.get(key)
     if (attachment === undefined || attachment.partition.isOpen) return attachment
     this.#attachments.delete(key)
     return undefined
   }
 
-  attach(key: string, partition: SharePartition): ShareAttachment {
-    const attachment: ShareAttachment = { partition, verification: partition.isLoaded ? 'needed' : 'done' }
+  attach(key: string, partition: SharePartition): SessionSharePartition {
+    const attachment: SessionSharePartition = { partition, verification: partition.isLoaded ? 'needed' : 'done' }
     assert(!this.#attachments.has(key), 'a session attaches to a share partition twice')
     partition.attach()
     this.#attachments.set(key, attachment)

@@ -3,7 +3,7 @@
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type {
-  ObservedSharePartition,
+  SharePartitionWithCreateTime,
   ShareStatePort,
   ShareStateResult,
   ShareStateSummary,
@@ -33,7 +33,7 @@ export class ShareStateAdmin implements ShareStatePort {
   async initialize(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly (ObservedSharePartition & { readonly startOffset: number })[],
+    partitions: readonly (SharePartitionWithCreateTime & { readonly startOffset: number })[],
   ): Promise<ShareStateResult[]> {
     if (this.#cluster.stateTopic() === undefined) {
       const created = await this.#cluster.createStateTopic()
@@ -69,7 +69,7 @@ export class ShareStateAdmin implements ShareStatePort {
   async delete(
     groupId: string,
     stateEpoch: number,
-    partitions: readonly ObservedSharePartition[],
+    partitions: readonly SharePartitionWithCreateTime[],
   ): Promise<ShareStateResult[]> {
     const results = await this.#sendToEach(StateCommandKind.DELETE, groupId, partitions, ({ createTimestamp }) => ({
       stateEpoch,

@@ -2,7 +2,7 @@
 // and its response has one result for each.
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { structBody } from '../../peers/rpc-bodies.ts'
 import {
@@ -48,9 +48,9 @@ const stateCommand = struct([
   field('startOffset', int64),
   field('stateBatches', array(stateBatchSchema)),
   field('totals', deliveryTotalsSchema),
-  /** Used by INITIALIZE and DELETE. See `ObservedSharePartition`. */
+  /** Used by INITIALIZE and DELETE. See `SharePartitionWithCreateTime`. */
   field('createTimestamp', int64),
-  /** Used by READ. See `ShareSource`. */
+  /** Used by READ. See `ShareSourceReplica`. */
   field('eraStarts', array(struct([field('era', int32), field('startOffset', int64)]))),
 ])
 
@@ -71,7 +71,7 @@ const stateResult = struct([field('errorCode', int16), field('states', array(rep
 
 export const SHARE_STATE_RPC = defineRpc({
   name: 'SHARE_STATE',
-  since: Level.SHARE_GROUPS,
+  since: FeatureLevel.SHARE_GROUPS,
   request: structBody('ShareStateRequest', [field('commands', array(stateCommand))]),
   response: structBody('ShareStateResponse', [field('results', array(stateResult))]),
 })

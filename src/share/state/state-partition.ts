@@ -12,7 +12,7 @@ import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-s
 import { DeliveryState } from './share-state.ts'
 import { emptyStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
-import { applyStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
+import { applyShareStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
 export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -121,7 +121,7 @@ export class ShareStatePartition {
 
   #apply(record: ShareStateRecord, offset: number): void {
     const { id } = record
-    const stored = applyStateRecord(this.#committed.get(id), record, offset)
+    const stored = applyShareStateRecord(this.#committed.get(id), record, offset)
     this.#committed.set(id, stored)
     this.#appliedTo = offset + 1
     const batches = stored?.state.stateBatches ?? []
@@ -173,7 +173,7 @@ export class ShareStatePartition {
         if (record === undefined) continue
         const offset = this.#options.log.logEnd.offset + records.length
         before.push(tip.get(record.id))
-        tip.set(record.id, applyStateRecord(before.at(-1), record, offset))
+        tip.set(record.id, applyShareStateRecord(before.at(-1), record, offset))
         records.push(record)
         weight += 1 + (record.type === 'tombstone' ? 0 : record.value.stateBatches.length)
       }

@@ -2,7 +2,7 @@
 // of the latest snapshot. A tombstone has a snapshot's key. Chronik's additions are tagged fields, which Kafka's readers skip.
 
 import { ProtocolError } from '../../protocol/errors.ts'
-import { decodeVersioned, encodeVersioned, peekVersion, versioned } from '../../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, peekVersion, defineVersionedRecord } from '../../protocol/message.ts'
 import { array, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { type DeliveryProgress, DeliveryState, type StateBatch } from './share-state.ts'
@@ -25,13 +25,13 @@ export const deliveryTotalsSchema = struct([
   field('deadLettered', int64),
 ])
 
-const keyFormat = versioned({
+const keyFormat = defineVersionedRecord({
   name: 'ShareStateKey',
   versions: [SNAPSHOT, UPDATE],
   fields: [field('groupId', string), field('topicId', uuid), field('partition', int32)],
 })
 
-const snapshotFormat = versioned({
+const snapshotFormat = defineVersionedRecord({
   name: 'ShareSnapshotValue',
   versions: [0, 0],
   flexibleSince: 0,
@@ -48,7 +48,7 @@ const snapshotFormat = versioned({
   ],
 })
 
-const updateFormat = versioned({
+const updateFormat = defineVersionedRecord({
   name: 'ShareUpdateValue',
   versions: [0, 0],
   flexibleSince: 0,

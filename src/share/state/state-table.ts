@@ -14,7 +14,7 @@ export interface StoredShareState {
 }
 
 /** Returns a share partition's state after applying the record at `offset`. */
-export function applyStateRecord(
+export function applyShareStateRecord(
   stored: StoredShareState | undefined,
   record: ShareStateRecord,
   offset: number,

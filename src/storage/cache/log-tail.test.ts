@@ -5,7 +5,7 @@ import { asOffset } from '../../base/brand.ts'
 import { BATCH_HEADER_BYTES, type BatchSummary } from '../../records/batch-header.ts'
 import type { StoredBytes } from '../store.ts'
 import { LogTail } from './log-tail.ts'
-import { dataOf } from './piece.ts'
+import { tailAppendBytes } from './piece.ts'
 import { TailCache } from './tail-cache.ts'
 
 type Step =
@@ -80,7 +80,7 @@ class Pair {
       return batch
     })
     const was = Buffer.concat(added.map((batch) => batch.data))
-    const kept = dataOf(this.tail.append(new Uint8Array(was), added))
+    const kept = tailAppendBytes(this.tail.append(new Uint8Array(was), added))
     this.written.push({ end: this.end, kept, was })
     return kept
   }

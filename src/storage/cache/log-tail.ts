@@ -9,7 +9,7 @@ import {
   maxTimestampAt,
   type BatchSummary,
 } from '../../records/batch-header.ts'
-import { newPiece, type Piece } from './piece.ts'
+import { newTailAppend, type TailAppend } from './piece.ts'
 import type { ReadRequest, StoredBytes } from '../store.ts'
 import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
@@ -45,26 +45,26 @@ export class LogTail {
    * Adds batches to the tail. The memory of the returned append stays valid until `markClean` is called with its end offset or a
    * later one.
    */
-  append(data: Uint8Array, batches: readonly BatchSummary[]): Piece {
+  append(data: Uint8Array, batches: readonly BatchSummary[]): TailAppend {
     const base = batches[0]!.baseOffset
     const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
     let maxTimestampMs = -1
     for (const batch of batches) maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
     const chunk = this.#chunkFor(data, base)
     if (chunk.isPooled) chunk.memory.set(data, chunk.to)
-    const piece = newPiece({ base, end, bytes: data.length, maxTimestampMs }, chunk.memory, chunk.to)
+    const piece = newTailAppend({ base, end, bytes: data.length, maxTimestampMs }, chunk.memory, chunk.to)
     this.#extend(chunk, piece)
     return piece
   }
 
   /** Adds an append that recovery loaded, without copying it. Consecutive appends that share a buffer must fill it from its start. */
-  adopt(piece: Piece): void {
+  adopt(piece: TailAppend): void {
     const { base, memory } = piece
     const last = this.#chunks.at(-1)
     this.#extend(last?.memory === memory ? last : this.#addChunk(base, { memory, isPooled: false }), piece)
   }
 
-  #extend(chunk: TailChunk, { bytes, end }: Piece): void {
+  #extend(chunk: TailChunk, { bytes, end }: TailAppend): void {
     chunk.to += bytes
     chunk.end = end
     this.#newBytes += bytes

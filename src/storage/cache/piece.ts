@@ -1,4 +1,4 @@
-// A `Piece` is one append that is not in a segment file yet. A node may hold a few hundred thousand of them for seconds, so each is a
+// A `TailAppend` is one append that is not in a segment file yet. A node may hold a few hundred thousand of them for seconds, so each is a
 // single flat object. Views and batch summaries are derived from its memory on demand.
 
 import type { Offset } from '../../base/brand.ts'
@@ -13,7 +13,7 @@ export interface JournalLocation {
 }
 
 /** The record batches of one append that is not in a segment file yet. A truncation may shorten it. */
-export interface Piece {
+export interface TailAppend {
   readonly base: Offset
   /** Exclusive. */
   end: Offset
@@ -30,18 +30,18 @@ export interface Piece {
   blobCrc: number
 }
 
-type Batches = Pick<Piece, 'base' | 'end' | 'bytes' | 'maxTimestampMs'>
+type Batches = Pick<TailAppend, 'base' | 'end' | 'bytes' | 'maxTimestampMs'>
 
 const NOT_LOADED = new Uint8Array(0)
 
-export function newPiece(batches: Batches, memory: Uint8Array, at: number): Piece {
+export function newTailAppend(batches: Batches, memory: Uint8Array, at: number): TailAppend {
   const { base, end, bytes, maxTimestampMs } = batches
   return { base, end, bytes, maxTimestampMs, memory, at, sequence: 0, position: 0, blobBytes: 0, blobCrc: 0 }
 }
 
 /** Creates an append that recovery found in the checkpoint or the journal. Its bytes are loaded later. */
-export function storedPiece(batches: Batches, place: JournalLocation): Piece {
-  const piece = newPiece(batches, NOT_LOADED, 0)
+export function recoveredTailAppend(batches: Batches, place: JournalLocation): TailAppend {
+  const piece = newTailAppend(batches, NOT_LOADED, 0)
   piece.sequence = place.sequence
   piece.position = place.position
   piece.blobBytes = place.bytes
@@ -49,13 +49,13 @@ export function storedPiece(batches: Batches, place: JournalLocation): Piece {
   return piece
 }
 
-export const dataOf = ({ memory, at, bytes }: Piece): Uint8Array => memory.subarray(at, at + bytes)
+export const tailAppendBytes = ({ memory, at, bytes }: TailAppend): Uint8Array => memory.subarray(at, at + bytes)
 
 /** The max timestamp of the append's first batch, which Kafka uses to determine a segment's age. */
-export const firstTimestampOf = ({ memory, at }: Piece): number => maxTimestampAt(memory, at)
+export const firstTimestampOf = ({ memory, at }: TailAppend): number => maxTimestampAt(memory, at)
 
 /** Returns the bytes of consecutive appends, merging those that are adjacent in memory (most are) into one view. */
-export function coalescedViews(pieces: readonly Piece[]): Uint8Array[] {
+export function coalescedViews(pieces: readonly TailAppend[]): Uint8Array[] {
   const views: Uint8Array[] = []
   for (let i = 0; i < pieces.length;) {
     const { memory, at } = pieces[i]!

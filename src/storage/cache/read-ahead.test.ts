@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ReadAheadCache } from './read-ahead.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const MIB = 1 << 20
 /** A read size that fits one batch. */
@@ -15,8 +15,8 @@ const STEP_BYTES = 4000
 async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 0, readAheadBytesMin })
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: MIB })
-  const batches = Array.from({ length: 6 }, () => append(log, 3000))
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: MIB })
+  const batches = Array.from({ length: 6 }, () => appendTestBatch(log, 3000))
   await world.do(store.flush())
   await world.pass(100)
   const read = async (from: number, { below = 6, maxBytes = STEP_BYTES } = {}) => {
@@ -53,7 +53,7 @@ test('read-ahead data is discarded after a truncation', async () => {
   const { world, store, log, read } = await afterTwoSteps()
   log.truncate(position(1, 2))
   log.startEpoch(asLeaderEpoch(2))
-  const replacement = append(log, 3000)
+  const replacement = appendTestBatch(log, 3000)
   await world.do(store.flush())
   await world.pass(100)
   assert.deepEqual(await read(2), replacement)

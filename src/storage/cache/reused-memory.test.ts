@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 /** Every append goes through the journal, which has space for all of them, and is written back after a second. */
 const JOURNALED = {
@@ -18,14 +18,14 @@ const JOURNALED = {
 test('a batch that the log start passes within the same frame stays intact until the frame is written', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(JOURNALED)
-  const [passed, other] = [create(store, 'a'), create(store, 'b')]
+  const [passed, other] = [createTestLog(store, 'a'), createTestLog(store, 'b')]
   await world.do(store.flush())
   world.disk.holds = ({ operation, path }) => operation === 'write' && path.endsWith('.journal')
   // The journal writes a batch of this size without copying it.
-  append(passed, 9000)
+  appendTestBatch(passed, 9000)
   passed.advanceLogStart(asOffset(1))
   await world.pass(100)
-  append(other, 9001)
+  appendTestBatch(other, 9001)
   world.disk.release()
   await world.do(store.flush())
   world.host.kill()
@@ -36,12 +36,12 @@ test('a batch that the log start passes within the same frame stays intact until
 test('a chunk is no longer held once a truncation leaves only data that is in the segment', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(JOURNALED)
-  const log = create(store)
+  const log = createTestLog(store)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.log')
-  for (let i = 0; i < 21; i++) append(log)
+  for (let i = 0; i < 21; i++) appendTestBatch(log)
   await world.pass(1500)
   assert.equal(world.disk.held, 1)
-  append(log)
+  appendTestBatch(log)
   world.disk.release()
   await world.pass(100)
   assert.ok(log.memoryStart < 21, 'the last batch shares its chunk with some that were written back')

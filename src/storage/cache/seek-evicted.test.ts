@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
 
@@ -14,10 +14,10 @@ test('a timestamp lookup finds a batch that is evicted while it reads a file', a
     queuedBytesMax: 1 << 24,
     journalBytesMax: 1 << 20,
   })
-  const log = create(store, 'a', LARGE_LOG)
-  const other = create(store, 'b', LARGE_LOG)
+  const log = createTestLog(store, 'a', LARGE_LOG)
+  const other = createTestLog(store, 'b', LARGE_LOG)
   for (let i = 0; i < 10; i++) {
-    append(log, 9000, 1000 * (i + 1))
+    appendTestBatch(log, 9000, 1000 * (i + 1))
     await world.do(store.flush())
     await world.pass(200)
   }
@@ -29,7 +29,7 @@ test('a timestamp lookup finds a batch that is evicted while it reads a file', a
   const searching = log.seekTimestamp(timestampMs, log.end.offset)
   await world.pass(100)
   assert.equal(world.disk.held, 1)
-  for (let i = 0; i < 2; i++) append(other, 9000)
+  for (let i = 0; i < 2; i++) appendTestBatch(other, 9000)
   await world.do(store.flush())
   await world.pass(200)
   assert.ok(log.memoryStart > memoryFrom)

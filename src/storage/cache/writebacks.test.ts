@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, type DiskCall, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, type DiskCall, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const KIB = 1024
 const LIMIT = 256 * KIB
@@ -30,7 +30,7 @@ async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
   const world = new StoreTestMachine()
   const store = await world.open({ ...OPTIONS, ...options })
   const config = { ...SMALL_LOG, segmentBytes: 1 << 24 }
-  const logs = Array.from({ length: count }, (_, i) => create(store, `log-${i}`, config))
+  const logs = Array.from({ length: count }, (_, i) => createTestLog(store, `log-${i}`, config))
   const writebacks = (): number => world.disk.calls.filter(isSegmentSync).length
   return { world, store, logs, writebacks }
 }
@@ -43,7 +43,7 @@ async function heldBack(options: Partial<OpenStoreOptions> = {}) {
   const sent: Uint8Array[] = []
   do {
     assert.ok(store.stats().tailCacheBytes < 1.25 * LIMIT, 'the tail has no bound')
-    sent.push(append(log, 4000))
+    sent.push(appendTestBatch(log, 4000))
   } while (await world.settles(log.settled()))
   assert.ok(store.stats().tailCacheBytes > LIMIT)
   return { world, store, log, sent }
@@ -52,9 +52,9 @@ async function heldBack(options: Partial<OpenStoreOptions> = {}) {
 test('above the limit, appends wait for writebacks, but votes and metadata do not', async () => {
   const { world, store, log, sent } = await heldBack()
   log.saveHardState({ term: 5, votedFor: undefined, suspect: false })
-  const [metadata, other] = [create(store, 'metadata'), create(store, 'other')]
-  append(metadata)
-  append(other)
+  const [metadata, other] = [createTestLog(store, 'metadata'), createTestLog(store, 'other')]
+  appendTestBatch(metadata)
+  appendTestBatch(other)
   await world.pass(100)
   assert.deepEqual([log.durableHardState.term, metadata.durable.offset, other.durable.offset], [5, 1, 0])
   world.disk.release()
@@ -67,13 +67,13 @@ test('above the limit, appends wait for writebacks, but votes and metadata do no
 test('a stream of appends is rejected at the memory limit, however small they are', async () => {
   const { world, store, log } = await heldBack()
   assert.throws(() => {
-    while (store.stats().tailCacheBytes < 2 * LIMIT + 8 * KIB) append(log, 1)
+    while (store.stats().tailCacheBytes < 2 * LIMIT + 8 * KIB) appendTestBatch(log, 1)
   }, /bytes in memory are already waiting/)
-  append(create(store, 'metadata'))
+  appendTestBatch(createTestLog(store, 'metadata'))
   world.disk.release()
   await world.do(store.flush())
   await world.pass(1000)
-  append(log)
+  appendTestBatch(log)
 })
 
 test('on a full disk, a deletion does not wait behind appends that were held back', async () => {
@@ -93,7 +93,7 @@ test('writeback starts at three quarters of the limit, with the oldest of equal 
   const { world, store, logs, writebacks } = await opened(50)
   let bytes = 0
   while (writebacks() === 0) {
-    append(logs.pop()!, 4000)
+    appendTestBatch(logs.pop()!, 4000)
     bytes = store.stats().tailCacheBytes
     await world.pass(100)
   }
@@ -105,7 +105,7 @@ test('under memory pressure, a writeback takes more than an even share of the li
   const { world, store, logs, writebacks } = await opened(4)
   const appends = 800
   for (let i = 0; i < appends; i++) {
-    append(logs[i % logs.length]!, 1900)
+    appendTestBatch(logs[i % logs.length]!, 1900)
     await world.pass(20)
     assert.ok(store.stats().tailCacheBytes <= LIMIT)
   }
@@ -116,7 +116,7 @@ test('an append during a writeback does not cause a second one', async () => {
   const { world, logs, writebacks } = await opened(1, { writebackBytes: 4 * KIB })
   world.disk.holds = isSegmentSync
   for (const bytes of [5000, 100]) {
-    append(logs[0]!, bytes)
+    appendTestBatch(logs[0]!, bytes)
     await world.pass(100)
   }
   world.disk.release()
@@ -128,7 +128,7 @@ test('logs that fill at the same rate are not written back together', async () =
   const { world, logs, writebacks } = await opened(8, { writebackBytes: 16 * KIB, dirtyBytesMax: 1 << 20 })
   while (writebacks() < logs.length) {
     const before = writebacks()
-    for (const log of logs) append(log, 400)
+    for (const log of logs) appendTestBatch(log, 400)
     await world.pass(200)
     assert.ok(writebacks() - before <= 2)
   }
@@ -136,7 +136,7 @@ test('logs that fill at the same rate are not written back together', async () =
 
 test('many logs that fall idle together are written back over several intervals', async () => {
   const { world, logs, writebacks } = await opened(80, { idleWritebackMs: 10_000, groupBytesMax: 1 << 20 })
-  for (const log of logs) append(log)
+  for (const log of logs) appendTestBatch(log)
   await world.pass(19_000)
   assert.equal(writebacks(), 64)
   await world.pass(10_000)
@@ -147,7 +147,7 @@ test('folders that are created during an fsync of their parent share the next on
   const { world, logs, writebacks } = await opened(4, { directBytesMin: 1 })
   world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/logs'
   for (const log of logs) {
-    append(log)
+    appendTestBatch(log)
     await world.pass(100)
   }
   for (const written of [0, 1, 4]) {

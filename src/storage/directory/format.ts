@@ -13,7 +13,7 @@ import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
 
 /** Returns the directory's durable identity, formatting it if needed. A new directory starts at this build's lowest feature level. */
-export async function openDirectory(
+export async function openOrFormatDataDirectory(
   env: StoreEnv,
   directory: string,
   known: FeatureLevelRange,
@@ -25,7 +25,7 @@ export async function openDirectory(
 }
 
 /** Creates the folders and an empty checkpoint, but not the identity file. Durable when it resolves. */
-export async function formatEmpty(disk: Disk, directory: string): Promise<void> {
+export async function createEmptyDataLayout(disk: Disk, directory: string): Promise<void> {
   await disk.makeDirectory(`${directory}/journal`)
   await disk.makeDirectory(`${directory}/logs`)
   const cursor = { generation: { number: 0, salt: 0 }, nextLsn: 1, previousCrc: 0, sequence: 0, position: 0 }
@@ -36,7 +36,7 @@ export async function formatEmpty(disk: Disk, directory: string): Promise<void> 
 
 async function format(env: StoreEnv, directory: string, level: number): Promise<DirectoryIdentity> {
   const { disk } = env
-  await formatEmpty(disk, directory)
+  await createEmptyDataLayout(disk, directory)
   const identity = { directoryId: newDirectoryId(env.random), level }
   // Sync the parents first, so that an existing identity file implies that they are durable.
   await syncParents(disk, directory)

@@ -2,7 +2,7 @@
 // and the feature level of the directory's contents. Formatting writes it last, so if it is missing, no write was ever accepted.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { Level, unsupportedLevelProblem, type FeatureLevelRange } from '../../base/format-level.ts'
+import { FeatureLevel, unsupportedLevelProblem, type FeatureLevelRange } from '../../base/format-level.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Random } from '../../env/env.ts'
 import { readFileIfExists, writeFileAtomically } from '../files.ts'
@@ -53,9 +53,9 @@ export async function writeIdentity(
   directory: string,
   { directoryId, level }: DirectoryIdentity,
 ): Promise<void> {
-  const version = level === Level.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
+  const version = level === FeatureLevel.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
   const crc = crcOf(version, directoryId, level)
-  const said = level === Level.FIRST ? {} : { level }
+  const said = level === FeatureLevel.FIRST ? {} : { level }
   const text = `${JSON.stringify({ format: FORMAT, version, ...said, directoryId, crc })}\n`
   await writeFileAtomically(disk, directory, IDENTITY_FILE, new TextEncoder().encode(text))
 }
@@ -85,7 +85,7 @@ function parse(text: string): (DirectoryIdentity & { readonly version: number })
   const fields = new Map<string, unknown>(Object.entries(value))
   const version = fields.get('version')
   const directoryId = fields.get('directoryId')
-  const level = fields.get('level') ?? Level.FIRST
+  const level = fields.get('level') ?? FeatureLevel.FIRST
   if (fields.get('format') !== FORMAT) return undefined
   if (typeof version !== 'number' || typeof directoryId !== 'string') return undefined
   if (typeof level !== 'number') return undefined

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LEVEL_AGE_FILE } from './level-age.ts'
+import { FEATURE_LEVEL_AGE_FILE } from './level-age.ts'
 import { StoreTestMachine } from '../testing/world.ts'
 
 const levels = (max: number) => ({ levels: { min: 1, max } })
@@ -57,7 +57,7 @@ test('the count resets if its file is damaged or has another version', async () 
     await world.pass(50_000)
     await world.do(store.levelAge.persistIfDue())
     await world.do(store.close())
-    const path = `/data/journal/${LEVEL_AGE_FILE}`
+    const path = `/data/journal/${FEATURE_LEVEL_AGE_FILE}`
     const file = await world.do(world.env.disk.open(path, 'write'))
     await world.do(file.write([new TextEncoder().encode(text)], 0))
     await world.do(file.close())

@@ -10,7 +10,7 @@ import type { Clock } from '../../env/env.ts'
 import { isDiskError, readFileIfExists, writeFileAtomically } from '../files.ts'
 import { type JournalGeneration, sameGeneration } from '../journal/journal-frame.ts'
 
-export const LEVEL_AGE_FILE = 'level-age.json'
+export const FEATURE_LEVEL_AGE_FILE = 'level-age.json'
 /** The file is kept in the journal's folder, so that it is moved aside together with a damaged journal. Older builds ignore the file. */
 const folderIn = (directory: string): string => `${directory}/journal`
 const FORMAT = 'chronik-level-age'
@@ -53,7 +53,7 @@ export class FeatureLevelAge {
 
   static async open(options: FeatureLevelAgeOptions): Promise<FeatureLevelAge> {
     const { env, directory, level, previous } = options
-    const counted = await readCounted(env.disk, `${folderIn(directory)}/${LEVEL_AGE_FILE}`)
+    const counted = await readCounted(env.disk, `${folderIn(directory)}/${FEATURE_LEVEL_AGE_FILE}`)
     const goesOn = counted !== undefined && counted.level === level && sameGeneration(counted.generation, previous)
     return new FeatureLevelAge(options, goesOn ? counted.ms : 0)
   }
@@ -68,7 +68,7 @@ export class FeatureLevelAge {
     if (ms < this.#nextMs || this.#writing !== undefined) return
     const { env, directory, level, generation } = this.#options
     const bytes = encode({ level, ms: Math.floor(ms), generation })
-    const writing = writeFileAtomically(env.disk, folderIn(directory), LEVEL_AGE_FILE, bytes)
+    const writing = writeFileAtomically(env.disk, folderIn(directory), FEATURE_LEVEL_AGE_FILE, bytes)
     // The caller gets the error from the `await` below.
     this.#writing = writing.catch(() => undefined)
     try {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { REPLACED_FILE, ReplacedDirectories } from './replaced-directories.ts'
+import { REPLACED_DIRECTORIES_FILE, ReplacedDirectories } from './replaced-directories.ts'
 import { writeFileAtomically } from '../files.ts'
 
 async function world() {
@@ -52,7 +52,7 @@ test('a file with a bad checksum or a newer version is rejected', async () => {
   ] as const
   for (const [text, why] of refused) {
     const bytes = new TextEncoder().encode(text)
-    await simulation.settle(writeFileAtomically(disk, '/data', REPLACED_FILE, bytes))
+    await simulation.settle(writeFileAtomically(disk, '/data', REPLACED_DIRECTORIES_FILE, bytes))
     await assert.rejects(simulation.settle(ReplacedDirectories.open(disk, '/data')), why)
   }
 })

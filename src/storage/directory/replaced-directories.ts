@@ -7,7 +7,7 @@ import type { Disk } from '../../env/disk.ts'
 import { readFileIfExists, writeFileAtomically } from '../files.ts'
 import { StoreError } from '../store.ts'
 
-export const REPLACED_FILE = 'replaced.json'
+export const REPLACED_DIRECTORIES_FILE = 'replaced.json'
 const FORMAT = 'chronik-replaced'
 const VERSION = 1
 
@@ -25,7 +25,7 @@ export class ReplacedDirectories {
   /** Throws StoreError `corrupt` if the file is damaged or has a newer version. */
   static async open(disk: Disk, directory: string): Promise<ReplacedDirectories> {
     const found = new ReplacedDirectories(disk, directory)
-    const path = `${directory}/${REPLACED_FILE}`
+    const path = `${directory}/${REPLACED_DIRECTORIES_FILE}`
     const bytes = await readFileIfExists(disk, path)
     if (bytes !== undefined) found.#take(parse(new TextDecoder().decode(bytes), path))
     return found
@@ -54,7 +54,7 @@ export class ReplacedDirectories {
     merge(merged, directoryIds)
     const all = [...merged.values()]
     if (all.join() === this.all.join()) return
-    await writeFileAtomically(this.#disk, this.#directory, REPLACED_FILE, encode(all))
+    await writeFileAtomically(this.#disk, this.#directory, REPLACED_DIRECTORIES_FILE, encode(all))
     this.#take(all)
   }
 

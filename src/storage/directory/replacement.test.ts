@@ -9,7 +9,7 @@ import type { Position } from '../../base/position.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { DESCRIPTOR_BYTES_MAX, StoreError, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const epochs = (...entries: readonly (readonly [number, number])[]) =>
   entries.map(([epoch, start]) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(start) }))
@@ -21,10 +21,10 @@ const LARGE = SMALL_STORE.directBytesMin + 500
 test('an install replaces the whole log, holds back the durable end, and allows appends at once', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   const vote = { term: 3, votedFor: asNodeId(2), suspect: true }
   log.saveHardState(vote)
-  for (const bytes of [LARGE, 50, LARGE, 60]) append(log, bytes)
+  for (const bytes of [LARGE, 50, LARGE, 60]) appendTestBatch(log, bytes)
   await world.do(store.flush())
   await world.do(log.snapshots.save(log.end, Buffer.from('old')))
   const heard: Position[] = []
@@ -37,7 +37,7 @@ test('an install replaces the whole log, holds back the durable end, and allows 
   assert.deepEqual(log.durable, position(-1, 0))
   assert.equal(log.bytes, 0)
   assert.deepEqual(log.segments(), [{ baseOffset: 100, endOffset: 100, bytes: 0, maxTimestampMs: -1 }])
-  const sent = [append(log, 70), append(log, LARGE)]
+  const sent = [appendTestBatch(log, 70), appendTestBatch(log, LARGE)]
   assert.deepEqual(log.durable, position(-1, 0))
   assert.deepEqual(await world.read(log), Buffer.concat(sent))
   assert.throws(
@@ -74,16 +74,16 @@ for (const how of ['kill', 'cut'] as const) {
       for (let step = 0; ; step++) {
         const world = new StoreTestMachine(step)
         const store = await world.open()
-        const log = create(store)
-        const old = [LARGE, 50, LARGE, 60].map((bytes) => append(log, bytes))
+        const log = createTestLog(store)
+        const old = [LARGE, 50, LARGE, 60].map((bytes) => appendTestBatch(log, bytes))
         await world.do(store.flush())
         log.install({ logStart: asOffset(at), epochs: epochs([1, 0], [5, at]) })
-        const fresh = [append(log, 60), append(log, LARGE)]
+        const fresh = [appendTestBatch(log, 60), appendTestBatch(log, LARGE)]
         log.truncate(position(5, at + 1))
         log.startEpoch(asLeaderEpoch(6))
-        fresh[1] = append(log, LARGE)
+        fresh[1] = appendTestBatch(log, LARGE)
         await world.simulation.run({ untilMs: world.simulation.nowMs + 0.01 })
-        fresh.push(append(log, LARGE))
+        fresh.push(appendTestBatch(log, LARGE))
         const crashed = await world.cutAt(step, store.flush(), how)
         const again = existingLog(await world.open())
         const bytes = await world.read(again)
@@ -98,7 +98,7 @@ for (const how of ['kill', 'cut'] as const) {
           assert.deepEqual(bytes, Buffer.concat(fresh.slice(0, count)), `step ${step}`)
         }
         again.startEpoch(asLeaderEpoch(9))
-        const more = Buffer.concat([bytes, append(again, LARGE)])
+        const more = Buffer.concat([bytes, appendTestBatch(again, LARGE)])
         await world.simulation.run({ untilMs: world.simulation.nowMs + 200 })
         world.host.powerCut('lose')
         assert.deepEqual(await world.read(existingLog(await world.open())), more)
@@ -113,13 +113,13 @@ test('the first batch after an install may straddle the log start offset', async
     for (const cut of ['lose', 'keep', 'mix'] as const) {
       const world = new StoreTestMachine()
       const store = await world.open()
-      const log = create(store)
-      append(log)
+      const log = createTestLog(store)
+      appendTestBatch(log)
       log.install({ logStart: asOffset(41), epochs: epochs([1, 0]) })
       const batch = testBatch({ baseOffset: 39, epoch: 1, count: 5, payloadBytes: bytes })
       log.append(batch.slice(), summarizeBatches(batch))
       assert.deepEqual(log.end, position(1, 44))
-      const sent = [batch, append(log, 70), append(log, LARGE)]
+      const sent = [batch, appendTestBatch(log, 70), appendTestBatch(log, LARGE)]
       assert.deepEqual(await world.read(log), Buffer.concat(sent))
       await world.do(store.flush())
       await world.simulation.run({ untilMs: world.simulation.nowMs + 1000 })
@@ -133,7 +133,7 @@ test('the first batch after an install may straddle the log start offset', async
       assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.concat(sent))
     }
   }
-  const log = create(await new StoreTestMachine().open())
+  const log = createTestLog(await new StoreTestMachine().open())
   log.install({ logStart: asOffset(41), epochs: epochs([1, 0]) })
   const below = testBatch({ baseOffset: 39, epoch: 1, count: 2 })
   assert.throws(() => log.append(below, summarizeBatches(below)), /batch at 39, the end is 41/)
@@ -142,14 +142,14 @@ test('the first batch after an install may straddle the log start offset', async
 test('a read that races with an install is either correct or out of range', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
-  const log = create(store)
-  for (const bytes of [LARGE, LARGE, LARGE]) append(log, bytes)
+  const log = createTestLog(store)
+  for (const bytes of [LARGE, LARGE, LARGE]) appendTestBatch(log, bytes)
   await world.do(store.flush())
   const request = { from: asOffset(0), below: log.end.offset, maxBytes: 1 }
   const below = log.read(request)
   const within = log.read({ ...request, from: asOffset(2) })
   log.install({ logStart: asOffset(2), epochs: epochs([7, 0]) })
-  const fresh = append(log, 80)
+  const fresh = appendTestBatch(log, 80)
   await assert.rejects(
     world.do(Promise.resolve(below)),
     (error) => error instanceof StoreError && error.code === 'offset-out-of-range',
@@ -163,7 +163,7 @@ test('a read that races with an install is either correct or out of range', asyn
 test('an install repairs a log that has lost a segment', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  append(create(store), LARGE)
+  appendTestBatch(createTestLog(store), LARGE)
   await world.do(store.close())
   world.host.kill()
   const env = world.host.boot()
@@ -174,7 +174,7 @@ test('an install repairs a log that has lost a segment', async () => {
   assert.deepEqual(log.damage, { from: 0, to: 1 })
   log.install({ logStart: asOffset(1), epochs: epochs([1, 0]) })
   assert.equal(log.damage, undefined)
-  const sent = append(log, LARGE)
+  const sent = appendTestBatch(log, LARGE)
   await world.do(reopened.flush())
   world.host.powerCut('lose')
   assert.deepEqual(await world.read(existingLog(await world.open())), Buffer.from(sent))
@@ -182,7 +182,7 @@ test('an install repairs a log that has lost a segment', async () => {
 
 test('an install is rejected if an epoch starts above the log start or is negative', async () => {
   const world = new StoreTestMachine()
-  const log = create(await world.open())
+  const log = createTestLog(await world.open())
   const install = (logStart: number, start: number) => () =>
     log.install({ logStart: asOffset(logStart), epochs: epochs([3, start]) })
   assert.throws(install(5, 6), /starts above/)
@@ -195,12 +195,12 @@ for (const how of ['kill', 'cut'] as const) {
       for (let step = 0; ; step++) {
         const world = new StoreTestMachine(step)
         const store = await world.open()
-        const log = create(store)
-        const old = [LARGE, 50, LARGE, 60, 70].map((bytes) => append(log, bytes))
+        const log = createTestLog(store)
+        const old = [LARGE, 50, LARGE, 60, 70].map((bytes) => appendTestBatch(log, bytes))
         await world.do(store.flush())
         log.truncate(position(1, 1))
         log.startEpoch(asLeaderEpoch(4))
-        const fresh = [old[0]!, append(log, payload), append(log, payload), append(log, 30)]
+        const fresh = [old[0]!, appendTestBatch(log, payload), appendTestBatch(log, payload), appendTestBatch(log, 30)]
         const crashed = await world.cutAt(step, store.flush(), how)
         const again = existingLog(await world.open())
         const both = JSON.stringify(again.end) === JSON.stringify(position(4, 4))
@@ -218,8 +218,8 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
     for (const start of [1, 3, 5, 6]) {
       const world = new StoreTestMachine(start)
       const store = await world.open({ tailCacheBytes: 1 })
-      const log = create(store)
-      const sent = Array.from({ length: 6 }, () => append(log, small ? 40 : LARGE))
+      const log = createTestLog(store)
+      const sent = Array.from({ length: 6 }, () => appendTestBatch(log, small ? 40 : LARGE))
       if (start > 3) await world.do(store.flush())
       log.advanceLogStart(asOffset(start))
       log.advanceLogStart(asOffset(start - 1))
@@ -229,7 +229,7 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
       if (start === 6) assert.equal(log.bytes, 0)
       // Data below the log start offset must be freed from memory at once, because it will never be written back.
       if (start === 6) assert.ok(store.stats().tailCacheBytes <= 1)
-      sent.push(append(log, 50))
+      sent.push(appendTestBatch(log, 50))
       await world.do(store.flush())
       world.host.powerCut('lose')
       const again = existingLog(await world.open())
@@ -243,8 +243,8 @@ test('a follower accepts any log start offset up to its end, in memory, journal 
 
 test('a log start offset above the log end is a programming error', async () => {
   const world = new StoreTestMachine()
-  const log = create(await world.open())
-  append(log)
+  const log = createTestLog(await world.open())
+  appendTestBatch(log)
   assert.throws(() => log.advanceLogStart(asOffset(2)), /above the end/)
 })
 
@@ -284,7 +284,7 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
 test('the suspect flag is durable with the hard state', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   assert.equal(log.hardState.suspect, false)
   for (const suspect of [true, false]) {
     log.saveHardState({ term: 1, votedFor: undefined, suspect })

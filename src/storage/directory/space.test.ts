@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { StoreError, type LogPriority, type Store, type StoredLog } from '../store.ts'
-import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const RESERVE = 200_000
 const OPTIONS = {
@@ -15,7 +15,7 @@ async function opened(): Promise<{ readonly world: StoreTestMachine; readonly st
   const world = new StoreTestMachine()
   world.host.files.capacityBytes = 4 * RESERVE
   const store = await world.open(OPTIONS)
-  for (const id of ['records', 'offsets', 'metadata']) create(store, id)
+  for (const id of ['records', 'offsets', 'metadata']) createTestLog(store, id)
   return { world, store }
 }
 
@@ -23,7 +23,7 @@ async function opened(): Promise<{ readonly world: StoreTestMachine; readonly st
 async function fill(world: StoreTestMachine, log: StoredLog, payloadBytes: number): Promise<number> {
   try {
     for (;;) {
-      append(log, payloadBytes)
+      appendTestBatch(log, payloadBytes)
       await world.do(log.settled())
     }
   } catch (error) {
@@ -49,8 +49,8 @@ test('offsets use a part of the reserve, and metadata is accepted after them and
   world.host.powerCut('lose')
   const again = await world.open(OPTIONS)
   assert.ok(again.full)
-  assert.throws(() => append(existingLog(again, 'records')), isFull)
-  append(existingLog(again, 'metadata'))
+  assert.throws(() => appendTestBatch(existingLog(again, 'records')), isFull)
+  appendTestBatch(existingLog(again, 'metadata'))
   await world.do(again.flush())
 })
 
@@ -70,5 +70,5 @@ test('the output of compaction leaves space for offsets and metadata', async () 
   }
   await assert.rejects(world.do(copy()), isFull)
   assert.ok(world.host.files.freeBytes > RESERVE / 3)
-  append(existingLog(store, 'offsets'))
+  appendTestBatch(existingLog(store, 'offsets'))
 })

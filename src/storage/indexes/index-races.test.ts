@@ -5,7 +5,14 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import {
+  appendTestBatch,
+  createTestLog,
+  type DiskCall,
+  existingLog,
+  position,
+  StoreTestMachine,
+} from '../testing/world.ts'
 
 const FILE = '/data/logs/a.1/00000000000000000000'
 const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
@@ -19,7 +26,7 @@ const savedEntries = async (world: StoreTestMachine) => ((await world.bytesOf(`$
 /** Every batch but a segment's first gets an index entry. */
 async function fill(world: StoreTestMachine, log: StoredLog, batches: number, baseMs = 1000) {
   for (let i = 1; i <= batches; i++) {
-    append(log, BATCH_BYTES - 61, baseMs + log.end.offset)
+    appendTestBatch(log, BATCH_BYTES - 61, baseMs + log.end.offset)
     if (i % 10 === 0) await world.do(log.settled())
   }
   await world.pass(200)
@@ -27,7 +34,7 @@ async function fill(world: StoreTestMachine, log: StoredLog, batches: number, ba
 
 async function crashedWith(batches: number) {
   const world = new StoreTestMachine()
-  await fill(world, create(await world.openAtLevel(), 'a', LARGE_LOG), batches)
+  await fill(world, createTestLog(await world.openAtLevel(), 'a', LARGE_LOG), batches)
   world.host.kill()
   return world
 }
@@ -55,7 +62,7 @@ for (const kind of ['log', 'timeindex']) {
   test(`a read of the .${kind} file that outlasts a truncation hides no later timestamp`, async () => {
     const world = new StoreTestMachine()
     const store = await world.openAtLevel()
-    await fill(world, create(store, 'a', LARGE_LOG), 10)
+    await fill(world, createTestLog(store, 'a', LARGE_LOG), 10)
     await world.do(store.close())
     const { disk } = world
     const open = disk.open.bind(disk)
@@ -111,7 +118,7 @@ for (const event of ['restart', 'truncation']) {
     const world = new StoreTestMachine()
     const options = { indexSaveBytes: 30 * BATCH_BYTES }
     const store = await world.openAtLevel(options)
-    let log = create(store, 'a', LARGE_LOG)
+    let log = createTestLog(store, 'a', LARGE_LOG)
     await fill(world, log, 20)
     if (event === 'restart') {
       await world.do(store.close())
@@ -128,11 +135,11 @@ for (const event of ['restart', 'truncation']) {
 test('a seal that completes before the journal commit still takes effect', async () => {
   const world = new StoreTestMachine()
   const store = await world.openAtLevel()
-  const [log, other] = [create(store), create(store, 'b')]
+  const [log, other] = [createTestLog(store), createTestLog(store, 'b')]
   await fill(world, log, 10)
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.journal')
-  append(other, 10)
-  for (let i = 0; i < 10; i++) append(log, 1000, 2000 + i)
+  appendTestBatch(other, 10)
+  for (let i = 0; i < 10; i++) appendTestBatch(log, 1000, 2000 + i)
   await world.pass(300)
   const sealedBytes = await world.bytesOf(`${FILE}.timeindex`)
   assert.ok(sealedBytes)
@@ -146,7 +153,7 @@ test('writes alone evict indexes, whose files are still completed without a scan
   const world = new StoreTestMachine()
   const store = await world.openAtLevel({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
   const config = { ...SMALL_LOG, segmentBytes: 200 * BATCH_BYTES }
-  const logs = ['a', 'b', 'c'].map((id) => create(store, id, config))
+  const logs = ['a', 'b', 'c'].map((id) => createTestLog(store, id, config))
   for (let round = 0; round < 15; round++) for (const log of logs) await fill(world, log, 10)
   const { calls } = world.disk
   for (const log of logs.slice(1)) {
@@ -174,13 +181,13 @@ test('indexes that fall behind together are each loaded once, and survive reads 
   const options = { indexEntriesMax: 50, indexSaveBytes: 50 * BATCH_BYTES }
   const ids = ['a', 'b', 'c', 'd']
   let store = await world.openAtLevel(options)
-  for (const id of ids) await fill(world, create(store, id, LARGE_LOG), 40)
+  for (const id of ids) await fill(world, createTestLog(store, id, LARGE_LOG), 40)
   await world.do(store.close())
   store = await world.openAtLevel(options)
   const logs = ids.map((id) => existingLog(store, id))
   const calls = world.disk.calls.length
   for (let round = 0; round < 15; round++) {
-    for (const log of logs) for (let i = 0; i < 10; i++) append(log, 1000, 1000 + log.end.offset)
+    for (const log of logs) for (let i = 0; i < 10; i++) appendTestBatch(log, 1000, 1000 + log.end.offset)
     await world.pass(200)
   }
   const reads = world.disk.calls.slice(calls).filter(({ operation }) => operation === 'read')

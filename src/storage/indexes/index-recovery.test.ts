@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { int32At, putInt32 } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const BATCHES = 560
 const PAYLOAD_BYTES = 4000
@@ -19,7 +19,7 @@ const timestampOf = (offset: number): number => (offset === 7 ? 9000 : 1000 + of
 async function appendMany(world: StoreTestMachine, log: StoredLog): Promise<Uint8Array[]> {
   const batches = []
   for (let i = 0; i < BATCHES; i++) {
-    batches.push(append(log, PAYLOAD_BYTES, timestampOf(log.end.offset)))
+    batches.push(appendTestBatch(log, PAYLOAD_BYTES, timestampOf(log.end.offset)))
     if (i % 20 === 19) await world.do(log.settled())
   }
   await world.pass(200)
@@ -28,7 +28,7 @@ async function appendMany(world: StoreTestMachine, log: StoredLog): Promise<Uint
 
 async function crashed(level?: number) {
   const world = new StoreTestMachine()
-  const log = create(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
+  const log = createTestLog(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }
@@ -57,7 +57,7 @@ test('the first read after a crash scans only the end of the segment, also after
 })
 
 test('an offset index that an older version may have left stale is deleted, durably', async () => {
-  const { world, batches } = await crashed(Level.TIERS)
+  const { world, batches } = await crashed(FeatureLevel.TIERS)
   // Plant a stale index entry, which older versions could leave because they truncated the segment before its index.
   const file = await world.do(world.env.disk.open(INDEX, 'write'))
   await world.do(file.sync())
@@ -131,8 +131,8 @@ test('no index entry survives its truncated batch, whenever the power fails duri
     for (let step = 0, hasFailed = true; hasFailed; step++) {
       const world = new StoreTestMachine(step)
       const store = await world.openAtLevel()
-      const written = create(store)
-      for (let i = 0; i < 10; i++) append(written, 1000)
+      const written = createTestLog(store)
+      for (let i = 0; i < 10; i++) appendTestBatch(written, 1000)
       await world.do(written.settled())
       await world.do(store.close())
       const log = existingLog(await world.open())

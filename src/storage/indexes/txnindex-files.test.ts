@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const update = (base: number) => ({
   generation: 0,
@@ -22,8 +22,8 @@ test('the checkpoint survives a power cut but not an install, and the files are 
   const names = () =>
     world.host.files.files().flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
   const first = await world.open()
-  await world.do(first.raiseLevel(Level.TRANSACTIONS))
-  append(create(first))
+  await world.do(first.raiseLevel(FeatureLevel.TRANSACTIONS))
+  appendTestBatch(createTestLog(first))
   await world.do(first.flush())
   for (const base of [1, 2]) assert.ok(await world.do(existingLog(first).txnIndex.save(update(base))))
   assert.deepEqual(names().toSorted(), ['00000000000000000002.txnindex', 'txnindex.checkpoint'])
@@ -50,8 +50,8 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
   for (const [name, write] of Object.entries(writes)) {
     const world = new StoreTestMachine()
     const store = await world.open()
-    await world.do(store.raiseLevel(Level.TRANSACTIONS))
-    append(create(store))
+    await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
+    appendTestBatch(createTestLog(store))
     await world.do(store.flush())
     world.disk.holds = ({ path }) => path.includes(name)
     const written = write(existingLog(store))
@@ -69,9 +69,9 @@ test('a dropped log keeps its folder until a slow index or snapshot write has en
 test('a repair deletes the checkpoint', async () => {
   const world = new StoreTestMachine()
   const first = await world.open({ tailCacheBytes: 1 })
-  await world.do(first.raiseLevel(Level.TRANSACTIONS))
-  const created = create(first)
-  const sent = Array.from({ length: 3 }, () => append(created, SMALL_STORE.directBytesMin + 500))
+  await world.do(first.raiseLevel(FeatureLevel.TRANSACTIONS))
+  const created = createTestLog(first)
+  const sent = Array.from({ length: 3 }, () => appendTestBatch(created, SMALL_STORE.directBytesMin + 500))
   await world.do(created.txnIndex.save(update(1)))
   await world.do(first.close())
   const file = await world.do(world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'))
@@ -89,12 +89,12 @@ test('a marker is accepted when producers are refused for lack of space', async 
   const world = new StoreTestMachine()
   world.host.files.capacityBytes = 800_000
   const store = await world.open({ freeBytesMin: 200_000 })
-  const log = create(store)
+  const log = createTestLog(store)
   await assert.rejects(async () => {
-    for (;;) await world.do(Promise.resolve(append(log, 5000)).then(() => log.settled()))
+    for (;;) await world.do(Promise.resolve(appendTestBatch(log, 5000)).then(() => log.settled()))
   }, /disk is full/)
   const marker = buildMarker({ producerId: 1, producerEpoch: 0, committed: false, coordinatorEpoch: 1 }, 1000)
-  assert.throws(() => append(log, 1), /disk is full/)
+  assert.throws(() => appendTestBatch(log, 1), /disk is full/)
   log.append(marker, stampBatches(marker, log.end.offset, log.end.epoch))
   await world.do(log.settled())
   assert.deepEqual(log.durable, log.end)
@@ -103,8 +103,8 @@ test('a marker is accepted when producers are refused for lack of space', async 
 test('the process exits before an install takes effect if the checkpoint cannot be durably deleted', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  await world.do(store.raiseLevel(Level.TRANSACTIONS))
-  const log = create(store)
+  await world.do(store.raiseLevel(FeatureLevel.TRANSACTIONS))
+  const log = createTestLog(store)
   await world.do(store.flush())
   assert.ok(await world.do(log.txnIndex.save(update(1))))
   world.disk.holds = ({ operation }) => operation === 'syncDirectory'

@@ -15,7 +15,7 @@ import type { JournalGeneration } from './journal-frame.ts'
 import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
 import { LogState } from './log-state.ts'
 import { NodeState } from './node-state.ts'
-import { storedPiece, type Piece } from '../cache/piece.ts'
+import { recoveredTailAppend, type TailAppend } from '../cache/piece.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'
@@ -165,7 +165,7 @@ function encodeLog(out: ByteWriter, log: LogState, version: number): void {
   for (const piece of log.tail) encodePiece(out, piece)
 }
 
-function encodePiece(out: ByteWriter, piece: Piece): void {
+function encodePiece(out: ByteWriter, piece: TailAppend): void {
   assert(piece.blobBytes > 0, 'a journaled piece has its place')
   out.i64(piece.base)
   out.i64(piece.end)
@@ -211,8 +211,8 @@ function decodeLog(input: ByteReader, version: number): LogState {
   return log
 }
 
-function decodePiece(input: ByteReader): Piece {
-  return storedPiece(
+function decodePiece(input: ByteReader): TailAppend {
+  return recoveredTailAppend(
     { base: asOffset(input.i64()), end: asOffset(input.i64()), bytes: input.u32(), maxTimestampMs: input.i64() },
     { sequence: input.i64(), position: input.i64(), bytes: input.u32(), crc: input.u32() },
   )

@@ -1,20 +1,20 @@
 // One group commit: its journal frame, and the changes to report to each log once the frame is durable.
 
 import type { JournalRecord } from './journal-record.ts'
-import type { Frame } from './journal-writer.ts'
+import type { JournalFrameBuilder } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
-import type { DurableMark } from '../log/log-op.ts'
+import type { DurablePositionUpdate } from '../log/log-op.ts'
 import type { NodeState } from './node-state.ts'
-import type { Piece } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/piece.ts'
 import type { StoredHardState } from '../store.ts'
 
 /** One log's share of a group commit. */
 export interface LogCommit {
   readonly log: Log
   /** The truncations and installs, in order. */
-  cuts: DurableMark[] | undefined
+  cuts: DurablePositionUpdate[] | undefined
   /** The log's last change in this commit; undefined if that is a truncation or an install. */
-  last: DurableMark | undefined
+  last: DurablePositionUpdate | undefined
   hardState: StoredHardState | undefined
   /** True if segment files must be deleted, truncated or replaced after the commit. */
   changesFiles: boolean
@@ -23,14 +23,14 @@ export interface LogCommit {
 }
 
 export class CommitGroup {
-  readonly frame: Frame
+  readonly frame: JournalFrameBuilder
   /** Each log appears once, because all of its records are added together. */
   readonly commits: LogCommit[] = []
   readonly markers: (() => void)[] = []
   readonly #state: NodeState
   #current: LogCommit | undefined
 
-  constructor(frame: Frame, state: NodeState) {
+  constructor(frame: JournalFrameBuilder, state: NodeState) {
     this.frame = frame
     this.#state = state
   }
@@ -43,7 +43,7 @@ export class CommitGroup {
     this.touch(log).onlyExtendsTail = false
   }
 
-  addAppend(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
+  addAppend(log: Log, piece: TailAppend, data: Uint8Array, crc: number): void {
     const { state } = log
     const commit = this.touch(log)
     if (state.tailBytes === 0) commit.onlyExtendsTail = false
@@ -52,7 +52,7 @@ export class CommitGroup {
   }
 
   /** Writes an append to the journal again, so that the older journal file can be recycled. The log's state does not change. */
-  addCopy(log: Log, piece: Piece, data: Uint8Array, crc: number): void {
+  addCopy(log: Log, piece: TailAppend, data: Uint8Array, crc: number): void {
     this.frame.addPiece('copy', log.incarnation, piece, data, crc)
     this.touch(log)
   }
@@ -72,7 +72,7 @@ export class CommitGroup {
     return this.#current
   }
 
-  mark(log: Log, mark: DurableMark): void {
+  mark(log: Log, mark: DurablePositionUpdate): void {
     const commit = this.touch(log)
     if (mark.cut) (commit.cuts ??= []).push(mark)
     commit.last = mark.cut ? undefined : mark

@@ -15,12 +15,12 @@ import type { Env } from '../../env/env.ts'
 import { CommitGroup, type LogCommit } from './commit-group.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import { RECORD_BYTES_MAX } from './journal-record.ts'
-import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, opBytes } from './op-rules.ts'
+import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, journalBytesOfOp } from './op-rules.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Log } from '../log/log.ts'
 import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
 import type { NodeState } from './node-state.ts'
-import { dataOf } from '../cache/piece.ts'
+import { tailAppendBytes } from '../cache/piece.ts'
 import { crcOfBatches } from '../segments/segment-writer.ts'
 
 /** The committer's callbacks into the rest of the store, including everything that touches segment files. */
@@ -143,7 +143,7 @@ export class Committer {
       if (op.kind === 'create' && !op.isFree()) return
       const opened: boolean = compound || op.kind === 'truncate'
       if (op.kind === 'truncate' && !this.#fitsOrPostpone(group, log, truncationFrameBytes(log))) return
-      if (!opened && op.kind !== 'marker' && !this.#fitsOrPostpone(group, log, opBytes(log, op))) return
+      if (!opened && op.kind !== 'marker' && !this.#fitsOrPostpone(group, log, journalBytesOfOp(log, op))) return
       queue.shift()
       if (op.kind === 'replace') this.#takeReplace(group, log, op, compound)
       else this.#take(group, log, op)
@@ -223,7 +223,7 @@ export class Committer {
 
   #takeAppend(group: CommitGroup, log: Log, op: AppendOp): void {
     const { piece } = op
-    const data = dataOf(piece)
+    const data = tailAppendBytes(piece)
     group.addAppend(log, piece, data, op.checked ? crcOfBatches(data) : crc32c(data))
     group.mark(log, op)
     this.#hooks.unqueued(piece.bytes)
@@ -317,7 +317,7 @@ export class Committer {
     for (const piece of log.state.tail) {
       if (piece.sequence > copyUpTo) continue
       if (!this.#fitsOrPostpone(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
-      const data = dataOf(piece)
+      const data = tailAppendBytes(piece)
       group.addCopy(log, piece, data, crc32c(data))
     }
     return true

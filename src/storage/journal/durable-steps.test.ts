@@ -9,11 +9,18 @@ import { writeFileAtomically } from '../files.ts'
 import { IndexStore } from '../indexes/index-store.ts'
 import { STORE_DEFAULTS } from '../options.ts'
 import { planSegmentWrites, SegmentWriter } from '../segments/segment-writer.ts'
-import { newPiece, type Piece } from '../cache/piece.ts'
+import { newTailAppend, type TailAppend } from '../cache/piece.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
-import { append, create, existingLog, isDurabilityStep, position, StoreTestMachine } from '../testing/world.ts'
+import {
+  appendTestBatch,
+  createTestLog,
+  existingLog,
+  isDurabilityStep,
+  position,
+  StoreTestMachine,
+} from '../testing/world.ts'
 
 interface Scenario {
   readonly name: string
@@ -56,10 +63,10 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a start after a kill, with a segment that is longer than it counts',
     prepare: async (world) => {
       const store = await world.openAtLevel()
-      const log = create(store)
-      append(log, 3000)
+      const log = createTestLog(store)
+      appendTestBatch(log, 3000)
       await world.do(store.flush())
-      append(log, 50)
+      appendTestBatch(log, 50)
       await world.do(store.flush())
       world.host.kill()
       const file = await world.do(world.disk.open(`/data/logs/a.1/${LOG_FILE}.log`, 'write'))
@@ -80,11 +87,11 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'the first large append to a log',
     prepare: async (world) => {
       const store = await world.open()
-      const log = create(store)
+      const log = createTestLog(store)
       await world.do(store.flush())
       await world.pass(100)
       return () => {
-        append(log, 3000)
+        appendTestBatch(log, 3000)
         return store.flush()
       }
     },
@@ -99,11 +106,11 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'the next large append',
     prepare: async (world) => {
       const store = await world.open()
-      const log = create(store)
-      append(log, 3000)
+      const log = createTestLog(store)
+      appendTestBatch(log, 3000)
       await world.do(store.flush())
       return () => {
-        append(log, 3000)
+        appendTestBatch(log, 3000)
         return store.flush()
       }
     },
@@ -184,7 +191,7 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a snapshot',
     prepare: async (world) => {
       const store = await world.open()
-      const log = create(store)
+      const log = createTestLog(store)
       await world.do(store.flush())
       await world.pass(100)
       return () => log.snapshots.save(position(1, 0), Buffer.from('snapshot'))
@@ -252,10 +259,10 @@ const SCENARIOS: readonly Scenario[] = [
     prepare: async (world) => {
       const store = await world.open({ idleWritebackMs: 100_000 })
       await world.do(store.takePlace('lost+1.new', []))
-      const log = create(store)
+      const log = createTestLog(store)
       await world.do(store.flush())
       await world.pass(100)
-      append(log, 50)
+      appendTestBatch(log, 50)
       return () => store.trust()
     },
     steps: ['sync /data/journal/000001.journal', 'syncDirectory /data'],
@@ -263,7 +270,7 @@ const SCENARIOS: readonly Scenario[] = [
   {
     name: 'a damaged journal that is set aside',
     prepare: async (world) => {
-      append(create(await world.open()), 50)
+      appendTestBatch(createTestLog(await world.open()), 50)
       await world.pass(100)
       world.host.kill()
       await world.do(world.disk.unlink('/data/checkpoint'))
@@ -294,7 +301,7 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'a clean stop',
     prepare: async (world) => {
       const store = await world.open({ idleWritebackMs: 100_000 })
-      append(create(store), 3000)
+      appendTestBatch(createTestLog(store), 3000)
       await world.do(store.flush())
       return () => store.close()
     },
@@ -309,15 +316,15 @@ const SCENARIOS: readonly Scenario[] = [
   },
 ]
 
-function piece(): Piece {
+function piece(): TailAppend {
   const data = testBatch({ baseOffset: 0, epoch: 1, payloadBytes: 3000 })
-  return newPiece({ base: asOffset(0), end: asOffset(1), bytes: data.length, maxTimestampMs: 1000 }, data, 0)
+  return newTailAppend({ base: asOffset(0), end: asOffset(1), bytes: data.length, maxTimestampMs: 1000 }, data, 0)
 }
 
 /** The only segment file of a store that was closed. */
 async function closedSegment(world: StoreTestMachine) {
   const store = await world.open()
-  append(create(store), 3000)
+  appendTestBatch(createTestLog(store), 3000)
   await world.do(store.close())
   world.host.kill()
   return world.do(world.disk.open(`/data/logs/a.1/${LOG_FILE}.log`, 'write'))
@@ -375,7 +382,7 @@ test('a journal file is safe to use even if a killed process never fsynced its d
   assert.equal(world.disk.held, 1)
   world.host.kill()
   const store = await world.open()
-  const bytes = append(create(store), 50)
+  const bytes = appendTestBatch(createTestLog(store), 50)
   await world.do(store.flush())
   world.host.powerCut('lose')
   const again = existingLog(await world.open())

@@ -6,7 +6,7 @@ import { asLogId, asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { DiskFile } from '../../env/disk.ts'
 import { loadTails } from './journal-blobs.ts'
-import { dataOf, storedPiece, type Piece } from '../cache/piece.ts'
+import { tailAppendBytes, recoveredTailAppend, type TailAppend } from '../cache/piece.ts'
 
 const MIB = 1 << 20
 
@@ -31,18 +31,18 @@ test('tails are loaded and verified in few reads, whatever their order', async (
   const at = (sequence: number, position: number, bytes: number) => {
     const crc = crc32c(content.subarray(position, position + bytes))
     const batches = { base: asOffset(0), end: asOffset(1), bytes, maxTimestampMs: 0 }
-    return storedPiece(batches, { sequence, position, bytes, crc })
+    return recoveredTailAppend(batches, { sequence, position, bytes, crc })
   }
   const small = Array.from({ length: 1_000 }, (_, i) => at(7, 900_000 - i * 900, 10 + (i % 800)))
   const large = at(7, 1_000_000, 2 * MIB)
   const behind = at(7, 1_000_000 + 2 * MIB, 5)
   const truncated = { ...at(8, 100, 200), bytes: 150 }
-  const load = (tail: Piece[]) => loadTails([{ id: asLogId('a'), tail }], files)
+  const load = (tail: TailAppend[]) => loadTails([{ id: asLogId('a'), tail }], files)
   const tail = [truncated, ...small, behind, large]
   await load(tail)
   for (const piece of tail) {
     const { position, bytes } = piece
-    assert.equal(Buffer.compare(dataOf(piece), content.subarray(position, position + bytes)), 0)
+    assert.equal(Buffer.compare(tailAppendBytes(piece), content.subarray(position, position + bytes)), 0)
   }
   assert.equal(reads.length, 3)
   await assert.rejects(load([at(8, 900, 200)]), /200 bytes of a at 900 of journal file 8 are damaged/)

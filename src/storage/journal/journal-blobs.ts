@@ -6,7 +6,7 @@ import type { DiskFile } from '../../env/disk.ts'
 import { FormatError } from '../byte-io.ts'
 import type { LogState } from './log-state.ts'
 import { APPENDS_PER_CHUNK_MAX } from '../cache/log-tail.ts'
-import type { Piece } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/piece.ts'
 
 const READ_BYTES_MAX = 1 << 20
 
@@ -19,7 +19,7 @@ type Tail = Pick<LogState, 'id' | 'tail'>
 
 /** Loads the bytes of every tail append. Throws FormatError if any are missing or fail their CRC. */
 export async function loadTails(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
-  const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: Piece[][] }>()
+  const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: TailAppend[][] }>()
   for (const { file, head } of files) if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
   for (const { id, tail } of logs) {
     allocate(tail)
@@ -41,7 +41,7 @@ export async function loadTails(logs: readonly Tail[], files: readonly JournalFi
   throw new FormatError(`${damaged.blobBytes} bytes of ${id} at ${where} are damaged`)
 }
 
-function allocate(tail: readonly Piece[]): void {
+function allocate(tail: readonly TailAppend[]): void {
   for (let i = 0; i < tail.length; i += APPENDS_PER_CHUNK_MAX) {
     const pieces = tail.slice(i, i + APPENDS_PER_CHUNK_MAX)
     const memory = new Uint8Array(pieces.reduce((sum, { bytes }) => sum + bytes, 0))
@@ -55,7 +55,10 @@ function allocate(tail: readonly Piece[]): void {
 }
 
 /** Loads the appends stored in one journal file. Returns the first damaged one, if any. */
-async function loadFile(file: JournalFile['file'], reads: readonly (readonly Piece[])[]): Promise<Piece | undefined> {
+async function loadFile(
+  file: JournalFile['file'],
+  reads: readonly (readonly TailAppend[])[],
+): Promise<TailAppend | undefined> {
   let buffer = new Uint8Array(0)
   for (const pieces of reads) {
     let from = Infinity

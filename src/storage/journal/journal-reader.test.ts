@@ -15,7 +15,7 @@ import {
   SLOT_HEADER_BYTES,
   type JournalGeneration,
 } from './journal-frame.ts'
-import { replayJournal, type ReadableSlot, type ReplayedFrame } from './journal-reader.ts'
+import { replayJournal, type ReadableJournalFile, type ReplayedFrame } from './journal-reader.ts'
 import { encodeRecord } from './journal-record.ts'
 
 const GENERATION: JournalGeneration = { number: 4, salt: 77 }
@@ -66,8 +66,8 @@ function journal(files: readonly (readonly number[])[], firstLsn = 1): Uint8Arra
   })
 }
 
-function slotsOf(files: readonly Uint8Array[]): ReadableSlot[] {
-  const slots: ReadableSlot[] = []
+function slotsOf(files: readonly Uint8Array[]): ReadableJournalFile[] {
+  const slots: ReadableJournalFile[] = []
   for (const [i, bytes] of files.entries()) {
     const read = async (target: Uint8Array, position: number) => {
       const part = bytes.subarray(position, position + target.length)

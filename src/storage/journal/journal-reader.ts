@@ -19,7 +19,7 @@ import {
 import { decodeRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalLocation } from '../cache/piece.ts'
 
-export interface ReadableSlot extends SizedFile {
+export interface ReadableJournalFile extends SizedFile {
   readonly name: string
   /** Undefined if the header is unreadable. Files that were never used are not passed in at all. */
   readonly head: SlotHeader | undefined
@@ -73,12 +73,12 @@ export function readFrameAt(
 
 /** Calls `onFrame` for every intact frame from the cursor on. Throws FormatError if the journal is corrupt. */
 export async function replayJournal(
-  slots: readonly ReadableSlot[],
+  slots: readonly ReadableJournalFile[],
   cursor: JournalCursor,
   onFrame: (frame: ReplayedFrame) => void,
   windowBytes: number,
 ): Promise<{ readonly nextLsn: number; readonly last: ReplayedFrame | undefined }> {
-  const bySequence = new Map<number, ReadableSlot>()
+  const bySequence = new Map<number, ReadableJournalFile>()
   for (const slot of slots) {
     if (slot.head === undefined) continue
     if (!sameGeneration(slot.head.generation, cursor.generation)) continue
@@ -123,7 +123,11 @@ interface Expected {
 }
 
 /** Reads the frame at `position`, using the length in its header. Returns undefined if there is no header. */
-async function frameBytesAt(window: FileWindow, slot: ReadableSlot, position: number): Promise<Uint8Array | undefined> {
+async function frameBytesAt(
+  window: FileWindow,
+  slot: ReadableJournalFile,
+  position: number,
+): Promise<Uint8Array | undefined> {
   const head = decodeJournalFrameHeader(await window.at(slot, position, JOURNAL_FRAME_HEADER_BYTES), 0)
   return head && (await window.at(slot, position, frameBytes(head.metaBytes, head.dataBytes)))
 }
@@ -147,7 +151,7 @@ function nextFrame(
 /** Throws if the slot has a frame of this generation above the expected LSN, which proves that the missing frame was once durable. */
 async function checkNothingAfter(
   window: FileWindow,
-  slot: ReadableSlot,
+  slot: ReadableJournalFile,
   from: number,
   expected: Expected,
 ): Promise<void> {

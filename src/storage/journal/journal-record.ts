@@ -63,7 +63,7 @@ export interface EpochStartRecord {
 }
 
 /** `append`: whole batches at the log end. `copy`: the same bytes again, so that an older journal file can be recycled. */
-export interface BlobRecord {
+export interface JournalDataRecord {
   readonly type: 'append' | 'copy'
   readonly incarnation: number
   readonly base: Offset
@@ -107,7 +107,7 @@ export interface TruncateRecord {
 }
 
 /** Replaces the whole log with an empty one whose end offset is `begin`. */
-export interface InstallRecord {
+export interface SnapshotInstallRecord {
   readonly type: 'install'
   readonly incarnation: number
   readonly logStart: Offset
@@ -125,7 +125,7 @@ export interface StartOffsetRecord {
 }
 
 /** Replaces the segments from `base` to `end` with a single one, whose bytes are already fsynced in the swap file of that revision. */
-export interface ReplaceRecord {
+export interface ReplaceSegmentsRecord {
   readonly type: 'replace'
   readonly incarnation: number
   readonly base: Offset
@@ -145,11 +145,11 @@ export type JournalRecord =
   | TombstoneRecord
   | HardStateRecord
   | EpochStartRecord
-  | BlobRecord
+  | JournalDataRecord
   | ExtentRecord
   | TruncateRecord
-  | InstallRecord
-  | ReplaceRecord
+  | SnapshotInstallRecord
+  | ReplaceSegmentsRecord
   | StartOffsetRecord
 
 const TYPES: { readonly [K in JournalRecord['type']]: number } = {
@@ -192,7 +192,7 @@ function typeOf(record: JournalRecord): number {
 }
 
 /** Encodes an append or copy. It is separate from `encodeRecord` so that this hot path stays monomorphic. */
-export function encodeBlobRecord(out: ByteWriter, record: BlobRecord): void {
+export function encodeJournalDataRecord(out: ByteWriter, record: JournalDataRecord): void {
   out.u8(record.type === 'append' ? TYPES.append : TYPES.copy)
   out.i64(record.incarnation)
   out.i64(record.base)
@@ -203,7 +203,7 @@ export function encodeBlobRecord(out: ByteWriter, record: BlobRecord): void {
 }
 
 export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
-  if (record.type === 'append' || record.type === 'copy') return encodeBlobRecord(out, record)
+  if (record.type === 'append' || record.type === 'copy') return encodeJournalDataRecord(out, record)
   const type = typeOf(record)
   out.u8(type)
   out.i64(record.incarnation)
@@ -324,7 +324,7 @@ export function decodeRecord(input: ByteReader): JournalRecord {
   }
 }
 
-function decodeInstall(input: ByteReader, type: number, incarnation: number): InstallRecord {
+function decodeInstall(input: ByteReader, type: number, incarnation: number): SnapshotInstallRecord {
   const logStart = asOffset(input.i64())
   const begin = type === TYPES.install ? logStart : asOffset(input.i64())
   return {
@@ -337,7 +337,7 @@ function decodeInstall(input: ByteReader, type: number, incarnation: number): In
   }
 }
 
-function decodeBytes(input: ByteReader, type: BlobRecord['type'], incarnation: number): BlobRecord {
+function decodeBytes(input: ByteReader, type: JournalDataRecord['type'], incarnation: number): JournalDataRecord {
   return {
     type,
     incarnation,
@@ -365,7 +365,7 @@ function decodeExtent(input: ByteReader, incarnation: number): ExtentRecord {
   }
 }
 
-function decodeReplace(input: ByteReader, incarnation: number): ReplaceRecord {
+function decodeReplace(input: ByteReader, incarnation: number): ReplaceSegmentsRecord {
   return {
     type: 'replace',
     incarnation,

@@ -18,11 +18,11 @@ export interface JournalSlot {
   readonly capacity: number
 }
 
-export interface LiveSlot extends JournalSlot {
+export interface LiveJournalSlot extends JournalSlot {
   readonly sequence: number
 }
 
-export interface ActiveSlot extends LiveSlot {
+export interface ActiveJournalSlot extends LiveJournalSlot {
   /** Where the next frame goes. */
   position: number
 }
@@ -32,9 +32,9 @@ export class JournalSlots {
   readonly #directory: string
   readonly #fileBytes: number
   readonly #bytesMax: number
-  #active: ActiveSlot | undefined
+  #active: ActiveJournalSlot | undefined
   /** The live slots other than the active one, oldest first. */
-  #live: LiveSlot[] = []
+  #live: LiveJournalSlot[] = []
   #spare: JournalSlot[] = []
   #nextName = 1
   #nextSequence = 1
@@ -57,7 +57,7 @@ export class JournalSlots {
   }
 
   /** Takes over the files found at startup. */
-  adopt(live: readonly LiveSlot[], spare: readonly JournalSlot[], nextSequence: number): void {
+  adopt(live: readonly LiveJournalSlot[], spare: readonly JournalSlot[], nextSequence: number): void {
     this.#live = live.toSorted((a, b) => a.sequence - b.sequence)
     this.#spare = [...spare]
     this.#nextSequence = nextSequence
@@ -66,7 +66,7 @@ export class JournalSlots {
     }
   }
 
-  get active(): ActiveSlot | undefined {
+  get active(): ActiveJournalSlot | undefined {
     return this.#active
   }
 
@@ -80,7 +80,7 @@ export class JournalSlots {
   }
 
   /** The files whose contents may still be needed, oldest first, with the active one last. */
-  get live(): readonly LiveSlot[] {
+  get live(): readonly LiveJournalSlot[] {
     return this.#active === undefined ? this.#live : [...this.#live, this.#active]
   }
 
@@ -127,7 +127,7 @@ export class JournalSlots {
   }
 
   /** Returns the slot for a frame that is known to fit, starting the next slot if necessary. */
-  place(bytes: number): { readonly slot: ActiveSlot; readonly begun: boolean } {
+  place(bytes: number): { readonly slot: ActiveJournalSlot; readonly begun: boolean } {
     const active = this.#active
     if (active !== undefined && active.position + bytes <= active.capacity) {
       return { slot: active, begun: false }

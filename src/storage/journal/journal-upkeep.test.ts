@@ -9,7 +9,14 @@ import { readWholeFile } from '../files.ts'
 import { dumpJournalFile } from '../dump.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import type { Store, StoredLog } from '../store.ts'
-import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import {
+  appendTestBatch,
+  createTestLog,
+  type DiskCall,
+  existingLog,
+  position,
+  StoreTestMachine,
+} from '../testing/world.ts'
 
 /** Small tails stay in the journal until their file is to be recycled. */
 const QUIET: Partial<OpenStoreOptions> = {
@@ -55,13 +62,13 @@ const renames = (world: StoreTestMachine): number =>
 test('a short tail is copied out of the older files, and only out of those', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(QUIET)
-  const [quiet, busy] = [create(store, 'quiet'), create(store, 'busy')]
-  const first = append(quiet)
+  const [quiet, busy] = [createTestLog(store, 'quiet'), createTestLog(store, 'busy')]
+  const first = appendTestBatch(quiet)
   await world.do(store.flush())
   const begun = async (): Promise<number> =>
     (await journalLines(world)).filter((line) => line.startsWith('generation ')).length
   await vote(world, store, busy, async () => (await begun()) === 2)
-  const second = append(quiet)
+  const second = appendTestBatch(quiet)
   await world.do(store.flush())
   const copies = async (): Promise<string[]> =>
     (await journalLines(world)).filter((line) => line.startsWith('  copy log 1 '))
@@ -76,10 +83,10 @@ test('a short tail is copied out of the older files, and only out of those', asy
 test('the journal stays within its limit even if quiet logs have tails in every file', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(QUIET)
-  const busy = create(store, 'busy')
+  const busy = createTestLog(store, 'busy')
   const sent: Uint8Array[] = []
   for (let i = 0; i < 12; i++) {
-    sent.push(append(create(store, `quiet-${i}`)))
+    sent.push(appendTestBatch(createTestLog(store, `quiet-${i}`)))
     const until = busy.hardState.term + 40
     await vote(world, store, busy, () => busy.hardState.term >= until)
   }
@@ -94,8 +101,8 @@ test('the journal stays within its limit even if quiet logs have tails in every 
 test('a checkpoint replaces the previous one only once the frames that it covers are durable', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(QUIET)
-  const [log, busy] = [create(store), create(store, 'busy')]
-  append(log)
+  const [log, busy] = [createTestLog(store), createTestLog(store, 'busy')]
+  appendTestBatch(log)
   await world.do(store.flush())
   // Once a checkpoint write starts, stall the in-flight frame that it covers.
   let writing = false
@@ -128,7 +135,7 @@ test('a file started during a checkpoint write is not recycled by that checkpoin
   const store = await world.open(options)
   const isRename = ({ operation }: { operation: string }): boolean => operation === 'rename'
   world.disk.holds = isRename
-  const log = create(store)
+  const log = createTestLog(store)
   await world.do(store.flush())
   await world.pass(100)
   assert.equal(world.disk.held, 1, 'a checkpoint waits for its name')
@@ -157,12 +164,12 @@ test('a file started during a checkpoint write is not recycled by that checkpoin
 test('the journal frees space during a slow segment write of another log', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, directBytesMin: 2048 })
-  const [slow, busy] = [create(store, 'slow'), create(store, 'busy')]
+  const [slow, busy] = [createTestLog(store, 'slow'), createTestLog(store, 'busy')]
   await world.do(store.flush())
   world.disk.holds = ({ operation, path }) => operation === 'write' && path.includes('/slow.')
-  append(slow, 3000)
+  appendTestBatch(slow, 3000)
   for (let i = 0; i < 500; i++) {
-    append(busy, 100)
+    appendTestBatch(busy, 100)
     await world.pass(5)
   }
   await world.pass(1000)
@@ -185,13 +192,13 @@ test('a copy that does not fit in the rest of the reserve gets another file', as
     copyForwardBytesMax: 8192,
     directBytesMin: 1 << 20,
   })
-  const busy = create(store, 'busy')
+  const busy = createTestLog(store, 'busy')
   for (let i = 0; i < 40; i++) {
-    append(create(store, `quiet-${i}`), 5500)
+    appendTestBatch(createTestLog(store, `quiet-${i}`), 5500)
     await world.pass(20)
   }
   for (let i = 0; i < 300; i++) {
-    append(busy, 100)
+    appendTestBatch(busy, 100)
     await world.pass(5)
   }
   await world.pass(60_000)
@@ -210,17 +217,17 @@ async function goesOn(large: number, before: number, files: number): Promise<voi
   const world = new StoreTestMachine()
   const options = { ...QUIET, journalBytesMax: files * 4096, directBytesMin: 1 << 20 }
   const store = await world.open(options)
-  const log = create(store)
+  const log = createTestLog(store)
   const disk = world.host.files
-  for (let i = 0; i < before; i++) append(log, 700)
-  append(log, large)
+  for (let i = 0; i < before; i++) appendTestBatch(log, 700)
+  appendTestBatch(log, large)
   await world.do(store.flush())
   disk.capacityBytes = disk.usedBytes
   await world.pass(3000)
   disk.capacityBytes = Number.MAX_SAFE_INTEGER
   await world.pass(3000)
   for (let i = 0; i < 10; i++) {
-    append(log, 500)
+    appendTestBatch(log, 500)
     await world.pass(2)
   }
   assert.ok(await world.settles(store.flush()), `${large} after ${before}, ${files} files`)
@@ -229,7 +236,7 @@ async function goesOn(large: number, before: number, files: number): Promise<voi
 test('startup replays at most two files, and a journal that no tail references stays small', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
-  const busy = create(store, 'busy')
+  const busy = createTestLog(store, 'busy')
   const before = renames(world)
   let newest = 0
   while (newest < 12) {
@@ -250,7 +257,7 @@ test('startup replays at most two files, and a journal that no tail references s
 test('the journal grows while a checkpoint hangs, and a clean stop writes one of its own after that', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 1 << 20 })
-  const busy = create(store, 'busy')
+  const busy = createTestLog(store, 'busy')
   world.disk.holds = isCheckpointBegun
   await vote(world, store, busy, () => store.stats().journalBytes >= 8 * 4096)
   const closing = store.close()
@@ -271,7 +278,7 @@ test('an optional checkpoint does not cost a journal file on a full disk', async
     refused++
     throw new DiskError('ENOSPC', call.operation, call.path)
   }
-  await vote(world, store, create(store, 'busy'), () => refused > 0)
+  await vote(world, store, createTestLog(store, 'busy'), () => refused > 0)
   await world.pass(100)
   assert.equal(refused, 1)
   assert.ok(!world.disk.calls.some(({ operation }) => operation === 'unlink'))
@@ -280,13 +287,13 @@ test('an optional checkpoint does not cost a journal file on a full disk', async
 test('a long tail is written back if its file is being recycled, but not if it is in newer files', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ ...QUIET, journalBytesMax: 64 * 1024, copyForwardBytesMax: 0 })
-  const busy = create(store, 'busy')
+  const busy = createTestLog(store, 'busy')
   const isWritten = (i: number): boolean =>
     world.disk.calls.some(({ path }) => path.includes(`/quiet-${i}`) && path.endsWith('.log'))
   let logs = 0
   while (!isWritten(0)) {
     assert.ok(logs < 100, 'nothing is recycled')
-    append(create(store, `quiet-${logs++}`))
+    appendTestBatch(createTestLog(store, `quiet-${logs++}`))
     const until = busy.hardState.term + 40
     await vote(world, store, busy, () => busy.hardState.term >= until)
   }
@@ -298,12 +305,12 @@ test('appends go on while old files wait for their writebacks, until the journal
   const world = new StoreTestMachine()
   const journalBytesMax = 16 * 4096
   const store = await world.open({ ...QUIET, journalBytesMax, copyForwardBytesMax: 0 })
-  const log = create(store)
+  const log = createTestLog(store)
   world.disk.holds = ({ path }) => path.endsWith('.log')
   const sent: Uint8Array[] = []
   do {
     assert.ok(sent.length < 200, 'the journal has no bound')
-    sent.push(append(log, 500))
+    sent.push(appendTestBatch(log, 500))
   } while (await world.settles(store.flush()))
   assert.equal(world.disk.held, 1)
   assert.equal(store.stats().journalBytes, journalBytesMax)
@@ -328,8 +335,8 @@ test('tails that use too much memory are written back in parallel, and more at o
     const journal = { journalFileBytes: 1 << 16, journalFirstFileBytes: 1 << 16, groupBytesMax: 1 << 16 }
     const store = await world.open({ ...QUIET, ...journal, journalBytesMax: 1 << 20, ...sizes })
     world.disk.holds = ({ path }) => path.endsWith('.log')
-    const logs = Array.from({ length: 40 }, (_, i) => create(store, `log-${i}`))
-    for (const log of logs) append(log, 1000)
+    const logs = Array.from({ length: 40 }, (_, i) => createTestLog(store, `log-${i}`))
+    for (const log of logs) appendTestBatch(log, 1000)
     await world.pass(1000)
     assert.equal(world.disk.held, atOnce, JSON.stringify(sizes))
   }

@@ -14,9 +14,9 @@ import {
   type JournalGeneration,
   SLOT_HEADER_BYTES,
 } from './journal-frame.ts'
-import { encodeBlobRecord, encodeRecord, type BlobRecord, type JournalRecord } from './journal-record.ts'
+import { encodeJournalDataRecord, encodeRecord, type JournalDataRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
-import type { Piece } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/piece.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
 
 /** Blobs up to this size are copied into one buffer with the records. Larger ones are written without copying. */
@@ -25,12 +25,12 @@ const COPY_BYTES_MAX = 8 * 1024
 const STAGING_KEPT_BYTES = 8 * 1024 * 1024
 
 interface Blob {
-  readonly piece: Piece
+  readonly piece: TailAppend
   readonly data: Uint8Array
 }
 
 /** The records of one commit group, in order; the blobs of its appends and copies, in the same order. */
-export class Frame {
+export class JournalFrameBuilder {
   readonly #meta: ByteWriter
   readonly blobs: Blob[] = []
   records = 0
@@ -60,9 +60,15 @@ export class Frame {
   }
 
   /** Adds an append with its `data` and `crc`. Its journal location is set when the frame is written. */
-  addPiece(type: BlobRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
+  addPiece(
+    type: JournalDataRecord['type'],
+    incarnation: number,
+    piece: TailAppend,
+    data: Uint8Array,
+    crc: number,
+  ): void {
     const { base, end, maxTimestampMs, bytes } = piece
-    encodeBlobRecord(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
+    encodeJournalDataRecord(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
     this.records++
     piece.blobBytes = bytes
     piece.blobCrc = crc
@@ -110,8 +116,8 @@ export class JournalWriter {
   }
 
   /** Returns an empty frame to fill. Only one may be in use at a time. */
-  frame(): Frame {
-    return new Frame(this.#meta)
+  frame(): JournalFrameBuilder {
+    return new JournalFrameBuilder(this.#meta)
   }
 
   /** Returns the position that follows the last frame whose write has started. */
@@ -133,7 +139,7 @@ export class JournalWriter {
   }
 
   /** Writes the frame, and resolves when it is durable. The journal locations of its appends are set synchronously. */
-  commit(frame: Frame): Promise<void> {
+  commit(frame: JournalFrameBuilder): Promise<void> {
     assert(!this.#busy, 'one group at a time')
     this.#busy = true
     const { bytes, meta } = frame
@@ -185,7 +191,7 @@ export class JournalWriter {
     if (this.#staging.length > STAGING_KEPT_BYTES) this.#staging = new Uint8Array(0)
   }
 
-  #place(frame: Frame, sequence: number, dataAt: number): void {
+  #place(frame: JournalFrameBuilder, sequence: number, dataAt: number): void {
     let position = dataAt
     for (const { piece } of frame.blobs) {
       piece.sequence = sequence
@@ -196,7 +202,7 @@ export class JournalWriter {
 
   /** Returns the buffers to write: small parts copied together, large blobs uncopied. */
   #chunks(
-    frame: Frame,
+    frame: JournalFrameBuilder,
     { slotHead, head, meta }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
   ): Uint8Array[] {
     const padding = frame.bytes - JOURNAL_FRAME_HEADER_BYTES - meta.length - frame.dataBytes

@@ -15,15 +15,15 @@ import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type {
-  BlobRecord,
+  JournalDataRecord,
   CreateRecord,
   ExtentRecord,
-  InstallRecord,
+  SnapshotInstallRecord,
   JournalRecord,
-  ReplaceRecord,
+  ReplaceSegmentsRecord,
   TruncateRecord,
 } from './journal-record.ts'
-import { dataOf, type Piece } from '../cache/piece.ts'
+import { tailAppendBytes, type TailAppend } from '../cache/piece.ts'
 import type { StoredHardState, LogConfig } from '../store.ts'
 
 export interface SegmentState {
@@ -57,7 +57,7 @@ export class LogState {
   endOffset = asOffset(0)
   epochs = new EpochTable()
   segments: SegmentState[] = []
-  tail: Piece[] = []
+  tail: TailAppend[] = []
   tailBytes = 0
   /** Every tombstone and transaction marker below this offset may have been removed by compaction (law R10). */
   tombstonesRemovedBelow = asOffset(0)
@@ -111,7 +111,7 @@ export class LogState {
   }
 
   /** Applies a record. For `append` and `copy` records, `piece` is the appended data with its location in the journal. */
-  apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>, piece?: Piece): void {
+  apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>, piece?: TailAppend): void {
     switch (record.type) {
       case 'hard-state':
         this.hardState = record.hardState
@@ -161,7 +161,7 @@ export class LogState {
     const piece = this.tail.find((p) => p.base < offset && p.end > offset)
     if (piece === undefined) return 0
     let kept = 0
-    for (const batch of summarizeBatches(dataOf(piece))) {
+    for (const batch of summarizeBatches(tailAppendBytes(piece))) {
       if (batch.baseOffset >= offset) break
       assert(batch.lastOffset < offset, () => `cut at ${offset} inside the batch at ${batch.baseOffset}`)
       kept += batch.bytes
@@ -170,7 +170,7 @@ export class LogState {
   }
 
   /** Applies an append record. */
-  append(piece: Piece): void {
+  append(piece: TailAppend): void {
     assert(this.#mayBeginAt(piece), () => `append at ${piece.base}, the end is ${this.endOffset}`)
     assert(piece.end > piece.base, 'an append has records')
     this.tail.push(piece)
@@ -182,13 +182,13 @@ export class LogState {
    * An append must start at the log end. The exception is a log that is empty after a snapshot install, whose first batch may
    * straddle the log start offset.
    */
-  #mayBeginAt({ base, end }: Pick<BlobRecord, 'base' | 'end'>): boolean {
+  #mayBeginAt({ base, end }: Pick<JournalDataRecord, 'base' | 'end'>): boolean {
     if (base === this.endOffset) return true
     const isEmpty = this.segments.length === 0 && this.tail.length === 0
     return isEmpty && this.endOffset === this.logStart && base < this.logStart && end > this.logStart
   }
 
-  #copy(copy: Piece): void {
+  #copy(copy: TailAppend): void {
     const i = this.tail.findIndex(({ base }) => base === copy.base)
     assert(this.tail[i]?.end === copy.end, () => `copy of ${copy.base}, which is no tail`)
     this.tail[i] = copy
@@ -266,7 +266,7 @@ export class LogState {
     this.tailBytes += keptBytes
   }
 
-  #install(record: InstallRecord): void {
+  #install(record: SnapshotInstallRecord): void {
     this.segments = []
     this.tail = []
     this.tailBytes = 0
@@ -277,7 +277,7 @@ export class LogState {
     this.tombstonesRemovedBelow = record.tombstonesRemovedBelow
   }
 
-  #replace(record: ReplaceRecord): void {
+  #replace(record: ReplaceSegmentsRecord): void {
     const from = this.segments.findIndex((segment) => segment.baseOffset === record.base)
     const to = this.segments.findIndex((segment) => segment.endOffset === record.end)
     const first = this.segments[from]

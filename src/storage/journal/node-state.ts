@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { JournalRecord } from './journal-record.ts'
 import { LogState } from './log-state.ts'
-import type { Piece } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/piece.ts'
 import type { StoredHardState } from '../store.ts'
 
 export class NodeState {
@@ -16,7 +16,7 @@ export class NodeState {
   nextIncarnation = 1
 
   /** Applies one record. `append` and `copy` records need `piece`. */
-  apply(record: JournalRecord, piece?: Piece): void {
+  apply(record: JournalRecord, piece?: TailAppend): void {
     if (record.type === 'create') {
       assert(!this.logs.has(record.incarnation), () => `incarnation ${record.incarnation} twice`)
       this.add(new LogState(record))

@@ -45,7 +45,7 @@ export function truncationFrameBytes(log: Log): [number, number] {
   let meta = 0
   let data = 0
   for (const op of log.queue) {
-    const bytes = opBytes(log, op)
+    const bytes = journalBytesOfOp(log, op)
     meta += bytes[0]
     data += bytes[1]
   }
@@ -56,7 +56,7 @@ export function truncationFrameBytes(log: Log): [number, number] {
  * An upper bound on an operation's record and data bytes in a frame. `RECORD_BYTES_MAX` includes the hard state or tombstone (38
  * bytes) that may accompany a creation, an install or a drop.
  */
-export function opBytes(log: Log, op: QueuedOp): [number, number] {
+export function journalBytesOfOp(log: Log, op: QueuedOp): [number, number] {
   switch (op.kind) {
     case 'append':
       return [RECORD_BYTES_MAX, op.piece.bytes]

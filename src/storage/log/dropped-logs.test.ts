@@ -6,13 +6,13 @@ import { queryObjects } from 'node:v8'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { Log } from './log.ts'
 import { SegmentIndex } from '../indexes/segment-index.ts'
-import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('the memory of a dropped log is freed', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
   for (let i = 0; i < 20; i++) {
-    append(create(store, `log-${i}`))
+    appendTestBatch(createTestLog(store, `log-${i}`))
     await world.do(store.flush())
     if (i % 2 === 0) await world.pass(200)
     store.drop(asLogId(`log-${i}`))
@@ -32,8 +32,8 @@ for (const how of ['drop', 'log-start'] as const) {
     const options = { tailCacheBytes: 0, maxOpenFiles: 100 }
     const config = { segmentBytes: 3000, segmentMs: 1_000_000_000, indexIntervalBytes: 1 }
     const before = await world.open(options)
-    const written = create(before, 'a', config)
-    for (let i = 0; i < 3; i++) append(written, 2900)
+    const written = createTestLog(before, 'a', config)
+    for (let i = 0; i < 3; i++) appendTestBatch(written, 2900)
     await world.do(before.flush())
     world.host.powerCut('lose')
     const store = await world.open(options)

@@ -7,7 +7,7 @@ import { assert } from '../../base/assert.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { LogCommit } from '../journal/commit-group.ts'
 import type { StoredHardState } from '../store.ts'
-import type { DurableMark } from './log-op.ts'
+import type { DurablePositionUpdate } from './log-op.ts'
 
 export class DurableState {
   readonly #listeners: ((durable: Position) => void)[] = []
@@ -65,7 +65,7 @@ export class DurableState {
     else if (cuts === undefined && hardState !== undefined) this.#notify()
   }
 
-  #reached(mark: DurableMark): void {
+  #reached(mark: DurablePositionUpdate): void {
     if (mark.cut) this.#pendingCuts--
     if (this.#pendingCuts > 0) return
     this.#position = mark.after

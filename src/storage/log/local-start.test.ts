@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
@@ -14,15 +14,15 @@ const UNCACHED = { tailCacheBytes: 1 }
 /** Creates six one-record segments in two epochs, and releases the first three, with one snapshot from before and one from after. */
 async function begunLater(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog }> {
   const store = await world.open(UNCACHED)
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 100 })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 100 })
   for (let at = 0; at < 6; at++) {
     if (at === 2) log.startEpoch(position(2, 0).epoch)
-    append(log, LARGE, 1000 + at)
+    appendTestBatch(log, LARGE, 1000 + at)
   }
   for (const at of [position(1, 1), position(2, 4)]) {
     await world.do(log.snapshots.save(at, Buffer.from(`${at.offset}`)))
   }
-  await world.do(store.raiseLevel(Level.TIERS))
+  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   log.release(asOffset(3))
   await world.do(store.close())
   return reopened(world)
@@ -61,7 +61,7 @@ test('a log keeps epochs from its log start offset, and data from its local star
 test('a released log accepts appends and compaction, but no truncation below its local start', async () => {
   const world = new StoreTestMachine()
   const { store, log } = await begunLater(world)
-  append(log)
+  appendTestBatch(log)
   assert.throws(() => log.truncate(position(2, 2)), /below the local start/)
   assert.equal(await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(4) })), undefined)
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(3), to: asOffset(5) }))
@@ -96,7 +96,7 @@ test('an install sets both start offsets at once, even below their previous valu
   const { store, log } = await begunLater(world)
   log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })
   assert.deepEqual([log.logStart, log.localStart, log.end], [1, 1, position(1, 1)])
-  append(log)
+  appendTestBatch(log)
   assert.equal((await read(world, log, 1)).next, 2)
   await world.do(store.flush())
   world.host.powerCut('lose')

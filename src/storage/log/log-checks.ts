@@ -5,7 +5,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import { type BatchSummary, leaderEpochAt } from '../../records/batch-header.ts'
-import type { StoredInstall, StoredLog } from '../store.ts'
+import type { LogInstallState, StoredLog } from '../store.ts'
 
 type AcceptedLog = Pick<StoredLog, 'end' | 'logStart' | 'localStart' | 'epochs'>
 
@@ -49,7 +49,7 @@ export function checkTruncation({ end, logStart, localStart, epochs }: AcceptedL
   )
 }
 
-export function checkInstall({ logStart, begin = logStart, epochs }: StoredInstall): void {
+export function checkInstall({ logStart, begin = logStart, epochs }: LogInstallState): void {
   assert(logStart >= 0 && begin >= logStart, () => `install at ${logStart}, ${begin}`)
   const last = epochs.at(-1)
   assert((last?.start ?? 0) <= begin, () => `epoch ${last?.epoch} starts above ${begin}`)

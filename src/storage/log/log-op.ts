@@ -4,11 +4,11 @@ import type { Offset } from '../../base/brand.ts'
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import type { Piece } from '../cache/piece.ts'
-import type { StoredHardState, StoredInstall } from '../store.ts'
+import type { TailAppend } from '../cache/piece.ts'
+import type { StoredHardState, LogInstallState } from '../store.ts'
 
 /** The log's durable position once this operation is durable, unless a truncation is pending by then. */
-export interface DurableMark {
+export interface DurablePositionUpdate {
   readonly after: Position
   /** True for a truncation or an install, which is reported separately, before any later change. */
   readonly cut: boolean
@@ -25,31 +25,31 @@ export interface CreateOp {
   readonly hasTombstone: boolean
 }
 
-export interface AppendOp extends DurableMark {
+export interface AppendOp extends DurablePositionUpdate {
   readonly kind: 'append'
-  readonly piece: Piece
+  readonly piece: TailAppend
   /** See `AppendOptions.checked`. */
   readonly checked: boolean
 }
 
-export interface EpochStartOp extends DurableMark {
+export interface EpochStartOp extends DurablePositionUpdate {
   readonly kind: 'epoch-start'
   readonly entry: EpochStart
 }
 
-export interface TruncateOp extends DurableMark {
+export interface TruncateOp extends DurablePositionUpdate {
   readonly kind: 'truncate'
   readonly to: Position
   /** How many bytes of the segment file remain. Undefined until it has been looked up. */
   keptBytes: number | undefined
 }
 
-export interface InstallOp extends DurableMark {
+export interface InstallOp extends DurablePositionUpdate {
   readonly kind: 'install'
-  readonly to: StoredInstall
+  readonly to: LogInstallState
 }
 
-export interface StartOffsetOp extends DurableMark {
+export interface StartOffsetOp extends DurablePositionUpdate {
   /** `log-start` advances the log start offset, and `release` only the local start offset. */
   readonly kind: 'log-start' | 'release'
   readonly offset: Offset

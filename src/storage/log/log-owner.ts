@@ -6,7 +6,7 @@ import type { Log } from './log.ts'
 import type { AppendOrigin } from '../directory/space.ts'
 import type { LogPriority, SegmentRange, SegmentRewriter } from '../store.ts'
 
-export interface LogOwner {
+export interface LogStoreCallbacks {
   /** Signals that the log has changes to journal. */
   wake(log: Log): void
   /** Throws StoreError `storage-full` if there is no space for `bytes` more. */

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { testBatch } from '../testing/batches.ts'
-import { append, create, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
 /** Larger than what a scan reads at once. */
@@ -26,7 +26,7 @@ async function replacedMeanwhile<T>(
 ): Promise<{ readonly answer: T; readonly replacement: Uint8Array }> {
   const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
-  const log = create(store, 'a', LARGE_LOG)
+  const log = createTestLog(store, 'a', LARGE_LOG)
   for (const timestampMs of [1000, 2000, 3000]) appendAt(log, timestampMs)
   await world.do(store.flush())
   await world.pass(100)
@@ -54,7 +54,7 @@ test('a read that races with a truncation returns data from the truncated log', 
 test('a timestamp lookup moves on if all matches in a segment are below the log start', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
-  const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
+  const log = createTestLog(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
   for (const timestampMs of [5000, 1000, 2000, 1000, 1000]) appendAt(log, timestampMs)
   await world.do(store.flush())
   await world.pass(100)
@@ -66,7 +66,7 @@ test('a timestamp lookup moves on if all matches in a segment are below the log 
 test('a timestamp lookup does not continue in segments that a truncation has removed', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
-  const log = create(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
+  const log = createTestLog(store, 'a', { ...LARGE_LOG, segmentBytes: 8000 })
   for (const timestampMs of [1000, 2000, 3000, 3000, 3000, 3000]) appendAt(log, timestampMs)
   await world.do(store.flush())
   await world.pass(100)
@@ -78,7 +78,7 @@ test('a timestamp lookup does not continue in segments that a truncation has rem
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
   // Replace them with larger batches, so that no batch starts at an old batch's position.
-  for (let i = 0; i < 3; i++) append(log, 5000, 1000)
+  for (let i = 0; i < 3; i++) appendTestBatch(log, 5000, 1000)
   await world.do(store.flush())
   await world.pass(1000)
   world.disk.release()
@@ -96,7 +96,7 @@ test('corruption that is truncated during the scan for it is not reported', asyn
     for (let step = 0, overtaken = true; overtaken; step++) {
       const world = new StoreTestMachine()
       const store = await world.open(NO_CACHE)
-      const log = create(store, 'a', LARGE_LOG)
+      const log = createTestLog(store, 'a', LARGE_LOG)
       for (const timestampMs of [1000, 1000, 2000]) appendAt(log, timestampMs)
       await world.do(store.flush())
       await world.pass(100)
@@ -121,7 +121,7 @@ test('corruption that is truncated during the scan for it is not reported', asyn
       if (replaced) {
         // Append more, so that the file again covers the whole range being scanned.
         log.startEpoch(asLeaderEpoch(2))
-        append(log, 5000)
+        appendTestBatch(log, 5000)
         const isHeld = world.disk.holds
         world.disk.holds = () => false
         await world.do(store.flush())
@@ -140,8 +140,8 @@ test('corruption that is truncated during the scan for it is not reported', asyn
 test('sequential readers resume without a scan, even after a truncation', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(NO_CACHE)
-  const log = create(store, 'a', LARGE_LOG)
-  for (let i = 0; i < 5; i++) append(log, LARGE)
+  const log = createTestLog(store, 'a', LARGE_LOG)
+  for (let i = 0; i < 5; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   await world.pass(1000)
   const readsOf = async (from: number): Promise<number> => {
@@ -167,7 +167,7 @@ test('sequential readers resume without a scan, even after a truncation', async 
   assert.deepEqual(await readOn(), [2, 2, 2, 2, 2, 2, 2, 2])
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
-  for (let i = 1; i < 5; i++) append(log, LARGE + 1000)
+  for (let i = 1; i < 5; i++) appendTestBatch(log, LARGE + 1000)
   await world.do(store.flush())
   await world.pass(1000)
   await readsOf(3)

@@ -15,7 +15,7 @@ import type { Log } from './log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
 import type { ReadAheadCache } from '../cache/read-ahead.ts'
 import type { FileRead, ReadHint } from '../segments/read-batches.ts'
-import { isDamage, type SegmentReader } from '../segments/segment-reader.ts'
+import { isSegmentDamageError, type SegmentReader } from '../segments/segment-reader.ts'
 import type { SegmentDamage } from '../recovery/find-damage.ts'
 import { StoreError, type ReadRequest, type SegmentInfo, type StoredBytes } from '../store.ts'
 
@@ -110,7 +110,7 @@ export class LogReadPath {
       )
     } catch (error) {
       if (changed()) return undefined
-      if (!isDamage(error)) throw error
+      if (!isSegmentDamageError(error)) throw error
       const found = await this.#findDamage(log, segment)
       if (changed()) return undefined
       if (isCut()) return this.#seekIn(log, segment, timestampMs)
@@ -218,7 +218,7 @@ export class LogReadPath {
       return result.read
     } catch (error) {
       if (changed()) return undefined
-      if (!isDamage(error)) throw error
+      if (!isSegmentDamageError(error)) throw error
       const found = await this.#findDamage(log, segment)
       if (changed()) return undefined
       if (found !== undefined && found.from >= log.cleanBelow && above === undefined) {

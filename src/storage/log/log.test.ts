@@ -3,17 +3,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 /** Epoch 1 from 0 to 4, epoch 3 from 4 to 6, epoch 5 from 6 to 7, all durable. */
 async function logOfThreeEpochs(world: StoreTestMachine) {
   const store = await world.open()
-  const log = create(store)
-  for (let i = 0; i < 4; i++) append(log)
+  const log = createTestLog(store)
+  for (let i = 0; i < 4; i++) appendTestBatch(log)
   log.startEpoch(asLeaderEpoch(3))
-  for (let i = 0; i < 2; i++) append(log)
+  for (let i = 0; i < 2; i++) appendTestBatch(log)
   log.startEpoch(asLeaderEpoch(5))
-  append(log)
+  appendTestBatch(log)
   await world.do(store.flush())
   assert.deepEqual(log.durable, position(5, 7))
   return { store, log }
@@ -45,7 +45,7 @@ test('until a truncation is durable, the durable position is the last one before
 test('a truncation above the durable position leaves it unchanged', async () => {
   const world = new StoreTestMachine()
   const { store, log } = await logOfThreeEpochs(world)
-  for (let i = 0; i < 3; i++) append(log)
+  for (let i = 0; i < 3; i++) appendTestBatch(log)
   log.truncate(position(5, 9))
   assert.deepEqual(log.durable, position(5, 7))
   await world.do(store.flush())
@@ -68,12 +68,12 @@ test('a truncation to an offset outside its epoch is a programming error', async
 test('reads return the batches that replaced truncated ones, also from memory', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
-  const kept = append(log, 60)
-  for (let i = 0; i < 3; i++) append(log, 200)
+  const log = createTestLog(store)
+  const kept = appendTestBatch(log, 60)
+  for (let i = 0; i < 3; i++) appendTestBatch(log, 200)
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
-  const replaced = append(log, 90)
+  const replaced = appendTestBatch(log, 90)
   assert.deepEqual(await world.read(log), Buffer.concat([kept, replaced]))
   await world.do(store.flush())
   assert.deepEqual(await world.read(log), Buffer.concat([kept, replaced]))
@@ -82,9 +82,9 @@ test('reads return the batches that replaced truncated ones, also from memory', 
 test('a truncation at a segment boundary reads neither segment', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
-  const sent = [append(log, 3000), append(log, 3000)]
-  append(log, 3000)
+  const log = createTestLog(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
+  const sent = [appendTestBatch(log, 3000), appendTestBatch(log, 3000)]
+  appendTestBatch(log, 3000)
   await world.do(store.flush())
   await world.pass(100)
   const before = world.disk.calls.length
@@ -100,12 +100,12 @@ test('a truncation at a segment boundary reads neither segment', async () => {
 test('nothing is written over truncated bytes of a file before the truncation is durable', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
-  const sent = [append(log, 3000), append(log, 3000)]
+  const log = createTestLog(store)
+  const sent = [appendTestBatch(log, 3000), appendTestBatch(log, 3000)]
   await world.do(store.flush())
   await world.pass(100)
   // Appending to another log arms the idle timer, which later writes back the tails of both logs.
-  append(create(store, 'other'))
+  appendTestBatch(createTestLog(store, 'other'))
   await world.do(store.flush())
   const file = '/data/logs/a.1/00000000000000000000.log'
   const writes = (): number =>
@@ -114,7 +114,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.journal')
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
-  sent[1] = append(log)
+  sent[1] = appendTestBatch(log)
   await world.pass(1000)
   assert.equal(writes(), before)
   world.disk.release()
@@ -127,14 +127,14 @@ test('nothing is written over truncated bytes of a file before the truncation is
 test('a large append does not touch files until the log start change before it is durable', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
-  for (let i = 0; i < 3; i++) append(log, 3000)
+  const log = createTestLog(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
+  for (let i = 0; i < 3; i++) appendTestBatch(log, 3000)
   await world.do(store.flush())
   await world.pass(100)
   const before = world.disk.calls.length
   world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.journal')
   log.advanceLogStart(asOffset(2))
-  append(log, 3000)
+  appendTestBatch(log, 3000)
   await world.pass(1000)
   const touched = world.disk.calls.slice(before).filter(({ path }) => path.includes('/logs/'))
   assert.deepEqual(touched, [])

@@ -6,7 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { epochStartOf, NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary } from '../../records/batch-header.ts'
@@ -20,9 +20,9 @@ import { checkContiguous, checkTruncation, checkInstall } from './log-checks.ts'
 import { DurableState } from './durable-state.ts'
 import { LogLifecycle } from './log-lifecycle.ts'
 import { LogDamage } from '../recovery/log-damage.ts'
-import { positionBelow } from './position-below.ts'
+import { previousLogPosition } from './position-below.ts'
 import { hasVoters } from '../journal/raft-fields.ts'
-import type { LogOwner } from './log-owner.ts'
+import type { LogStoreCallbacks } from './log-owner.ts'
 import type { LogReadPath } from './log-reads.ts'
 import { priorityOfAppend } from '../directory/space.ts'
 import type { LogTail } from '../cache/log-tail.ts'
@@ -31,7 +31,7 @@ import type {
   DamagedRange,
   LogPriority,
   StoredHardState,
-  StoredInstall,
+  LogInstallState,
   LogConfig,
   ReadRequest,
   SegmentInfo,
@@ -56,7 +56,7 @@ export class Log implements StoredLog {
   readonly damages: LogDamage
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexFiles
-  readonly #host: LogOwner
+  readonly #host: LogStoreCallbacks
   readonly #reads: LogReadPath
   #config: LogConfig
   #end: Position
@@ -68,7 +68,7 @@ export class Log implements StoredLog {
   constructor(
     state: LogState,
     deps: {
-      readonly host: LogOwner
+      readonly host: LogStoreCallbacks
       readonly path: string
       readonly priority: LogPriority
       readonly tail: LogTail
@@ -158,8 +158,8 @@ export class Log implements StoredLog {
   saveHardState(state: StoredHardState): void {
     this.lifecycle.checkOpen()
     const { term, votedFor, suspect } = state
-    // Below `Level.MEMBERSHIP`, don't store the hard state's `floor`. It is needed only when the voter set can change.
-    this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
+    // Below `FeatureLevel.MEMBERSHIP`, don't store the hard state's `floor`. It is needed only when the voter set can change.
+    this.#hardState = this.#host.level() >= FeatureLevel.MEMBERSHIP ? state : { term, votedFor, suspect }
     this.queue.putHardState(this.#hardState)
     this.#host.wake(this)
   }
@@ -206,11 +206,11 @@ export class Log implements StoredLog {
     this.#truncations++
     this.tail.truncate(to.offset)
     this.damages.truncate(to.offset)
-    this.durableState.cut(positionBelow(this.#epochs, after))
+    this.durableState.cut(previousLogPosition(this.#epochs, after))
     this.#push({ kind: 'truncate', to, keptBytes: undefined, after, cut: true })
   }
 
-  install(to: StoredInstall): void {
+  install(to: LogInstallState): void {
     this.lifecycle.checkOpen()
     checkInstall(to)
     if (hasVoters(to.epochs)) this.#checkVoters()
@@ -364,10 +364,10 @@ export class Log implements StoredLog {
 
   /** Asserts the feature level for tiered storage, because older builds can't handle a local start above the log start offset. */
   #checkReleases(): void {
-    assert(this.#host.level() >= Level.TIERS, () => `${this.id} begins above its log start`)
+    assert(this.#host.level() >= FeatureLevel.TIERS, () => `${this.id} begins above its log start`)
   }
 
   #checkVoters(): void {
-    assert(this.#host.level() >= Level.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
+    assert(this.#host.level() >= FeatureLevel.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
   }
 }

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
 import { ByteReader, ByteWriter } from '../byte-io.ts'
@@ -15,7 +15,7 @@ import { readWholeFile } from '../files.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from '../journal/journal-record.ts'
 import { JournalDamage, type Store, type StoredHardState } from '../store.ts'
 import { SMALL_LOG } from '../testing/batches.ts'
-import { append, create, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const voters = (...nodes: number[]): Voter[] =>
   nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: `d${node}` }))
@@ -79,7 +79,7 @@ test('the encoding of a version 4 checkpoint is unchanged', () => {
 
 async function opened(world: StoreTestMachine): Promise<Store> {
   const store = await world.open()
-  await world.do(store.raiseLevel(Level.MEMBERSHIP))
+  await world.do(store.raiseLevel(FeatureLevel.MEMBERSHIP))
   return store
 }
 
@@ -90,7 +90,7 @@ async function checkpointVersion(world: StoreTestMachine): Promise<number | unde
 test('no membership state is written below its feature level', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
+  const log = createTestLog(store)
   assert.throws(() => log.startEpoch(asLeaderEpoch(2), JOINT), /feature level/)
   assert.throws(() => log.install({ logStart: asOffset(5), epochs: EPOCHS }), /feature level/)
   assert.throws(() => store.drop(A, TOMBSTONE), /feature level/)
@@ -103,15 +103,19 @@ test('no membership state is written below its feature level', async () => {
 test('the feature level may be raised concurrently, and never decreases', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  await world.do(Promise.all([Level.MEMBERSHIP, Level.TIERS, Level.MEMBERSHIP].map((level) => store.raiseLevel(level))))
+  await world.do(
+    Promise.all(
+      [FeatureLevel.MEMBERSHIP, FeatureLevel.TIERS, FeatureLevel.MEMBERSHIP].map((level) => store.raiseLevel(level)),
+    ),
+  )
   world.host.powerCut()
-  assert.equal((await world.open()).level, Level.MEMBERSHIP)
+  assert.equal((await world.open()).level, FeatureLevel.MEMBERSHIP)
 })
 
 test('a replica is created from the stricter of its tombstone and the given one', async () => {
   const world = new StoreTestMachine()
   let store = await opened(world)
-  create(store)
+  createTestLog(store)
   store.drop(A, TOMBSTONE)
   await world.do(store.close())
   store = await world.open()
@@ -128,7 +132,7 @@ test('a removed tombstone is gone, whether its drop was journaled or not', async
   for (const isJournaled of [true, false]) {
     const world = new StoreTestMachine()
     const store = await opened(world)
-    create(store)
+    createTestLog(store)
     store.drop(A, TOMBSTONE)
     if (isJournaled) await world.do(store.flush())
     store.removeTombstone(A)
@@ -141,9 +145,9 @@ test('a removed tombstone is gone, whether its drop was journaled or not', async
 test('the latest voters are recovered from the journal if the checkpoint is damaged', async () => {
   const world = new StoreTestMachine()
   const store = await opened(world)
-  const log = create(store)
+  const log = createTestLog(store)
   log.startEpoch(asLeaderEpoch(2), JOINT)
-  append(log)
+  appendTestBatch(log)
   log.startEpoch(asLeaderEpoch(3), JOINT.final)
   await world.do(store.flush())
   world.host.kill()
@@ -163,9 +167,9 @@ test('the voters of the highest epoch are reported, in whatever order the journa
     [3, JOINT.final],
   ] as const) {
     const store = await opened(world)
-    const log = store.get(A) ?? create(store)
+    const log = store.get(A) ?? createTestLog(store)
     log.startEpoch(asLeaderEpoch(epoch), set)
-    append(log)
+    appendTestBatch(log)
     await world.do(store.flush())
     world.host.kill()
   }

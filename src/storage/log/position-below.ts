@@ -6,7 +6,7 @@ import { NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 
 /** Returns the last log position before `position`, or `position` itself if there is none. */
-export function positionBelow(epochs: EpochTable, position: Position): Position {
+export function previousLogPosition(epochs: EpochTable, position: Position): Position {
   const { epoch, offset } = position
   const started = epochs.entries.find((entry) => entry.epoch === epoch)
   if (started !== undefined && started.start < offset) {

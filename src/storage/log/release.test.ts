@@ -4,13 +4,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { CHECKPOINT_FILE, decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
@@ -22,15 +22,15 @@ async function sixAndOne(
   segmentBytes = 100,
 ): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
-  await world.do(store.raiseLevel(Level.TIERS))
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes })
+  await world.do(store.raiseLevel(FeatureLevel.TIERS))
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes })
   const sent: Uint8Array[] = []
   for (let i = 0; i < 6; i++) {
     if (i === 2) log.startEpoch(asLeaderEpoch(2))
-    sent.push(append(log, LARGE))
+    sent.push(appendTestBatch(log, LARGE))
     await world.do(store.flush())
   }
-  sent.push(append(log, 40))
+  sent.push(appendTestBatch(log, 40))
   await world.do(store.flush())
   return { store, log, sent }
 }
@@ -93,7 +93,7 @@ test('changes accepted before and after a release keep their order', async () =>
     ['a truncation before', (log) => (log.truncate(position(2, 5)), log.release(asOffset(4)))],
     ['a truncation after', (log) => (log.release(asOffset(4)), log.truncate(position(2, 5)))],
     ['a log start before', (log) => (log.advanceLogStart(asOffset(2)), log.release(asOffset(4)))],
-    ['appends before', (log) => (append(log, LARGE), log.release(asOffset(4)))],
+    ['appends before', (log) => (appendTestBatch(log, LARGE), log.release(asOffset(4)))],
     ['it twice', (log) => (log.release(asOffset(4)), log.release(asOffset(3)))],
   ] as const satisfies readonly (readonly [string, (log: StoredLog) => unknown])[]) {
     const world = new StoreTestMachine()
@@ -115,7 +115,7 @@ test('a pending release does not affect a log that is installed meanwhile', asyn
   log.release(asOffset(4))
   log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })
   assert.deepEqual(startsOf(log), [1, 1])
-  const fresh = append(log)
+  const fresh = appendTestBatch(log)
   await world.do(store.flush())
   world.host.powerCut('lose')
   const again = existingLog(await world.open(UNCACHED))
@@ -185,7 +185,7 @@ test('an install atomically sets a local start offset above the log start offset
     const epochs = [...log.epochs.entries, { epoch: asLeaderEpoch(7), start: asOffset(40) }]
     log.install({ logStart: asOffset(1), begin: asOffset(50), epochs })
     assert.deepEqual([startsOf(log), log.end], [[1, 50], position(7, 50)])
-    const fresh = append(log)
+    const fresh = appendTestBatch(log)
     const failed = await world.cutAt(step, store.flush())
     const again = existingLog(await world.open(UNCACHED))
     const isNew = again.end.epoch === 7
@@ -202,14 +202,14 @@ test('an install atomically sets a local start offset above the log start offset
 test('a release is rejected in a directory that an older build may open', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
-  append(log)
+  const log = createTestLog(store)
+  appendTestBatch(log)
   assert.throws(() => log.release(asOffset(1)), /begins above its log start/)
   const epochs = log.epochs.entries.slice()
   const above = { logStart: asOffset(0), begin: asOffset(1), epochs }
   assert.throws(() => log.install(above), /begins above its log start/)
   assert.deepEqual([startsOf(log), log.end], [[0, 0], position(1, 1)])
-  await world.do(store.raiseLevel(Level.TIERS))
+  await world.do(store.raiseLevel(FeatureLevel.TIERS))
   assert.throws(() => log.release(asOffset(2)), /above the end/)
   log.release(asOffset(1))
   assert.deepEqual([startsOf(log), log.end], [[0, 1], position(1, 1)])

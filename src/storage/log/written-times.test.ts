@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('a segment without timestamps reports its file time after a restart, until it is written again', async () => {
   const world = new StoreTestMachine()
   let store = await world.open()
-  const before = create(store)
-  append(before, 100, -1)
+  const before = createTestLog(store)
+  appendTestBatch(before, 100, -1)
   assert.equal(before.segments()[0]?.writtenMs, undefined)
   await world.do(store.close())
   const stoppedMs = world.env.clock.nowMs()
@@ -19,7 +19,7 @@ test('a segment without timestamps reports its file time after a restart, until 
   const after = existingLog(store)
   const { writtenMs = 0 } = after.segments()[0] ?? {}
   assert.ok(writtenMs <= stoppedMs && writtenMs > stoppedMs - 10_000, `written at ${writtenMs}`)
-  append(after, 100, -1)
+  appendTestBatch(after, 100, -1)
   assert.equal(after.segments()[0]?.writtenMs, undefined)
   await world.do(store.close())
 })
@@ -27,7 +27,7 @@ test('a segment without timestamps reports its file time after a restart, until 
 test('a segment with timestamps does not use its file time', async () => {
   const world = new StoreTestMachine()
   let store = await world.open()
-  append(create(store))
+  appendTestBatch(createTestLog(store))
   await world.do(store.close())
   world.host.kill()
   store = await world.open()

@@ -3,10 +3,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { MAGIC_AT } from '../../records/batch-header.ts'
+import { MAGIC_FIELD_POS } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, type DiskCall, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import {
+  appendTestBatch,
+  createTestLog,
+  type DiskCall,
+  existingLog,
+  position,
+  StoreTestMachine,
+} from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
@@ -15,7 +22,7 @@ const FILE = '/data/logs/a.1/00000000000000000000.log'
 async function damage(world: StoreTestMachine, batches: readonly Uint8Array[], bad: number): Promise<void> {
   const file = await world.do(world.env.disk.open(FILE, 'write'))
   const at = batches.slice(0, bad).reduce((sum, batch) => sum + batch.length, 0)
-  await world.do(file.write([Uint8Array.of(77)], at + MAGIC_AT))
+  await world.do(file.write([Uint8Array.of(77)], at + MAGIC_FIELD_POS))
   await world.do(file.close())
 }
 
@@ -23,8 +30,8 @@ async function damage(world: StoreTestMachine, batches: readonly Uint8Array[], b
 async function damagedAt(bad: number): Promise<{ world: StoreTestMachine; log: StoredLog }> {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
-  const log = create(store)
-  const batches = Array.from({ length: 5 }, (_, i) => append(log, LARGE, 1000 + i))
+  const log = createTestLog(store)
+  const batches = Array.from({ length: 5 }, (_, i) => appendTestBatch(log, LARGE, 1000 + i))
   await world.do(store.close())
   world.host.kill()
   for (const kind of ['index', 'timeindex']) {
@@ -37,12 +44,12 @@ async function damagedAt(bad: number): Promise<{ world: StoreTestMachine; log: S
 /** Truncates to offset 2 and appends new data, while a stalled segment write keeps the truncation out of the journal. */
 async function cutAtTwo(world: StoreTestMachine, log: StoredLog): Promise<void> {
   world.disk.holds = ({ operation, path }) => operation === 'write' && path === FILE
-  append(log, LARGE)
+  appendTestBatch(log, LARGE)
   await world.pass(10)
   assert.equal(world.disk.held, 1)
   log.truncate(position(1, 2))
   log.startEpoch(asLeaderEpoch(2))
-  for (let i = 0; i < 3; i++) append(log)
+  for (let i = 0; i < 3; i++) appendTestBatch(log)
 }
 
 for (const bad of [2, 3, 4]) {
@@ -65,8 +72,8 @@ for (const bad of [2, 3, 4]) {
 test('a corrupt header just above the requested range does not affect the read', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1 })
-  const log = create(store)
-  const batches = Array.from({ length: 5 }, () => append(log, LARGE))
+  const log = createTestLog(store)
+  const batches = Array.from({ length: 5 }, () => appendTestBatch(log, LARGE))
   await world.do(store.flush())
   await damage(world, batches, 2)
   const request = { from: asOffset(0), below: asOffset(2), maxBytes: 100_000 }
@@ -90,7 +97,7 @@ test('data that is truncated and rewritten during a damage scan is not reported 
     assert.equal(world.disk.held, 2)
     world.disk.begin(isWrite)
     world.disk.holds = () => false
-    for (let i = 0; i < 4; i++) append(log, LARGE + larger)
+    for (let i = 0; i < 4; i++) appendTestBatch(log, LARGE + larger)
     await world.pass(1000)
     world.disk.release()
     assert.equal(await world.do(seeking), undefined)

@@ -6,10 +6,16 @@ import { test } from 'node:test'
 import { crc32c } from '../../base/crc32c.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import { fillerBatch } from '../../records/filler.ts'
-import { ATTRIBUTES_AT, CRC_AT, putInt32, stampBatch, summarizeBatches } from '../../records/batch-header.ts'
+import {
+  ATTRIBUTES_FIELD_POS,
+  CRC_FIELD_POS,
+  putInt32,
+  stampBatch,
+  summarizeBatches,
+} from '../../records/batch-header.ts'
 import { StoreError, type DamagedRange, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
@@ -78,8 +84,8 @@ async function repair(
 /** Creates a segment of six one-record batches, with two corrupt ones in the middle. */
 async function damagedLog(world: StoreTestMachine): Promise<{ log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
-  const log = create(store)
-  const sent = Array.from({ length: 6 }, () => append(log, LARGE))
+  const log = createTestLog(store)
+  const sent = Array.from({ length: 6 }, () => appendTestBatch(log, LARGE))
   await world.do(store.close())
   world.host.kill()
   const size = sent[0]!.length
@@ -103,7 +109,7 @@ test('a read detects a corrupt batch and reports it once, and only the batches a
   assert.deepEqual(log.end, position(1, 6))
   await assert.rejects(world.do(log.seekTimestamp(0, log.end.offset)), isCorrupt)
   log.startEpoch(asLeaderEpoch(2))
-  const more = append(log, LARGE)
+  const more = appendTestBatch(log, LARGE)
   await repair(world, log, sent)
   assert.deepEqual(await unreadable(world, log), [])
   assert.deepEqual(await world.read(log), Buffer.concat([...sent, more]))
@@ -123,8 +129,8 @@ test('a missing or short segment is reported as damage at startup', async () => 
   ] as const) {
     const world = new StoreTestMachine()
     const store = await world.open(UNCACHED)
-    const log = create(store)
-    const sent = Array.from({ length: 5 }, () => append(log, LARGE))
+    const log = createTestLog(store)
+    const sent = Array.from({ length: 5 }, () => appendTestBatch(log, LARGE))
     await world.do(store.close())
     world.host.kill()
     const { disk } = world.env
@@ -145,7 +151,7 @@ test('a missing or short segment is reported as damage at startup', async () => 
     const again = existingLog(await world.open(UNCACHED))
     assert.deepEqual(again.damage, { from, to: 5 }, what)
     assert.deepEqual(again.end, position(1, 5))
-    sent.push(append(again, LARGE))
+    sent.push(appendTestBatch(again, LARGE))
     assert.deepEqual(await unreadable(world, again), [0, 1, 2, 3, 4].slice(from))
     // Without a repair, the next startup reports the damage again.
     world.host.kill()
@@ -167,7 +173,7 @@ for (const how of ['kill', 'cut'] as const) {
       const world = new StoreTestMachine(step)
       const { log, sent } = await damagedLog(world)
       await assert.rejects(readOne(world, log, 3), isCorrupt)
-      const beside = append(log, LARGE)
+      const beside = appendTestBatch(log, LARGE)
       let taken = 0
       world.host.onDiskStep = () => {
         if (taken++ !== step) return
@@ -199,15 +205,15 @@ for (const how of ['kill', 'cut'] as const) {
 test('after damage, only batches that chain to the end of the segment are trusted', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
-  const log = create(store)
-  const first = append(log, LARGE)
+  const log = createTestLog(store)
+  const first = appendTestBatch(log, LARGE)
   // A record whose value is a batch with plausible offsets, as a client might send deliberately.
   const planted = testBatch({ baseOffset: 2, epoch: 1, payloadBytes: 100, seed: 5 })
   const payload = testBatch({ baseOffset: 1, epoch: 1, payloadBytes: LARGE, count: 3, seed: 1 })
   payload.set(planted, 200)
   const carrier = reCrc(payload)
   log.append(carrier.slice(), summarizeBatches(carrier))
-  const last = append(log, LARGE)
+  const last = appendTestBatch(log, LARGE)
   await world.do(store.close())
   world.host.kill()
   await flip(world, logFile(0), first.length + 100)
@@ -222,8 +228,8 @@ test('after damage, only batches that chain to the end of the segment are truste
 function reCrc(batch: Uint8Array): Uint8Array {
   const [base, epoch] = [summarizeBatches(batch)[0]!.baseOffset, 1]
   const copy = batch.slice()
-  const crc = crc32c(copy.subarray(ATTRIBUTES_AT))
-  putInt32(copy, CRC_AT, crc)
+  const crc = crc32c(copy.subarray(ATTRIBUTES_FIELD_POS))
+  putInt32(copy, CRC_FIELD_POS, crc)
   stampBatch(copy, 0, base, asLeaderEpoch(epoch))
   return copy
 }
@@ -234,7 +240,7 @@ test('damage is cleared for offsets that are removed from the log', async () => 
   await assert.rejects(readOne(world, log, 3), isCorrupt)
   log.truncate(position(1, 3))
   assert.deepEqual(log.damage, { from: 2, to: 3 })
-  const fresh = append(log, LARGE)
+  const fresh = appendTestBatch(log, LARGE)
   await world.pass(200)
   assert.deepEqual(await unreadable(world, log), [2])
   world.host.powerCut('lose')
@@ -252,7 +258,7 @@ test('a truncation to either edge of the damage works, and damage below the log 
     await assert.rejects(readOne(world, log, 3), isCorrupt)
     log.truncate(position(1, at))
     assert.deepEqual(log.damage, at === 2 ? undefined : { from: 2, to: 4 })
-    const fresh = append(log, LARGE)
+    const fresh = appendTestBatch(log, LARGE)
     await world.pass(200)
     if (at > 2) await repair(world, log, sent)
     assert.deepEqual(await world.read(log), Buffer.concat([...sent.slice(0, at), fresh]))
@@ -272,7 +278,7 @@ test('a truncation that runs into undetected damage still finds its position', a
     const { log, sent } = await damagedLog(world)
     log.truncate(position(1, at))
     log.startEpoch(asLeaderEpoch(2))
-    const fresh = append(log, LARGE)
+    const fresh = appendTestBatch(log, LARGE)
     await world.pass(200)
     world.host.powerCut('lose')
     const again = existingLog(await world.open(UNCACHED))
@@ -337,8 +343,8 @@ test('a log change during a repair restarts the repair', async () => {
 test('several segments are repaired in sequence, but none on a full disk', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
-  const log = create(store, 'a', ONE_BATCH_SEGMENTS)
-  const sent = Array.from({ length: 4 }, () => append(log, LARGE))
+  const log = createTestLog(store, 'a', ONE_BATCH_SEGMENTS)
+  const sent = Array.from({ length: 4 }, () => appendTestBatch(log, LARGE))
   await world.do(store.close())
   world.host.kill()
   for (const base of [1, 2]) await world.do(world.env.disk.unlink(logFile(base)))
@@ -370,8 +376,8 @@ test('several segments are repaired in sequence, but none on a full disk', async
 test('unreadable bytes count as damage, and can be repaired', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(UNCACHED)
-  const log = create(store)
-  const sent = Array.from({ length: 3 }, () => append(log, LARGE))
+  const log = createTestLog(store)
+  const sent = Array.from({ length: 3 }, () => appendTestBatch(log, LARGE))
   await world.do(store.flush())
   world.host.faults.add({ operation: 'read', path: /\.log$/, code: 'EIO', probability: 1 })
   await assert.rejects(readOne(world, log, 1), isCorrupt)
@@ -391,7 +397,7 @@ test('damage below the log start offset is ignored, and reads above it succeed',
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(4)))
   assert.deepEqual([log.damage, heard], [undefined, []])
   log.install({ logStart: asOffset(0), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
-  append(log, LARGE)
+  appendTestBatch(log, LARGE)
   assert.equal(log.damage, undefined)
 })
 

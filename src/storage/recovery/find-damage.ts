@@ -6,14 +6,14 @@ import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import type { DiskFile } from '../../env/disk.ts'
 import {
-  ATTRIBUTES_AT,
+  ATTRIBUTES_FIELD_POS,
   baseOffsetAt,
   BATCH_HEADER_BYTES,
   batchBytesAt,
   crcAt,
   lastOffsetAt,
   leaderEpochAt,
-  MAGIC_AT,
+  MAGIC_FIELD_POS,
   MAGIC_V2,
 } from '../../records/batch-header.ts'
 import { isDiskError } from '../files.ts'
@@ -31,7 +31,7 @@ export interface SegmentDamage {
   readonly endPosition: number
 }
 
-export interface SuspectSegment {
+export interface SegmentToVerify {
   readonly base: Offset
   /** Exclusive. */
   readonly end: Offset
@@ -44,7 +44,7 @@ export interface SuspectSegment {
 /** Returns undefined if the segment is intact. If the file is missing, the whole segment is damaged. */
 export async function findDamage(
   file: DiskFile | undefined,
-  segment: SuspectSegment,
+  segment: SegmentToVerify,
 ): Promise<SegmentDamage | undefined> {
   const { base, end, bytes } = segment
   if (file === undefined) return { segment: base, from: base, to: end, position: 0, endPosition: bytes }
@@ -63,13 +63,13 @@ interface Place {
 
 class DamageScan {
   readonly #file: DiskFile
-  readonly #segment: SuspectSegment
+  readonly #segment: SegmentToVerify
   #window = new Uint8Array(0)
   #windowAt = 0
   /** True if the last read failed with EIO. */
   #unreadable = false
 
-  constructor(file: DiskFile, segment: SuspectSegment) {
+  constructor(file: DiskFile, segment: SegmentToVerify) {
     this.#file = file
     this.#segment = segment
   }
@@ -122,7 +122,7 @@ class DamageScan {
     const size = batchBytesAt(header, 0)
     const batch = await this.#view(position, size)
     if (batch === undefined) return undefined
-    if (crc32c(batch.subarray(ATTRIBUTES_AT)) !== crcAt(batch, 0)) return undefined
+    if (crc32c(batch.subarray(ATTRIBUTES_FIELD_POS)) !== crcAt(batch, 0)) return undefined
     return { base, end: asOffset(last + 1), bytes: size }
   }
 
@@ -132,7 +132,7 @@ class DamageScan {
     const base = baseOffsetAt(bytes, at)
     const last = lastOffsetAt(bytes, at)
     const plausible =
-      bytes[at + MAGIC_AT] === MAGIC_V2 &&
+      bytes[at + MAGIC_FIELD_POS] === MAGIC_V2 &&
       size >= BATCH_HEADER_BYTES &&
       position + size <= segment.bytes &&
       base >= segment.base &&
@@ -170,7 +170,7 @@ class DamageScan {
 
 /** Returns the first position from `at` at which a complete batch header has the right magic byte. */
 function nextMagic(block: Uint8Array, at: number): number | undefined {
-  const found = block.indexOf(MAGIC_V2, at + MAGIC_AT)
-  if (found < 0 || found - MAGIC_AT + BATCH_HEADER_BYTES > block.length) return undefined
-  return found - MAGIC_AT
+  const found = block.indexOf(MAGIC_V2, at + MAGIC_FIELD_POS)
+  if (found < 0 || found - MAGIC_FIELD_POS + BATCH_HEADER_BYTES > block.length) return undefined
+  return found - MAGIC_FIELD_POS
 }

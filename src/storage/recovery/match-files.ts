@@ -1,7 +1,7 @@
 // The recovery step that makes the segment files match the recovered state: it deletes stale files and checks that required ones
 // exist. It reads a segment only if it is too short, to see how much is left. The journal alone determines where a log ends (law R3).
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { DirectoryEntry, Disk } from '../../env/disk.ts'
 import { isDiskError, unlinkIfExists } from '../files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
@@ -54,7 +54,7 @@ export async function reconcileSegmentFiles(
 
 async function matchLog(env: StoreEnv, path: string, log: LogState, level: number): Promise<SegmentDamage[]> {
   const { disk, clock } = env
-  const mayBeStale = level < Level.TRIMMED_INDEXES
+  const mayBeStale = level < FeatureLevel.TRIMMED_INDEXES
   const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
   const damage: SegmentDamage[] = []
   const seen = new Set<number>()

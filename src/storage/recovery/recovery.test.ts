@@ -8,7 +8,7 @@ import { readWholeFile } from '../files.ts'
 import { decodeSlotHeader, type SlotHeader } from '../journal/journal-frame.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import { StoreError } from '../store.ts'
-import { append, create, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const OPTIONS: Partial<OpenStoreOptions> = {
   journalFileBytes: 4096,
@@ -30,7 +30,7 @@ async function journalHeads(world: StoreTestMachine): Promise<Map<string, SlotHe
 test('recovery rewrites the last frame and fsyncs exactly the files that it read before doing anything else', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(OPTIONS)
-  const log = create(store)
+  const log = createTestLog(store)
   // Write enough votes that files are recycled, and one of them is not reused.
   let needed: string[] = []
   let heads = new Map<string, SlotHeader>()
@@ -64,7 +64,7 @@ test('recovery rewrites the last frame and fsyncs exactly the files that it read
 test('nothing is relied on before the last frame has been written again', async () => {
   const world = new StoreTestMachine()
   const store = await world.open(OPTIONS)
-  create(store)
+  createTestLog(store)
   await world.do(store.flush())
   world.host.kill()
   world.disk.holds = ({ operation }) => operation === 'write'
@@ -78,7 +78,7 @@ test('recovery verifies a tail that an earlier run left in the journal', async (
   const world = new StoreTestMachine()
   const options = { ...OPTIONS, idleWritebackMs: 1_000_000 }
   const store = await world.open(options)
-  const bytes = append(create(store))
+  const bytes = appendTestBatch(createTestLog(store))
   await world.do(store.flush())
   world.host.kill()
   const second = await world.open(options)
@@ -97,7 +97,7 @@ test('recovery verifies a tail that an earlier run left in the journal', async (
 test('a short segment is not padded, so that the next startup detects it too', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  append(create(store), 3000)
+  appendTestBatch(createTestLog(store), 3000)
   await world.do(store.close())
   world.host.kill()
   const path = `${DIRECTORY}/logs/a.1/00000000000000000000.log`

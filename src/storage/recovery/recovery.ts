@@ -33,7 +33,7 @@ import type { SegmentDamage } from './find-damage.ts'
 import { reconcileSegmentFiles } from './match-files.ts'
 import type { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
-import { storedPiece } from '../cache/piece.ts'
+import { recoveredTailAppend } from '../cache/piece.ts'
 import type { FileSystemSpace } from '../directory/space.ts'
 import { JournalDamage, StoreError } from '../store.ts'
 
@@ -62,7 +62,11 @@ interface FoundSlot {
 }
 
 /** `level` is the directory's feature level. */
-export async function recover(env: StoreEnv, options: StoreOptions, level: number): Promise<RecoveryResult> {
+export async function recoverDataDirectory(
+  env: StoreEnv,
+  options: StoreOptions,
+  level: number,
+): Promise<RecoveryResult> {
   try {
     return await runRecovery(env, options, level)
   } catch (error) {
@@ -165,7 +169,7 @@ async function replay(
         state.apply(record)
         continue
       }
-      state.apply(record, storedPiece(record, place))
+      state.apply(record, recoveredTailAppend(record, place))
     }
   }
   const used = found.filter(({ unused }) => !unused)

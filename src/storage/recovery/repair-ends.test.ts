@@ -6,7 +6,7 @@ import { asLogId, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { Store, StoredLog } from '../store.ts'
 import { SMALL_STORE } from '../testing/batches.ts'
-import { append, create, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
@@ -21,8 +21,8 @@ for (const [what, happens] of Object.entries(WAYS)) {
   test(`a repair leaves nothing behind if ${what}`, async () => {
     const world = new StoreTestMachine()
     const first = await world.open({ tailCacheBytes: 1 })
-    const created = create(first)
-    const sent = Array.from({ length: 6 }, () => append(created, LARGE))
+    const created = createTestLog(first)
+    const sent = Array.from({ length: 6 }, () => appendTestBatch(created, LARGE))
     await world.do(first.close())
     const { disk } = world.env
     const file = await world.do(disk.open(FILE, 'write'))

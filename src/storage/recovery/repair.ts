@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { ATTRIBUTES_AT, crcAt, leaderEpochAt, type BatchSummary } from '../../records/batch-header.ts'
+import { ATTRIBUTES_FIELD_POS, crcAt, leaderEpochAt, type BatchSummary } from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { isDiskError } from '../files.ts'
@@ -203,7 +203,7 @@ function checkBatches(log: Log, job: Job, batches: Uint8Array, summary: readonly
   for (const batch of summary) {
     assert(batch.baseOffset === next, () => `repair with a batch at ${batch.baseOffset}, not ${next}`)
     assert(batch.lastOffset < job.damage.to, () => `repair beyond ${job.damage.to}`)
-    const crc = crc32c(batches.subarray(at + ATTRIBUTES_AT, at + batch.bytes))
+    const crc = crc32c(batches.subarray(at + ATTRIBUTES_FIELD_POS, at + batch.bytes))
     const epoch = leaderEpochAt(batches, at)
     const known = batch.lastOffset < log.logStart || epoch === log.epochs.epochAt(next)
     if (crc !== crcAt(batches, at) || !known) {

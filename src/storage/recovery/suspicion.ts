@@ -6,11 +6,11 @@
 import { crc32c } from '../../base/crc32c.ts'
 import { CHECKPOINT_FILE } from '../journal/checkpoint.ts'
 import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
-import { formatEmpty } from '../directory/format.ts'
+import { createEmptyDataLayout } from '../directory/format.ts'
 import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
 
-export const SUSPECT_FILE = 'suspect.json'
+export const DATA_LOSS_MARKER_FILE = 'suspect.json'
 const FORMAT = 'chronik-suspect'
 const VERSION = 1
 const SET_ASIDE = ['journal', 'logs', CHECKPOINT_FILE] as const
@@ -19,26 +19,26 @@ const SET_ASIDE = ['journal', 'logs', CHECKPOINT_FILE] as const
 type Stage = 'setting-aside' | 'begun'
 
 /** Whether the directory is marked as having possibly lost acknowledged data. Also finishes a reset that an earlier startup began. */
-export async function isSuspect(env: StoreEnv, directory: string): Promise<boolean> {
+export async function hasDataLossMarker(env: StoreEnv, directory: string): Promise<boolean> {
   const stage = await readStage(env, directory)
   if (stage === 'setting-aside') await setAside(env, directory)
   return stage !== undefined
 }
 
 /** Empties the directory and marks it as having possibly lost acknowledged data. Durable when it resolves. */
-export async function resetAsSuspect(env: StoreEnv, directory: string, damage: string): Promise<void> {
+export async function resetDamagedDirectory(env: StoreEnv, directory: string, damage: string): Promise<void> {
   await writeStage(env, directory, 'setting-aside')
   await setAside(env, directory, damage)
 }
 
 /** Marks a new directory that replaces a lost one, because its replicas may lack acknowledged data. Durable when it resolves. */
-export function markDirectorySuspect(env: StoreEnv, directory: string): Promise<void> {
+export function writeDataLossMarker(env: StoreEnv, directory: string): Promise<void> {
   return writeStage(env, directory, 'begun')
 }
 
 /** Durably removes the marker for possible data loss. Call it once every replica that this directory held has been recreated. */
-export async function clearSuspectMarker(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
-  await unlinkIfExists(env.disk, `${directory}/${SUSPECT_FILE}`)
+export async function clearDataLossMarker(env: Pick<StoreEnv, 'disk'>, directory: string): Promise<void> {
+  await unlinkIfExists(env.disk, `${directory}/${DATA_LOSS_MARKER_FILE}`)
   await env.disk.syncDirectory(directory)
 }
 
@@ -59,7 +59,7 @@ async function setAside(env: StoreEnv, directory: string, damage?: string): Prom
   }
   await disk.syncDirectory(aside)
   await disk.syncDirectory(directory)
-  await formatEmpty(disk, directory)
+  await createEmptyDataLayout(disk, directory)
   await writeStage(env, directory, 'begun')
   env.log.error('the journal is damaged: this node discards its replicas and fetches them again from the other nodes', {
     event: 'damage',
@@ -70,7 +70,7 @@ async function setAside(env: StoreEnv, directory: string, damage?: string): Prom
 }
 
 async function readStage({ disk }: StoreEnv, directory: string): Promise<Stage | undefined> {
-  const path = `${directory}/${SUSPECT_FILE}`
+  const path = `${directory}/${DATA_LOSS_MARKER_FILE}`
   const bytes = await readFileIfExists(disk, path)
   if (bytes === undefined) return undefined
   const text = new TextDecoder().decode(bytes)
@@ -81,7 +81,7 @@ async function readStage({ disk }: StoreEnv, directory: string): Promise<Stage |
 }
 
 function writeStage({ disk }: StoreEnv, directory: string, stage: Stage): Promise<void> {
-  return writeFileAtomically(disk, directory, SUSPECT_FILE, new TextEncoder().encode(textOf(stage)))
+  return writeFileAtomically(disk, directory, DATA_LOSS_MARKER_FILE, new TextEncoder().encode(textOf(stage)))
 }
 
 function textOf(stage: Stage): string {

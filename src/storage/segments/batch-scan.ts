@@ -18,7 +18,7 @@ import { StoreError } from '../store.ts'
 const BLOCK_BYTES = 64 * 1024
 
 /** Parses the batch header at `at`. Throws StoreError `corrupt` unless it is plausible for a batch between `position` and `end`. */
-export function checkedSummary(
+export function parseStoredBatchHeader(
   bytes: Uint8Array,
   at: number,
   where: {
@@ -69,7 +69,7 @@ export async function scanBatches(
     while (position < range.end && position - blockAt + BATCH_HEADER_BYTES <= read) {
       const at = position - blockAt
       const where = { position, end: range.end, offsetMin: range.base, baseOffset }
-      const batch = checkedSummary(block, at, where)
+      const batch = parseStoredBatchHeader(block, at, where)
       if (position === from.position && (from.lastOffset ?? batch.lastOffset) !== batch.lastOffset) {
         throw new StoreError('corrupt', `the batch at byte ${position} does not match the index`)
       }

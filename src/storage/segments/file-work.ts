@@ -6,7 +6,7 @@
 // - no file is written before the journal is durable up to `barrierLsn` (law R3).
 
 import type { Offset } from '../../base/brand.ts'
-import type { DurableMark, ReplaceOp } from '../log/log-op.ts'
+import type { DurablePositionUpdate, ReplaceOp } from '../log/log-op.ts'
 import type { Extent } from './segment-writer.ts'
 
 /** The file changes that journaled records require. */
@@ -22,7 +22,7 @@ export interface PendingFileChanges {
 export interface UnjournaledExtents {
   readonly extents: readonly Extent[]
   /** The last append of a write that bypassed the journal; undefined for a writeback. */
-  readonly mark: DurableMark | undefined
+  readonly mark: DurablePositionUpdate | undefined
 }
 
 export class SegmentFileWork {

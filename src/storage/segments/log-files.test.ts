@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { FileCache } from './file-cache.ts'
 import { TxnIndexFiles } from '../indexes/txnindex-files.ts'
@@ -63,7 +63,7 @@ async function oneSegment(world: StoreTestMachine) {
       queued() {},
       segmentMsChanged() {},
       roll() {},
-      level: () => Level.FIRST,
+      level: () => FeatureLevel.FIRST,
       repair: async () => asOffset(0),
       rewrite: async () => undefined,
     },

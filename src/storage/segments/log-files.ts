@@ -14,7 +14,7 @@ import type { Log } from '../log/log.ts'
 import type { AppendOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
 import { indexedSegmentOf } from '../log/log-reads.ts'
 import type { NodeState } from '../journal/node-state.ts'
-import { coalescedViews, type Piece } from '../cache/piece.ts'
+import { coalescedViews, type TailAppend } from '../cache/piece.ts'
 import { StoreError } from '../store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
@@ -156,7 +156,7 @@ export class LogFiles {
   }
 
   /** Writes the appends to segments and returns their extents, or undefined if the disk is full. */
-  async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
+  async #write(log: Log, pieces: readonly TailAppend[]): Promise<Extent[] | undefined> {
     const last = log.state.segments.at(-1)
     // A damaged segment takes no more appends, so that it stays unchanged until it is repaired.
     const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined

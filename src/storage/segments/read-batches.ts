@@ -3,8 +3,8 @@
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { DiskFile } from '../../env/disk.ts'
-import { ATTRIBUTES_AT, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'
-import { checkedSummary, scanBatches } from './batch-scan.ts'
+import { ATTRIBUTES_FIELD_POS, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'
+import { parseStoredBatchHeader, scanBatches } from './batch-scan.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { MemoryPool } from '../cache/memory-pool.ts'
 import type { ScanStart } from '../indexes/segment-index.ts'
@@ -58,7 +58,7 @@ export async function readBatches(
     }
     // The first batch is returned whole, however large it is.
     const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }
-    const size = buffer.length < BATCH_HEADER_BYTES ? 0 : checkedSummary(buffer, 0, where).bytes
+    const size = buffer.length < BATCH_HEADER_BYTES ? 0 : parseStoredBatchHeader(buffer, 0, where).bytes
     if (size <= buffer.length || size <= wanted) {
       throw noBatch(segment, request)
     }
@@ -106,11 +106,11 @@ function collect(
     if (bytes > 0 && next >= request.below) break
     const position = at.position + bytes
     const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }
-    const batch = checkedSummary(buffer, bytes, where)
+    const batch = parseStoredBatchHeader(buffer, bytes, where)
     const end = bytes + batch.bytes
     if (batch.baseOffset >= request.below || end > buffer.length) break
     if (bytes > 0 && end > request.maxBytes) break
-    if (crc32c(buffer.subarray(bytes + ATTRIBUTES_AT, end)) !== crcAt(buffer, bytes)) {
+    if (crc32c(buffer.subarray(bytes + ATTRIBUTES_FIELD_POS, end)) !== crcAt(buffer, bytes)) {
       throw new StoreError('corrupt', `the batch at offset ${batch.baseOffset} has a wrong CRC`)
     }
     bytes = end

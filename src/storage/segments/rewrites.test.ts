@@ -8,7 +8,7 @@ import { baseOffsetAt, lastOffsetAt, summarizeBatches } from '../../records/batc
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import { StoreError, type SegmentRewriter, type Store, type StoredLog } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, existingLog, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
@@ -21,8 +21,8 @@ const range = (from: number, to: number) => ({ from: asOffset(from), to: asOffse
 
 async function sixSegments(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
-  const log = create(store, 'a', ONE_BATCH_SEGMENTS)
-  const sent = Array.from({ length: 6 }, () => append(log, LARGE))
+  const log = createTestLog(store, 'a', ONE_BATCH_SEGMENTS)
+  const sent = Array.from({ length: 6 }, () => appendTestBatch(log, LARGE))
   await world.do(store.flush())
   return { store, log, sent }
 }
@@ -87,7 +87,7 @@ for (const how of ['kill', 'cut'] as const) {
       const working = async (): Promise<void> => {
         const rewriter = await log.rewriteSegments(range(0, 3))
         await rewriter?.write(Buffer.concat([filler(0, 1), sent[2]!]))
-        append(log, LARGE)
+        appendTestBatch(log, LARGE)
         await rewriter?.commit({ tombstonesRemovedBelow: asOffset(2) })
         done = true
       }
@@ -188,7 +188,7 @@ test('a truncation right after a rewrite finds its position in the new file', as
     if (!together) await world.do(committing)
     log.truncate(position(1, 3))
     log.startEpoch(asLeaderEpoch(2))
-    const fresh = append(log, 40)
+    const fresh = appendTestBatch(log, 40)
     await world.do(committing)
     await world.pass(200)
     const bytes = await world.read(log)
@@ -212,7 +212,7 @@ test('a read from inside a filler returns a filler that starts there, for a foll
     assert.deepEqual([baseOffsetAt(bytes, 0), lastOffsetAt(bytes, 0)], [from, 2])
     assert.ok(isFillerAt(bytes, 0))
     assert.equal(read.bytes, bytes.length)
-    const follower = create(await new StoreTestMachine().open(), 'f')
+    const follower = createTestLog(await new StoreTestMachine().open(), 'f')
     if (from > 0) {
       follower.install({ logStart: asOffset(from), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
     }
@@ -260,7 +260,7 @@ test('no batch of a rewrite may span two epochs', async () => {
   const world = new StoreTestMachine()
   const { log, store } = await sixSegments(world)
   log.startEpoch(asLeaderEpoch(2))
-  for (let i = 0; i < 2; i++) append(log, LARGE)
+  for (let i = 0; i < 2; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   const rewriter = await begun(world, log, 5, 7)
   await assert.rejects(world.do(rewriter.write(filler(5, 6))), /at 5 is not of epoch 1/)

@@ -5,7 +5,7 @@ import type { Offset } from '../../base/brand.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
-import { findDamage, type SegmentDamage, type SuspectSegment } from '../recovery/find-damage.ts'
+import { findDamage, type SegmentDamage, type SegmentToVerify } from '../recovery/find-damage.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import { type FileRead, readBatches, type ReadHint } from './read-batches.ts'
 import { MemoryPool } from '../cache/memory-pool.ts'
@@ -74,7 +74,7 @@ export class SegmentReader {
     try {
       return { position: await this.#positionIn(segment, offset, whole), damage: undefined }
     } catch (error) {
-      if (!isDamage(error)) throw error
+      if (!isSegmentDamageError(error)) throw error
       const { base, bytes } = segment
       const suspect = { base, end: cut.end, bytes, epochAt: () => undefined }
       const damage = await this.findDamage(segment.directory, suspect)
@@ -94,7 +94,7 @@ export class SegmentReader {
   }
 
   /** Scans the segment, and returns its damaged range, if any. */
-  findDamage(directory: string, segment: SuspectSegment): Promise<SegmentDamage | undefined> {
+  findDamage(directory: string, segment: SegmentToVerify): Promise<SegmentDamage | undefined> {
     const path = segmentFile(directory, segment.base, 'log')
     return this.#files
       .use(path, (file) => findDamage(file, segment))
@@ -162,7 +162,7 @@ export class SegmentReader {
 }
 
 /** Whether the error means that a segment's bytes are corrupt, missing or unreadable. */
-export function isDamage(error: unknown): boolean {
+export function isSegmentDamageError(error: unknown): boolean {
   if (error instanceof StoreError) return error.code === 'corrupt'
   return isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO')
 }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../../base/crc32c.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { dataOf, newPiece } from '../cache/piece.ts'
+import { tailAppendBytes, newTailAppend } from '../cache/piece.ts'
 import { extentOf, planSegmentWrites } from './segment-writer.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
 
@@ -19,10 +19,10 @@ test('the CRC of an extent matches its bytes, even if it is combined from the CR
     const batches = summarizeBatches(data)
     const [base, end] = [batches[0]!.baseOffset, batches.at(-1)!.lastOffset + 1]
     const piece = { base, end: end as typeof base, bytes: data.length, maxTimestampMs: 1 }
-    return newPiece(piece, data, 0)
+    return newTailAppend(piece, data, 0)
   })
   const parts = planSegmentWrites(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
   assert.equal(parts.length, 1)
-  const all = Buffer.concat(pieces.map(dataOf))
+  const all = Buffer.concat(pieces.map(tailAppendBytes))
   assert.equal(extentOf(parts[0]!).crc, crc32c(all))
 })

@@ -4,12 +4,12 @@
 import { crc32c, crc32cCombine } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
 import type { Disk } from '../../env/disk.ts'
-import { ATTRIBUTES_AT, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
+import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
 import type { ExtentRecord } from '../journal/journal-record.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import { coalescedViews, dataOf, firstTimestampOf, type Piece } from '../cache/piece.ts'
+import { coalescedViews, tailAppendBytes, firstTimestampOf, type TailAppend } from '../cache/piece.ts'
 import { segmentFile } from './segment-files.ts'
 import { RELATIVE_OFFSET_MAX } from '../indexes/segment-index.ts'
 import type { LogConfig } from '../store.ts'
@@ -24,17 +24,17 @@ export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
 export interface SegmentWrite {
   readonly segment: Offset
   readonly position: number
-  readonly pieces: readonly Piece[]
+  readonly pieces: readonly TailAppend[]
   readonly bytes: number
 }
 
 /** Assigns appends to segments, rolling as Kafka does: by size, by the age of the first batch, and on relative offset overflow. */
 export function planSegmentWrites(
   last: SegmentState | undefined,
-  pieces: readonly Piece[],
+  pieces: readonly TailAppend[],
   config: LogConfig,
 ): SegmentWrite[] {
-  const parts: { segment: Offset; position: number; pieces: Piece[]; bytes: number }[] = []
+  const parts: { segment: Offset; position: number; pieces: TailAppend[]; bytes: number }[] = []
   let current =
     last === undefined ? undefined : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
   let open = false
@@ -181,8 +181,8 @@ export function extentOf(part: SegmentWrite): Extent {
 }
 
 /** Returns the append's CRC, reusing the one from the journal unless the append was never journaled or has been truncated. */
-function crcOf(piece: Piece): number {
-  return piece.blobBytes === piece.bytes ? piece.blobCrc : crcOfBatches(dataOf(piece))
+function crcOf(piece: TailAppend): number {
+  return piece.blobBytes === piece.bytes ? piece.blobCrc : crcOfBatches(tailAppendBytes(piece))
 }
 
 /** Computes the CRC of the batches by combining the CRCs in their headers, so that large batches are not read again. */
@@ -194,8 +194,8 @@ export function crcOfBatches(data: Uint8Array): number {
     if (bytes < REREAD_BYTES_MAX) {
       crc = crc32c(data.subarray(at, at + bytes), crc)
     } else {
-      crc = crc32c(data.subarray(at, at + ATTRIBUTES_AT), crc)
-      crc = crc32cCombine(crc, crcAt(data, at), bytes - ATTRIBUTES_AT)
+      crc = crc32c(data.subarray(at, at + ATTRIBUTES_FIELD_POS), crc)
+      crc = crc32cCombine(crc, crcAt(data, at), bytes - ATTRIBUTES_FIELD_POS)
     }
   }
   return crc

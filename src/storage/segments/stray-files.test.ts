@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { append, create, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, DIRECTORY, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 test('a stray file in the logs directory does not prevent opening', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store)
-  const sent = append(log)
+  const log = createTestLog(store)
+  const sent = appendTestBatch(log)
   await world.do(store.close())
   // The macOS file manager leaves such files.
   const file = await world.do(world.env.disk.open(`${DIRECTORY}/logs/.DS_Store`, 'create'))
@@ -25,7 +25,7 @@ async function put(world: StoreTestMachine, path: string): Promise<void> {
 test('startup deletes the files of dropped logs, but no foreign files', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  append(create(store))
+  appendTestBatch(createTestLog(store))
   await world.do(store.close())
   const segment = `${'0'.repeat(20)}.log`
   const foreign = [`a.1.bak/${segment}`, `a.1.20260101/${segment}`, 'lost+found/#12', 'b.9/saved/x']
@@ -39,7 +39,7 @@ test('startup deletes the files of dropped logs, but no foreign files', async ()
 test('a folder inside a dropped log does not end the process', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  append(create(store))
+  appendTestBatch(createTestLog(store))
   await put(world, `${DIRECTORY}/logs/a.1/saved/x`)
   store.drop(existingLog(store).id)
   await world.do(store.close())
@@ -50,7 +50,7 @@ test('a folder inside a dropped log does not end the process', async () => {
 test('segments without an identity file and a checkpoint are rejected, not deleted', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const { length } = append(create(store))
+  const { length } = appendTestBatch(createTestLog(store))
   await world.do(store.close())
   for (const name of ['chronik.json', 'checkpoint']) {
     await world.do(world.env.disk.unlink(`${DIRECTORY}/${name}`))

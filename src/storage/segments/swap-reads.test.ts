@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { fillerBatch } from '../../records/filler.ts'
 import type { DamagedRange } from '../store.ts'
 import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
-import { append, create, position, StoreTestMachine } from '../testing/world.ts'
+import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
@@ -14,8 +14,8 @@ const FILE = '/data/logs/a.1/00000000000000000000.log'
 test('a lookup that opens the new file before the swap completes reports no damage', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1, maxOpenFiles: 1 })
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
-  for (let i = 0; i < 6; i++) append(log, LARGE)
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
+  for (let i = 0; i < 6; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   const heard: DamagedRange[] = []
   log.onDamage((damage) => heard.push(damage))
@@ -52,8 +52,8 @@ test('a lookup that opens the new file before the swap completes reports no dama
 test('appends after a truncation that waits for a swap are read from memory', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
-  for (let i = 0; i < 6; i++) append(log, LARGE)
+  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
+  for (let i = 0; i < 6; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(3) }))
   assert.ok(rewriter !== undefined)
@@ -66,7 +66,7 @@ test('appends after a truncation that waits for a swap are read from memory', as
   assert.equal(world.disk.held, 1)
   log.truncate(position(1, 1))
   log.startEpoch(asLeaderEpoch(2))
-  const appended = [append(log), append(log), append(log)]
+  const appended = [appendTestBatch(log), appendTestBatch(log), appendTestBatch(log)]
   world.disk.release()
   assert.equal(await world.do(committing), true)
   const request = { from: asOffset(1), below: asOffset(4), maxBytes: 1 << 20 }

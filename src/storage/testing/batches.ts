@@ -3,23 +3,23 @@
 import { crc32c } from '../../base/crc32c.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import {
-  ATTRIBUTES_AT,
-  BASE_SEQUENCE_AT,
-  BASE_TIMESTAMP_AT,
+  ATTRIBUTES_FIELD_POS,
+  BASE_SEQUENCE_FIELD_POS,
+  BASE_TIMESTAMP_FIELD_POS,
   BATCH_HEADER_BYTES,
-  BATCH_LENGTH_AT,
+  BATCH_LENGTH_FIELD_POS,
   BATCH_LENGTH_OVERHEAD,
-  CRC_AT,
-  LAST_OFFSET_DELTA_AT,
-  MAGIC_AT,
+  CRC_FIELD_POS,
+  LAST_OFFSET_DELTA_FIELD_POS,
+  MAGIC_FIELD_POS,
   MAGIC_V2,
-  MAX_TIMESTAMP_AT,
-  PRODUCER_EPOCH_AT,
-  PRODUCER_ID_AT,
+  MAX_TIMESTAMP_FIELD_POS,
+  PRODUCER_EPOCH_FIELD_POS,
+  PRODUCER_ID_FIELD_POS,
   putInt16,
   putInt32,
   putInt64,
-  RECORD_COUNT_AT,
+  RECORD_COUNT_FIELD_POS,
   stampBatch,
 } from '../../records/batch-header.ts'
 import type { LogConfig } from '../store.ts'
@@ -54,16 +54,16 @@ export function testBatch(batch: {
   const { baseOffset, epoch, count = 1, payloadBytes = 20, timestampMs = 1000, seed = 0 } = batch
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + payloadBytes)
   for (let i = BATCH_HEADER_BYTES; i < bytes.length; i++) bytes[i] = (i * 31 + seed * 7919) & 255
-  putInt32(bytes, BATCH_LENGTH_AT, bytes.length - BATCH_LENGTH_OVERHEAD)
-  bytes[MAGIC_AT] = MAGIC_V2
-  putInt32(bytes, LAST_OFFSET_DELTA_AT, count - 1)
-  putInt64(bytes, BASE_TIMESTAMP_AT, timestampMs)
-  putInt64(bytes, MAX_TIMESTAMP_AT, timestampMs)
-  putInt64(bytes, PRODUCER_ID_AT, -1)
-  putInt16(bytes, PRODUCER_EPOCH_AT, -1)
-  putInt32(bytes, BASE_SEQUENCE_AT, -1)
-  putInt32(bytes, RECORD_COUNT_AT, count)
-  putInt32(bytes, CRC_AT, crc32c(bytes.subarray(ATTRIBUTES_AT)))
+  putInt32(bytes, BATCH_LENGTH_FIELD_POS, bytes.length - BATCH_LENGTH_OVERHEAD)
+  bytes[MAGIC_FIELD_POS] = MAGIC_V2
+  putInt32(bytes, LAST_OFFSET_DELTA_FIELD_POS, count - 1)
+  putInt64(bytes, BASE_TIMESTAMP_FIELD_POS, timestampMs)
+  putInt64(bytes, MAX_TIMESTAMP_FIELD_POS, timestampMs)
+  putInt64(bytes, PRODUCER_ID_FIELD_POS, -1)
+  putInt16(bytes, PRODUCER_EPOCH_FIELD_POS, -1)
+  putInt32(bytes, BASE_SEQUENCE_FIELD_POS, -1)
+  putInt32(bytes, RECORD_COUNT_FIELD_POS, count)
+  putInt32(bytes, CRC_FIELD_POS, crc32c(bytes.subarray(ATTRIBUTES_FIELD_POS)))
   stampBatch(bytes, 0, asOffset(baseOffset), asLeaderEpoch(epoch))
   return bytes
 }

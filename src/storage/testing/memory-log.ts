@@ -14,7 +14,7 @@ import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
 import {
-  type StoredInstall,
+  type LogInstallState,
   type ReadRequest,
   type SegmentInfo,
   type Snapshots,
@@ -104,7 +104,7 @@ export class MemoryLog {
     this.end = { epoch: this.epochs.last, offset: to.offset }
   }
 
-  install(to: StoredInstall): void {
+  install(to: LogInstallState): void {
     void this.txnIndex.discard()
     this.truncate({ epoch: NO_EPOCH, offset: this.logStart })
     for (const entry of to.epochs) this.epochs.add(entry)

@@ -4,17 +4,17 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type LeaderEpoch, type LocalLogStartOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
-import { positionBelow } from '../log/position-below.ts'
+import { previousLogPosition } from '../log/position-below.ts'
 import {
   type CreateOptions,
   type DamagedRange,
   DESCRIPTOR_BYTES_MAX,
   type StoredHardState,
-  type StoredInstall,
+  type LogInstallState,
   type LogConfig,
   type ReadRequest,
   type SegmentInfo,
@@ -214,12 +214,12 @@ export class MemoryStoredLog implements StoredLog {
     if (damage !== undefined && damage.to > to.offset) {
       this.damage = damage.from < to.offset ? { from: damage.from, to: to.offset } : undefined
     }
-    const below = positionBelow(this.#log.epochs, this.end)
+    const below = previousLogPosition(this.#log.epochs, this.end)
     if (comparePositions(this.durable, below) > 0) this.durable = below
     this.#store.accepted()
   }
 
-  install(to: StoredInstall): void {
+  install(to: LogInstallState): void {
     this.#keepDurable()
     this.#log.install(to)
     this.tombstonesRemovedBelow = to.tombstonesRemovedBelow ?? asOffset(0)
@@ -236,7 +236,7 @@ export class MemoryStoredLog implements StoredLog {
   }
 
   release(to: Offset): void {
-    assert(this.#store.level >= Level.TIERS, `release at level ${this.#store.level}`)
+    assert(this.#store.level >= FeatureLevel.TIERS, `release at level ${this.#store.level}`)
     this.#keepDurable()
     this.#log.release(to)
     if (this.damage !== undefined && this.damage.to <= to) this.damage = undefined

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
 import type { DiskLane, Disk, DiskFile, OpenMode } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
@@ -130,7 +130,10 @@ export class StoreTestMachine {
   }
 
   /** Opens the store and raises its feature level, by default to the one from which recovery keeps unsealed offset indexes. */
-  async openAtLevel(options: Partial<OpenStoreOptions> = {}, level: number = Level.TRIMMED_INDEXES): Promise<Store> {
+  async openAtLevel(
+    options: Partial<OpenStoreOptions> = {},
+    level: number = FeatureLevel.TRIMMED_INDEXES,
+  ): Promise<Store> {
     const store = await this.open(options)
     await this.do(store.raiseLevel(level))
     return store
@@ -198,14 +201,14 @@ export class StoreTestMachine {
   }
 }
 
-export function create(store: Store, id = 'a', config = SMALL_LOG): StoredLog {
+export function createTestLog(store: Store, id = 'a', config = SMALL_LOG): StoredLog {
   const log = store.create(asLogId(id), { directory: id, config })
   log.startEpoch(asLeaderEpoch(1))
   return log
 }
 
 /** One batch of one record at the log's end; returns its bytes. */
-export function append(log: StoredLog, payloadBytes = 100, timestampMs = 1000): Uint8Array {
+export function appendTestBatch(log: StoredLog, payloadBytes = 100, timestampMs = 1000): Uint8Array {
   const { epoch, offset } = log.end
   const seed = offset + epoch * 1000
   const batch = testBatch({ baseOffset: offset, epoch, payloadBytes, timestampMs, seed })

@@ -13,7 +13,10 @@ import { type Bucket, objectsOfTopic } from './orphans.ts'
 export type DeletedTiers = readonly (readonly [LogId, TierState])[]
 
 /** Returns the tier states of topics that no longer exist, by topic id. */
-export async function deletedTopics(metadata: TierMetadata, turns: Turns): Promise<ReadonlyMap<string, DeletedTiers>> {
+export async function findDeletedTieredTopics(
+  metadata: TierMetadata,
+  turns: Turns,
+): Promise<ReadonlyMap<string, DeletedTiers>> {
   const deleted = new Map<string, [LogId, TierState][]>()
   for await (const [log, state] of turns.each(metadata.tiers)) {
     const { topicId } = tieredPartitionOf(log)

@@ -10,11 +10,11 @@ import type { ObjectStore } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 
 export interface TierFencingDeps {
   readonly store: Pick<ObjectStore, 'delete' | 'put'>
-  readonly lists: Pick<TierLists, 'open'>
+  readonly lists: Pick<ManifestCache, 'open'>
   readonly metadata: Pick<TierMetadata, 'change'>
   readonly random: Pick<Random, 'bytes'>
 }

@@ -14,9 +14,9 @@ import { TierCleaner, type TieredReplica } from './clean.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { TierObjectNamer } from '../object-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
-import { MemoryObjects } from '../testing/memory-objects.ts'
+import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 import { TierMetadataDouble } from '../testing/tier-metadata.ts'
-import { TierLists } from '../tier-list.ts'
+import { ManifestCache } from '../tier-list.ts'
 
 const { topicId } = TIERED_PARTITION
 const LOG = asLogId(`${topicId}-${TIERED_PARTITION.partition}`)
@@ -46,7 +46,7 @@ class Replica implements TieredReplica {
 
 function fixture() {
   const time = new FakeClock()
-  const store = new MemoryObjects()
+  const store = new InMemoryObjectStore()
   const metadata = new TierMetadataDouble()
   metadata.topics.add(topicId)
   const metrics = new Metrics()
@@ -60,7 +60,7 @@ function fixture() {
   }
   const cleaner = new TierCleaner({
     env: { clock: time.clock, timers: time.timers, random, log },
-    bucket: { store, lists: new TierLists(store) },
+    bucket: { store, lists: new ManifestCache(store) },
     metadata,
     metrics,
     replicas: () => [replica],
@@ -158,7 +158,7 @@ test("a leader deletes earlier leaders' orphans after a day, and fences their ep
   assert.deepEqual(names().toSorted(), [...kept, state!.manifest].toSorted())
   assert.ok(late.every((name) => !store.objects.has(name)))
   assert.deepEqual(valueOf('chronik_remote_orphans_removed_total'), 3)
-  assert.deepEqual((await new TierLists(store).open(state!.manifest)).manifest.garbage, [kept[2]])
+  assert.deepEqual((await new ManifestCache(store).open(state!.manifest)).manifest.garbage, [kept[2]])
 })
 
 test('a concurrent upload wins over the fencing manifest, which is then deleted', async () => {

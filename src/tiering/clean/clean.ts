@@ -9,7 +9,7 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { cleanDeletedTopic, deletedTopics } from './clean-deleted.ts'
+import { cleanDeletedTopic, findDeletedTieredTopics } from './clean-deleted.ts'
 import { truncateDisabledTier } from './clean-disabled.ts'
 import { fenceEarlierTierEpochs } from './clean-epoch.ts'
 import type { TierMetadata } from './clean-metadata.ts'
@@ -21,8 +21,8 @@ import {
   type OrphanPage,
   DELETED_TOPICS_CURSOR,
 } from './orphan-check.ts'
-import { orphansOf } from './orphans.ts'
-import type { TierLists } from '../tier-list.ts'
+import { findOrphanedObjects } from './orphans.ts'
+import type { ManifestCache } from '../tier-list.ts'
 import { TIER_INTERVALS, type TierIntervals } from '../tier-intervals.ts'
 
 const FAILURE_LOG_INTERVAL_MS = 60 * 60_000
@@ -39,7 +39,7 @@ export interface TieredReplica {
 
 export interface TierCleanerOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
-  readonly bucket: { readonly store: ObjectStore; readonly lists: TierLists }
+  readonly bucket: { readonly store: ObjectStore; readonly lists: ManifestCache }
   readonly metadata: TierMetadata
   readonly metrics: Metrics
   readonly replicas: () => Iterable<TieredReplica>
@@ -97,7 +97,7 @@ export class TierCleaner {
       await this.#attempt(() => truncateDisabledTier(replica, metadata))
     }
     if (!isController()) return
-    for (const [topicId, tiers] of await deletedTopics(metadata, turns)) {
+    for (const [topicId, tiers] of await findDeletedTieredTopics(metadata, turns)) {
       await this.#attempt(async () => {
         await cleanDeletedTopic(bucket.store, metadata, topicId, tiers)
         env.log.info('deleted the objects of a deleted topic', { topicId })
@@ -142,7 +142,7 @@ export class TierCleaner {
     if (log.localStart > Math.max(log.logStart, state.end.offset)) return false
     const { epoch } = role
     if (state.epoch >= epoch) return true
-    for await (const objects of orphansOf(bucket, id, { ...state, epoch })) {
+    for await (const objects of findOrphanedObjects(bucket, id, { ...state, epoch })) {
       if (objects.length === 0) continue
       return fenceEarlierTierEpochs({ ...bucket, metadata, random: env.random }, id, state, epoch)
     }

@@ -6,10 +6,10 @@ import type { LogId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { TieredSegment } from '../manifest.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
 import { objectsOfSegment } from '../tier-drafts.ts'
-import type { TierRegister } from '../tier-register.ts'
+import type { TierStateStore } from '../tier-register.ts'
 
 /** The most keys that S3 deletes in one request. */
 const DELETE_BATCH_SIZE = 1000
@@ -30,8 +30,8 @@ export interface InDoubtTierChange {
 export interface DelayedObjectDeleterOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly store: Pick<ObjectStore, 'delete'>
-  readonly lists: Pick<TierLists, 'open'>
-  readonly register: Pick<TierRegister, 'stateOf'>
+  readonly lists: Pick<ManifestCache, 'open'>
+  readonly register: Pick<TierStateStore, 'stateOf'>
   readonly pace: Pick<TierIntervals, 'deletionMs'>
   /** Called with the number of objects deleted. */
   readonly onDeleted: (objects: number) => void

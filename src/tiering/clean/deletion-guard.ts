@@ -12,12 +12,12 @@ import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
 import { parseTierObjectName } from './orphan-names.ts'
 import { objectsOfPartition } from './orphans.ts'
-import type { TierList, TierLists } from '../tier-list.ts'
-import { objectProblem } from '../verify-object.ts'
+import type { TieredSegmentList, ManifestCache } from '../tier-list.ts'
+import { findObjectProblem } from '../verify-object.ts'
 
 export interface DeletionGuardOptions {
   readonly store: Pick<ObjectStore, 'get' | 'list'>
-  readonly lists: Pick<TierLists, 'open'>
+  readonly lists: Pick<ManifestCache, 'open'>
   readonly metadata: Pick<TierMetadata, 'catchUp' | 'hasTopic' | 'tiers'>
   readonly log: QuietLog
 }
@@ -48,7 +48,7 @@ export class DeletionGuard {
     const manifest = metadata.tiers.get(log)?.manifest
     // Without a committed manifest, the objects are failed uploads or leftovers of a deleted topic, and may be deleted.
     if (manifest === undefined) return true
-    if ((await objectProblem(store, { name: manifest })) === undefined) {
+    if ((await findObjectProblem(store, { name: manifest })) === undefined) {
       if (metadata.hasTopic(tieredPartitionOf(log).topicId)) await this.#assertUnlisted(manifest, names)
       return true
     }
@@ -87,7 +87,7 @@ export class DeletionGuard {
  * Whether the manifest references this segment object. The name contains the segment's first offset, so at most one manifest page is
  * read.
  */
-async function listsSegment(list: TierList, name: string): Promise<boolean> {
+async function listsSegment(list: TieredSegmentList, name: string): Promise<boolean> {
   const [, offset] = /\/(\d{20})-/.exec(name) ?? []
   if (offset === undefined) return false
   for await (const { records, extras } of list.from(asOffset(Number(offset)))) {

@@ -10,7 +10,7 @@ import { type ListedObject, ObjectStoreError } from '../../objects/object-store.
 import { deleteObjects } from './clean-deleted.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
-import { type Bucket, findDeletedTopicFolders, objectsOfTopic, orphansOf } from './orphans.ts'
+import { type Bucket, findDeletedTopicFolders, objectsOfTopic, findOrphanedObjects } from './orphans.ts'
 
 /** Limits on the work done for one request, so that it is answered quickly. */
 const PARTITIONS_AT_ONCE = 20
@@ -126,7 +126,7 @@ export class OrphanCheck {
 
   async #ofState(log: LogId, state: TierState, options: OrphanCheckOptions): Promise<FoundOrphans> {
     const found = new OrphanTally()
-    for await (const objects of orphansOf(this.#bucket, log, state)) {
+    for await (const objects of findOrphanedObjects(this.#bucket, log, state)) {
       found.add(await this.#removed(objects, options))
     }
     return found.told

@@ -6,15 +6,15 @@ import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
-import { encodeManifest, encodePage } from '../manifest-codec.ts'
+import { encodeManifest, encodeManifestPage } from '../manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
 import { TierObjectNamer, partitionFolder } from '../object-names.ts'
 import { OrphanCheck, type OrphanPage, DELETED_TOPICS_CURSOR } from './orphan-check.ts'
 import { listKeyAfterTopic, parseTierObjectName } from './orphan-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
-import { MemoryObjects } from '../testing/memory-objects.ts'
+import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 import { TierMetadataDouble } from '../testing/tier-metadata.ts'
-import { TierLists } from '../tier-list.ts'
+import { ManifestCache } from '../tier-list.ts'
 
 const { topicId } = TIERED_PARTITION
 const LOG = asLogId(`${topicId}-${TIERED_PARTITION.partition}`)
@@ -25,10 +25,10 @@ const random = { bytes: (count: number) => new Uint8Array(count).fill(++made) }
 
 /** A fake leader that writes each object to the bucket as soon as it names it. */
 class Leader {
-  readonly #store: MemoryObjects
+  readonly #store: InMemoryObjectStore
   readonly #names: TierObjectNamer
 
-  constructor(store: MemoryObjects, epoch: number, partition = TIERED_PARTITION) {
+  constructor(store: InMemoryObjectStore, epoch: number, partition = TIERED_PARTITION) {
     this.#store = store
     this.#names = new TierObjectNamer(partition, asLeaderEpoch(epoch), random)
   }
@@ -44,7 +44,7 @@ class Leader {
   page(segments: readonly TieredSegment[]) {
     const name = this.#names.page()
     const folder = partitionFolder(TIERED_PARTITION)
-    this.#store.objects.set(name, encodePage(folder, segments))
+    this.#store.objects.set(name, encodeManifestPage(folder, segments))
     const [from, to] = [segments[0]!.from, segments.at(-1)!.to]
     return { name, from, to, segments: segments.length, bytes: 100, maxTimestampMs: 1 }
   }
@@ -68,10 +68,10 @@ const stateOf = (manifest: string, epoch: number): TierState => ({
 })
 
 function fixture() {
-  const store = new MemoryObjects()
+  const store = new InMemoryObjectStore()
   const metadata = new TierMetadataDouble()
   metadata.topics.add(topicId)
-  const check = new OrphanCheck({ store, lists: new TierLists(store) }, metadata, new FakeClock())
+  const check = new OrphanCheck({ store, lists: new ManifestCache(store) }, metadata, new FakeClock())
   const names = () => [...store.objects.keys()].toSorted()
   return { store, metadata, check, names }
 }

@@ -8,21 +8,21 @@ import type { TierState } from '../../base/tier-state.ts'
 import type { ListedObject, ObjectStore } from '../../objects/object-store.ts'
 import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '../object-names.ts'
 import { listKeyAfterTopic, topicIdOfObject, parseTierObjectName } from './orphan-names.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 
 /** The most candidate names held in memory, at a few hundred bytes each. The partition's manifest is read once per such batch. */
 const NAMES_MAX = 50_000
 
 export interface Bucket {
   readonly store: Pick<ObjectStore, 'list' | 'delete'>
-  readonly lists: Pick<TierLists, 'open'>
+  readonly lists: Pick<ManifestCache, 'open'>
 }
 
 /**
  * Yields one partition's orphans in batches. Throws ObjectStoreError, with code `not-found` if the manifest of `state` was replaced
  * some time ago.
  */
-export async function* orphansOf(
+export async function* findOrphanedObjects(
   { store, lists }: Bucket,
   log: LogId,
   state: TierState,

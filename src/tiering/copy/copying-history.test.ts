@@ -3,7 +3,7 @@
 // HISTORY_SEEDS=1000 HISTORY_FIRST_SEED=100 node --test src/tiering/copy/copying-history.test.ts
 
 import { test } from 'node:test'
-import { CopyingWorld } from '../testing/copying-world.ts'
+import { TierUploadSimulation } from '../testing/copying-world.ts'
 
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 6)
 const FIRST_SEED = Number(process.env['HISTORY_FIRST_SEED'] ?? 1)
@@ -11,7 +11,7 @@ const FIRST_SEED = Number(process.env['HISTORY_FIRST_SEED'] ?? 1)
 test(`${SEEDS} random histories: the committed manifest is always correct`, async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {
-      await new CopyingWorld(seed).run()
+      await new TierUploadSimulation(seed).run()
     } catch (error) {
       const again = `HISTORY_FIRST_SEED=${seed} HISTORY_SEEDS=1 node --test src/tiering/copy/copying-history.test.ts`
       throw new Error(`seed ${seed}; again: ${again}`, { cause: error })

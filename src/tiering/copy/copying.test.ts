@@ -9,10 +9,10 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { TIER_LIMITS } from '../tier-limits.ts'
 import { type UploadablePartition, TierUploader } from './copying.ts'
-import { MemoryObjects } from '../testing/memory-objects.ts'
-import { TierRegisterDouble } from '../testing/tier-register-double.ts'
+import { InMemoryObjectStore } from '../testing/memory-objects.ts'
+import { TierStateStoreDouble } from '../testing/tier-register-double.ts'
 import { TieredReplicas } from '../testing/tiered-replicas.ts'
-import { TierLists } from '../tier-list.ts'
+import { ManifestCache } from '../tier-list.ts'
 import { decodeManifest, encodeManifest } from '../manifest-codec.ts'
 
 interface NodeOptions {
@@ -27,8 +27,8 @@ interface NodeOptions {
 /** A node that leads partitions in which each append closes one segment of `segmentBytes`. */
 class CopyingNode {
   readonly time = new FakeClock()
-  readonly store = new MemoryObjects()
-  readonly register = new TierRegisterDouble()
+  readonly store = new InMemoryObjectStore()
+  readonly register = new TierStateStoreDouble()
   readonly metrics = new Metrics()
   readonly log = new FakeLogger()
   readonly groups: readonly TieredReplicas[]
@@ -49,7 +49,7 @@ class CopyingNode {
       env: { ...this.time, random: new Prng('copying'), log },
       clusterId: 'cluster',
       store: this.store,
-      lists: new TierLists(this.store, { itemsMax: options.listItems ?? 1000 }),
+      lists: new ManifestCache(this.store, { itemsMax: options.listItems ?? 1000 }),
       register: this.register.node(),
       partitions: () => this.#partitions(),
       bytesPerSecond: () => options.bytesPerSecond ?? Number.MAX_SAFE_INTEGER,
@@ -168,7 +168,7 @@ test('a partition whose manifest is missing does not block the uploads of the ot
   for (const group of node.groups) group.elect(group.leader)
   node.store.plan = (call, name) =>
     call === 'get' && name === manifest ? { when: 'before', code: 'corrupt' } : undefined
-  const lists = new TierLists(node.store)
+  const lists = new ManifestCache(node.store)
   await assert.rejects(lists.open(manifest), { code: 'corrupt' })
   node.fill(3)
   await node.time.advance(100_000)

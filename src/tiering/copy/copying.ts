@@ -15,13 +15,13 @@ import { type UploadableLog, CopyingOver, TierWriter, type TierWriterOptions } f
 import { DelayedObjectDeleter } from '../clean/delayed-deleter.ts'
 import { LogChanged } from './segment-body.ts'
 import { SegmentRepair } from './segment-repair.ts'
-import type { LogTransactions } from './segment-upload.ts'
-import { outageBackoffMs, StoreOutage } from '../store-outage.ts'
+import type { PartitionTxnState } from './segment-upload.ts'
+import { outageBackoffMs, StoreOutageBackoff } from '../store-outage.ts'
 import type { TierLimits } from '../tier-limits.ts'
 import { TIER_INTERVALS, type TierIntervals } from '../tier-intervals.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 import { Overtaken, Unsettled } from '../tier-manifests.ts'
-import type { TierRegister } from '../tier-register.ts'
+import type { TierStateStore } from '../tier-register.ts'
 
 const AT_ONCE = 4
 /** This many failures in a row are not logged, because the metadata quorum may briefly have no leader. */
@@ -34,7 +34,7 @@ const CLOSE_MS = 2000
 export interface UploadablePartition {
   readonly topic: string
   readonly log: UploadableLog
-  readonly transactions: LogTransactions
+  readonly transactions: PartitionTxnState
   /** False if remote.log.copy.disable is set. No new segments are uploaded then, but expired ones are still deleted. */
   readonly copies: boolean
 }
@@ -44,8 +44,8 @@ export interface TierUploaderOptions {
   readonly clusterId: string
   /** Object names are relative to the cluster's folder. */
   readonly store: ObjectStore
-  readonly lists: TierLists
-  readonly register: TierRegister
+  readonly lists: ManifestCache
+  readonly register: TierStateStore
   readonly partitions: () => Iterable<UploadablePartition>
   readonly bytesPerSecond: () => number
   /** Whether produce requests are waiting at the moment. */
@@ -71,7 +71,7 @@ export class TierUploader {
   readonly #budget: TierUploadThrottle
   readonly #disposal: DelayedObjectDeleter
   readonly #repair: SegmentRepair
-  readonly #outage: StoreOutage
+  readonly #outage: StoreOutageBackoff
   readonly #metrics: CopyMetrics
   readonly #quietLog: QuietLog
   readonly #led = new Map<LogId, LedPartition>()
@@ -90,7 +90,7 @@ export class TierUploader {
     this.#turns = new Turns(env.timers)
     this.#pace = options.pace ?? TIER_INTERVALS
     this.#budget = new TierUploadThrottle({ env, bytesPerSecond, isBusy })
-    this.#outage = new StoreOutage(env, this.#pace)
+    this.#outage = new StoreOutageBackoff(env, this.#pace)
     this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
     this.#workedMs = env.clock.monotonicMs()
     this.#metrics = new CopyMetrics(metrics, {

@@ -14,26 +14,26 @@ import type { UploadableLog } from './tier-writer.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { tieredPartitionOf } from '../object-names.ts'
 import { LogChanged, SegmentBody } from './segment-body.ts'
-import { encodeExtras } from '../segment-extras.ts'
-import { inMemoryBody, type LogTransactions } from './segment-upload.ts'
-import type { TierLists } from '../tier-list.ts'
-import type { TierRegister } from '../tier-register.ts'
-import { expectedObjects, objectProblem, verifyAbortedList } from '../verify-object.ts'
+import { encodeSegmentExtras } from '../segment-extras.ts'
+import { inMemoryBody, type PartitionTxnState } from './segment-upload.ts'
+import type { ManifestCache } from '../tier-list.ts'
+import type { TierStateStore } from '../tier-register.ts'
+import { expectedObjects, findObjectProblem, verifyAbortedList } from '../verify-object.ts'
 
 const LOG_INTERVAL_MS = 3_600_000
 
 export interface LocalReplica {
   readonly topic: string
   readonly log: UploadableLog
-  readonly transactions: LogTransactions
+  readonly transactions: PartitionTxnState
 }
 
 export interface SegmentRepairOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   /** The store, with writes checked against the bucket lease and verified by reading back. */
   readonly store: Pick<ObjectStore, 'get' | 'put'>
-  readonly lists: Pick<TierLists, 'open'>
-  readonly register: Pick<TierRegister, 'stateOf'>
+  readonly lists: Pick<ManifestCache, 'open'>
+  readonly register: Pick<TierStateStore, 'stateOf'>
   /** Returns undefined if this node has no replica, or must not upload it. */
   readonly replicaOf: (log: LogId) => LocalReplica | undefined
   /** The rate limiter. Awaited with the number of bytes after each read. */
@@ -86,7 +86,7 @@ export class SegmentRepair {
     const state = register.stateOf(log.id)
     if (state === undefined || !log.epochs.holds(state.end, log.logEnd.offset)) return
     // Repair nothing if the manifest is missing too, because this node may be configured with the wrong bucket.
-    if ((await objectProblem(store, { name: state.manifest })) !== undefined) return
+    if ((await findObjectProblem(store, { name: state.manifest })) !== undefined) return
     for await (const segment of (await lists.open(state.manifest)).from(firstOnDisk(log))) {
       // Stop if another leader has committed a manifest, because it may list different objects for these offsets.
       if (this.#isClosed || register.stateOf(log.id)?.epoch !== state.epoch) return
@@ -101,7 +101,7 @@ export class SegmentRepair {
   async #repair(replica: LocalReplica, segment: TieredSegment): Promise<void> {
     const { store, pace } = this.#options
     const [ofRecords, ofExtras] = await Promise.all(
-      expectedObjects(segment).map((object) => objectProblem(store, object)),
+      expectedObjects(segment).map((object) => findObjectProblem(store, object)),
     )
     const extrasProblem = ofExtras ?? (await abortedListProblem(store, segment))
     const { from, to, bytes } = segment
@@ -181,7 +181,7 @@ async function extrasOf(
     producers: undefined,
     abortedIndex: encodeAbortedIndex(aborted),
   }
-  const content = encodeExtras(extras, expected?.extrasBytes)
+  const content = encodeSegmentExtras(extras, expected?.extrasBytes)
   if (expected === undefined || content.length === expected.extrasBytes) return content
   throw new LogChanged(`${log.id}: the indexes below ${to} are larger than the manifest says`)
 }

@@ -7,14 +7,14 @@ import type { ObjectBody } from '../../objects/object-store.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import { dumpOffsetIndex, dumpSegment, dumpTimeIndex } from '../../storage/dump.ts'
 import type { SegmentInfo, StoredLog } from '../../storage/store.ts'
-import { append, create, StoreTestMachine } from '../../storage/testing/world.ts'
+import { appendTestBatch, createTestLog, StoreTestMachine } from '../../storage/testing/world.ts'
 import { abortedBetween } from '../aborted-index.ts'
 import { TierObjectNamer } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
-import { decodeExtras, decodeExtrasOf } from '../segment-extras.ts'
+import { decodeSegmentExtras, decodeAndCheckSegmentExtras } from '../segment-extras.ts'
 import { SegmentUpload } from './segment-upload.ts'
 import { TIERED_PARTITION } from '../testing/manifests.ts'
-import { MemoryObjects } from '../testing/memory-objects.ts'
+import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 
 const LARGE_LOG = { segmentBytes: 500_000, segmentMs: 1e9, indexIntervalBytes: 4096 }
 const PAYLOAD = 20_000
@@ -22,11 +22,11 @@ const PAYLOAD = 20_000
 async function filled(aborted: readonly AbortedRange[] = []) {
   const world = new StoreTestMachine()
   const storage = await world.open({ dirtyBytesMax: 1 << 20, queuedBytesMax: 1 << 24 })
-  const log = create(storage, 'a', LARGE_LOG)
-  for (let i = 0; i < 60; i++) append(log, PAYLOAD, 1000 + ((i * 7) % 60))
+  const log = createTestLog(storage, 'a', LARGE_LOG)
+  for (let i = 0; i < 60; i++) appendTestBatch(log, PAYLOAD, 1000 + ((i * 7) % 60))
   await world.do(storage.flush())
   await world.pass(1000)
-  const store = new MemoryObjects()
+  const store = new InMemoryObjectStore()
   const failed: string[] = []
   const paced = { bytes: 0 }
   const transactions = {
@@ -66,7 +66,7 @@ test('a segment becomes one object with its records, and one with its indexes an
   assert.deepEqual([copied.bytes, copied.maxTimestampMs], [second.bytes, second.maxTimestampMs])
   assert.equal(copied.firstTimestampMs, second.firstTimestampMs)
 
-  const extras = decodeExtras(store.objects.get(copied.extras)!, copied.extras)
+  const extras = decodeSegmentExtras(store.objects.get(copied.extras)!, copied.extras)
   assert.deepEqual(extras.producers && [extras.producers.at, [...extras.producers.bytes]], [at, [7]])
   const index = [...dumpOffsetIndex(extras.offsetIndex, copied.from)]
   assert.ok(index.length >= 4, `${index.length} entries`)
@@ -104,7 +104,7 @@ test('a segment with too many abort markers is uploaded in parts, each with its 
   const records = Buffer.concat([head, rest].map((one) => store.objects.get(one.records)!))
   assert.ok(records.equals(await bytesOf(world, log, first!)))
   const producers = [head, rest].map((one) => {
-    const { abortedIndex } = decodeExtrasOf(one, store.objects.get(one.extras)!)
+    const { abortedIndex } = decodeAndCheckSegmentExtras(one, store.objects.get(one.extras)!)
     return abortedBetween(abortedIndex, asOffset(0), one.to).map(({ producerId }) => producerId)
   })
   assert.deepEqual(producers, [
@@ -119,7 +119,8 @@ test('parts that are read again for a retry are identical and do not count again
   const { store, run, log, paced } = await filled()
   const [first] = log.segments()
   const whole = await run(first!)
-  const put = (name: string, body: ObjectBody): Promise<void> => MemoryObjects.prototype.put.call(store, name, body)
+  const put = (name: string, body: ObjectBody): Promise<void> =>
+    InMemoryObjectStore.prototype.put.call(store, name, body)
   store.put = async (name, body) => {
     const end = body.bytes
     const read = async (from: number, to: number) => Buffer.concat(await body.read({ from, to }))

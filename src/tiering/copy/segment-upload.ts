@@ -9,7 +9,7 @@ import { encodeAbortedIndex } from '../aborted-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { TierObjectNamer } from '../object-names.ts'
 import { type SegmentUploadRange, LogChanged, measureUploadRange, SegmentBody } from './segment-body.ts'
-import { encodeExtras } from '../segment-extras.ts'
+import { encodeSegmentExtras } from '../segment-extras.ts'
 
 /** The range to upload: a whole local segment, or its remainder after a tiered segment that another replica uploaded. */
 export interface SegmentPartToUpload {
@@ -20,7 +20,7 @@ export interface SegmentPartToUpload {
 }
 
 /** The transaction state of a partition that an upload needs. */
-export interface LogTransactions {
+export interface PartitionTxnState {
   /** Undefined while the partition's producer state is loading. */
   readonly lastStableOffset: Offset | undefined
   /** The aborted transactions that overlap local offsets below the last stable offset; `to` is exclusive. Fails with StoreError. */
@@ -35,7 +35,7 @@ const ABORT_MARKERS_MAX = 100_000
 
 export interface SegmentUploadOptions {
   readonly log: Pick<ReplicatedLog, 'id' | 'read' | 'snapshots'>
-  readonly transactions: LogTransactions
+  readonly transactions: PartitionTxnState
   /** Overrides `ABORT_MARKERS_MAX` in tests. */
   readonly abortMarkersMax?: number
   readonly store: Pick<ObjectStore, 'put'>
@@ -101,7 +101,7 @@ export class SegmentUpload {
       index.seal()
       const known = await log.snapshots.latest(range.to)
       const isNew = known !== undefined && (isFirst || known.at.offset > range.from)
-      const content = encodeExtras({
+      const content = encodeSegmentExtras({
         offsetIndex: index.pendingOffsets(),
         timeIndex: index.pendingTimes(),
         producers: isNew ? known : undefined,

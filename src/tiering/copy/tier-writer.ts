@@ -16,7 +16,7 @@ import { CommittedLogStart } from './committed-log-start.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
-import { type SegmentPartToUpload, type LogTransactions, SegmentUpload } from './segment-upload.ts'
+import { type SegmentPartToUpload, type PartitionTxnState, SegmentUpload } from './segment-upload.ts'
 import {
   emptyManifest,
   objectsOfSegment,
@@ -26,10 +26,10 @@ import {
   withSegments,
 } from '../tier-drafts.ts'
 import { TIER_LIMITS, type TierLimits } from '../tier-limits.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
-import { type LostRecords, type CommittedManifest, TierManifests } from '../tier-manifests.ts'
-import type { TierRegister } from '../tier-register.ts'
+import { type LostRecords, type CommittedManifest, ManifestWriter } from '../tier-manifests.ts'
+import type { TierStateStore } from '../tier-register.ts'
 
 const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
 
@@ -59,11 +59,11 @@ export interface TierWriterOptions {
   readonly clusterId: string
   readonly topic: string
   readonly log: UploadableLog
-  readonly transactions: LogTransactions
+  readonly transactions: PartitionTxnState
   readonly epoch: LeaderEpoch
   readonly store: Pick<ObjectStore, 'list' | 'put'>
-  readonly lists: TierLists
-  readonly register: TierRegister
+  readonly lists: ManifestCache
+  readonly register: TierStateStore
   readonly disposal: Pick<DelayedObjectDeleter, 'delete' | 'deleteUnlessCommitted'>
   /** The rate limiter. Awaited with the number of bytes after each read. */
   readonly pace: (bytes: number) => Promise<void>
@@ -75,7 +75,7 @@ export interface TierWriterOptions {
 export class TierWriter {
   readonly #options: TierWriterOptions
   readonly #upload: SegmentUpload
-  readonly #manifests: TierManifests
+  readonly #manifests: ManifestWriter
   readonly #limits: TierLimits
   readonly #heldStart: CommittedLogStart
   /** Segments that are uploaded but not in the committed manifest yet. They start where that manifest ends. */
@@ -96,7 +96,7 @@ export class TierWriter {
     this.#limits = options.limits ?? TIER_LIMITS
     this.#heldStart = new CommittedLogStart(log)
     const check = (): void => this.#requireLeadership()
-    this.#manifests = new TierManifests({ ...options, limits: this.#limits, names, check })
+    this.#manifests = new ManifestWriter({ ...options, limits: this.#limits, names, check })
     this.#upload = new SegmentUpload({
       log,
       transactions: options.transactions,

@@ -16,15 +16,15 @@ import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
-import { objectProblem } from '../verify-object.ts'
-import type { DirectoryMark } from './directory-mark.ts'
+import { findObjectProblem } from '../verify-object.ts'
+import type { DirectoryCopyDetector } from './directory-mark.ts'
 import {
-  foreignMarker,
-  listMarkers,
+  findForeignLeaseMarker,
+  listLeaseMarkers,
   type LeaseMarker,
   type LeaseMarkerStore,
   newestGeneration,
-  publishMarker,
+  publishLeaseMarker,
 } from './lease-markers.ts'
 
 export type FenceStatus =
@@ -49,7 +49,7 @@ export interface BucketFenceOptions {
   /** The cluster's folder in the store, accessed without the fence. */
   readonly store: LeaseMarkerStore
   readonly metadata: LeaseMetadata
-  readonly mark: Pick<DirectoryMark, 'adopt' | 'isCopy'>
+  readonly mark: Pick<DirectoryCopyDetector, 'adopt' | 'isCopy'>
   readonly metrics: Metrics
   /** The interval between renewals. */
   readonly renewMs: number
@@ -174,12 +174,12 @@ export class BucketFence {
     return this.#serialized(async () => {
       await this.#begin()
       if (!metadata.supportsLease) throw new ObjectStoreError('refused', TOO_EARLY)
-      const markers = await listMarkers(store)
+      const markers = await listLeaseMarkers(store)
       // Skip one generation, because the current holder may be renewing at this moment.
       const generation = Math.max(newestGeneration(markers), this.#generation) + 2
       const lease = await this.#commit(metadata.lease, generation)
       if (lease === undefined) throw unavailable('the claim was not committed; try again')
-      await publishMarker(store, lease, markers)
+      await publishLeaseMarker(store, lease, markers)
       env.log.warn('the bucket was claimed for this cluster; any other copy of it is fenced', { generation })
       return this.#check({ renews: false })
     })
@@ -303,20 +303,20 @@ export class BucketFence {
     const { store, metadata } = this.#options
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const before = this.#generation
-      const markers = await listMarkers(store)
+      const markers = await listLeaseMarkers(store)
       // Catch up on the metadata before treating a marker as another cluster's. Markers are committed before they are written, so
       // current metadata knows all of this cluster's markers.
-      if (foreignMarker(markers, metadata.lease) !== undefined) await this.#catchUp()
+      if (findForeignLeaseMarker(markers, metadata.lease) !== undefined) await this.#catchUp()
       this.#requireRunning()
       const { lease } = metadata
-      const foreign = foreignMarker(markers, lease)
+      const foreign = findForeignLeaseMarker(markers, lease)
       if (foreign === undefined) return { markers, lease, foreign }
       // List again if the lease was renewed meanwhile, because the listing may show a marker of this cluster that the lease no longer
       // remembers.
       if (before !== this.#generation) continue
       // Confirm by reading that an older marker still exists, because some stores keep listing objects long after their deletion.
       const isOlder = foreign.generation < before
-      if (isOlder && (await objectProblem(store, foreign)) !== undefined) continue
+      if (isOlder && (await findObjectProblem(store, foreign)) !== undefined) continue
       return { markers, lease, foreign }
     }
     throw unavailable('the bucket lease could not be read: every listing of the bucket was out of date')
@@ -333,7 +333,7 @@ export class BucketFence {
 
   async #publish(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<readonly LeaseMarker[]> {
     this.#requireRunning()
-    return lease === undefined ? listed : publishMarker(this.#options.store, lease, listed)
+    return lease === undefined ? listed : publishLeaseMarker(this.#options.store, lease, listed)
   }
 
   async #commit(replaced: BucketLease | undefined, generation: number): Promise<BucketLease | undefined> {

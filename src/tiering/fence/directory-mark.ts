@@ -5,9 +5,9 @@
 import type { Disk } from '../../env/disk.ts'
 import { readFileIfExists, writeFileAtomically } from '../../storage/files.ts'
 
-export const MARK_FILE = 'bucket-lease.json'
+export const COPY_DETECTION_FILE = 'bucket-lease.json'
 
-export class DirectoryMark {
+export class DirectoryCopyDetector {
   readonly #disk: Disk
   readonly #directory: string
   #state: 'absent' | 'own' | 'copied' | undefined
@@ -29,8 +29,8 @@ export class DirectoryMark {
     if (this.#state === 'own') return
     const disk = this.#disk
     // The inode number is known only once the file exists, and the rename preserves it.
-    await writeFileAtomically(disk, this.#directory, MARK_FILE, new Uint8Array(), async () => {
-      const temporary = `${this.#directory}/${MARK_FILE}.tmp`
+    await writeFileAtomically(disk, this.#directory, COPY_DETECTION_FILE, new Uint8Array(), async () => {
+      const temporary = `${this.#directory}/${COPY_DETECTION_FILE}.tmp`
       const content = contentOf(await disk.fileId(temporary))
       const file = await disk.open(temporary, 'write')
       try {
@@ -43,7 +43,7 @@ export class DirectoryMark {
   }
 
   async #read(): Promise<'absent' | 'own' | 'copied'> {
-    const path = `${this.#directory}/${MARK_FILE}`
+    const path = `${this.#directory}/${COPY_DETECTION_FILE}`
     const bytes = await readFileIfExists(this.#disk, path)
     if (bytes === undefined) return 'absent'
     const isOwn = new TextDecoder().decode(bytes) === contentOf(await this.#disk.fileId(path))

@@ -20,7 +20,7 @@ export interface LeaseMarker {
 }
 
 /** Lists the lease markers in the bucket. Fails with ObjectStoreError. */
-export async function listMarkers(store: LeaseMarkerStore): Promise<readonly LeaseMarker[]> {
+export async function listLeaseMarkers(store: LeaseMarkerStore): Promise<readonly LeaseMarker[]> {
   const markers: LeaseMarker[] = []
   let after: string | undefined
   do {
@@ -38,7 +38,7 @@ export const newestGeneration = (markers: readonly LeaseMarker[]): number =>
   markers.reduce((newest, { generation }) => Math.max(newest, generation), 0)
 
 /** Returns a marker of the newest generation that another cluster wrote, if there is one. Markers of older generations are ignored. */
-export function foreignMarker(
+export function findForeignLeaseMarker(
   markers: readonly LeaseMarker[],
   lease: BucketLease | undefined,
 ): LeaseMarker | undefined {
@@ -51,7 +51,7 @@ export function foreignMarker(
  * Writes the lease's marker unless `listed` has it, then deletes the older markers, so that the folder is never empty. Returns the
  * markers that remain. Fails with ObjectStoreError.
  */
-export async function publishMarker(
+export async function publishLeaseMarker(
   store: LeaseMarkerStore,
   { generation, ids: [id] }: BucketLease,
   listed: readonly LeaseMarker[],

@@ -9,7 +9,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { CacheFiles } from './cache-files.ts'
 import { ObjectCache, type ObjectPart } from './object-cache.ts'
 import { TierReadMetrics } from './read-metrics.ts'
-import { MemoryObjects } from '../testing/memory-objects.ts'
+import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 
 const PART = 1000
 
@@ -24,7 +24,7 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
   const simulation = new Simulation(1)
   const host = simulation.host('node')
   const env = host.boot()
-  const store = new MemoryObjects()
+  const store = new InMemoryObjectStore()
   const metrics = new Metrics()
   const running = { now: 0, most: 0 }
   store.plan = async () => {

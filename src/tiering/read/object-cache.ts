@@ -7,7 +7,7 @@
 import type { Clock } from '../../env/env.ts'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { CacheFiles } from './cache-files.ts'
-import { type ObjectRequest, ObjectRequests } from './object-requests.ts'
+import { type ObjectRequest, ObjectReadScheduler } from './object-requests.ts'
 import type { TierReadMetrics } from './read-metrics.ts'
 
 /** A byte range of an object whose size is known. */
@@ -60,7 +60,7 @@ const UNREAD_MS_MAX = 5_000
 
 export class ObjectCache {
   readonly #options: ObjectCacheOptions
-  readonly #requests: ObjectRequests
+  readonly #requests: ObjectReadScheduler
   readonly #pending = new Map<string, PendingPart>()
   /** Least recently used first. */
   readonly #kept = new Map<string, CachedPart>()
@@ -77,7 +77,7 @@ export class ObjectCache {
 
   constructor(options: ObjectCacheOptions) {
     this.#options = options
-    this.#requests = new ObjectRequests(options.requestsMax)
+    this.#requests = new ObjectReadScheduler(options.requestsMax)
     options.metrics.watch({
       memoryBytes: () => this.#keptBytes + this.#pendingBytes,
       diskBytes: () => options.files.bytes,

@@ -16,7 +16,7 @@ export interface ObjectRequest {
 const WAITING_MAX = 10_000
 const AHEAD_MAX = 1_000
 
-export class ObjectRequests {
+export class ObjectReadScheduler {
   readonly #max: () => number
   readonly #awaited = new FairQueue<ObjectRequest>(WAITING_MAX)
   readonly #ahead = new FairQueue<ObjectRequest>(AHEAD_MAX)

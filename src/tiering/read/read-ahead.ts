@@ -2,7 +2,7 @@
 
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
-import { partsBetween } from './tiered-object.ts'
+import { objectPartsInRange } from './tiered-object.ts'
 
 export interface ReadAheadRequest {
   readonly segment: TieredSegment
@@ -23,7 +23,7 @@ export async function readAhead(cache: ObjectCache, ahead: ReadAheadRequest): Pr
   // Add one for the part that contains the reader's position.
   let left = ahead.parts + 1
   while (segment !== undefined) {
-    for (const part of partsBetween(segment, { from, to: segment.bytes }, partBytes)) {
+    for (const part of objectPartsInRange(segment, { from, to: segment.bytes }, partBytes)) {
       if (left-- === 0) return
       cache.readAhead(part, caller)
     }

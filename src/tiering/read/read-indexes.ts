@@ -8,7 +8,7 @@ import { OFFSET_ENTRY_BYTES, type ScanStart, TIME_ENTRY_BYTES } from '../../stor
 import { abortedBetween } from '../aborted-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
-import { decodeExtrasOf, type SegmentExtras } from '../segment-extras.ts'
+import { decodeAndCheckSegmentExtras, type SegmentExtras } from '../segment-extras.ts'
 
 /** The limit on the total size of all cached indexes. */
 const INDEX_BYTES_MAX = 16 * 1024 * 1024
@@ -115,7 +115,7 @@ export class TieredIndexes {
 
   async #load(segment: TieredSegment, caller: string): Promise<TieredIndex> {
     const bytes = await this.#cache.fetch(segment.extras, caller)
-    return new TieredIndex(segment.from, decodeExtrasOf(segment, bytes))
+    return new TieredIndex(segment.from, decodeAndCheckSegmentExtras(segment, bytes))
   }
 
   #makeRoom(): void {

@@ -1,12 +1,12 @@
 // Metrics for reads from tiered storage.
 
 import { SECONDS_BUCKETS } from '../../base/metrics/buckets.ts'
-import type { Counter, LabelledInstruments, Metrics } from '../../base/metrics/registry.ts'
+import type { Counter, LabelledMetric, Metrics } from '../../base/metrics/registry.ts'
 import type { Histogram } from '../../base/metrics/histogram.ts'
 
 export class TierReadMetrics {
   readonly #metrics: Metrics
-  readonly #found: LabelledInstruments<Counter>
+  readonly #found: LabelledMetric<Counter>
   readonly #missed: Counter
   readonly #requests: Counter
   readonly #bytes: Counter

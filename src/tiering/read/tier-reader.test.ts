@@ -7,12 +7,12 @@ import { asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
-import { contentOf, ReadingWorld } from '../testing/reading-world.ts'
-import type { BatchPlan } from '../testing/tiered-log.ts'
+import { contentOf, TierReadHarness } from '../testing/reading-world.ts'
+import type { TestBatchSpec } from '../testing/tiered-log.ts'
 
 const END = asOffset(Number.MAX_SAFE_INTEGER)
 
-const plan = (given: Partial<BatchPlan> = {}): BatchPlan => ({
+const plan = (given: Partial<TestBatchSpec> = {}): TestBatchSpec => ({
   records: 3,
   valueBytes: 300,
   timestampMs: 1000,
@@ -20,8 +20,8 @@ const plan = (given: Partial<BatchPlan> = {}): BatchPlan => ({
 })
 
 /** `count` segments of ten batches, each of about 1 KiB. */
-function filled(count: number, options: ConstructorParameters<typeof ReadingWorld>[0] = {}) {
-  const world = new ReadingWorld(options)
+function filled(count: number, options: ConstructorParameters<typeof TierReadHarness>[0] = {}) {
+  const world = new TierReadHarness(options)
   for (let i = 0; i < count; i++) {
     for (let j = 0; j < 10; j++) world.log.append(plan({ timestampMs: 1000 + i * 10 + j }))
     world.log.copy()
@@ -29,7 +29,7 @@ function filled(count: number, options: ConstructorParameters<typeof ReadingWorl
   return world
 }
 
-async function readAll(world: ReadingWorld, maxBytes: number, older = world.older) {
+async function readAll(world: TierReadHarness, maxBytes: number, older = world.older) {
   const parts: Buffer[] = []
   for (let from = asOffset(0); from < world.log.state!.end.offset;) {
     const read = await world.do(Promise.resolve(older.read({ from, below: END, maxBytes })))
@@ -41,7 +41,7 @@ async function readAll(world: ReadingWorld, maxBytes: number, older = world.olde
   return Buffer.concat(parts)
 }
 
-const everything = (world: ReadingWorld): Buffer => Buffer.concat(world.log.batches.map(({ content }) => content))
+const everything = (world: TierReadHarness): Buffer => Buffer.concat(world.log.batches.map(({ content }) => content))
 
 test("a read at any offset returns the log's complete batches, starting with the one that contains it", async () => {
   const batch = fc.record({
@@ -62,10 +62,10 @@ test("a read at any offset returns the log's complete batches, starting with the
   const run = async (
     seed: number,
     partBytes: number,
-    given: BatchPlan[][],
+    given: TestBatchSpec[][],
     asked: { at: number; below: number; maxBytes: number }[],
   ) => {
-    const world = new ReadingWorld({ seed, partBytes })
+    const world = new TierReadHarness({ seed, partBytes })
     const { log } = world
     for (const plans of given) {
       for (const each of plans) log.append(each)
@@ -113,7 +113,7 @@ test('a read costs one request per part and one for the manifest, and none for a
 })
 
 test('a lookup by offset or time deep in a segment fetches only its index and the data there', async () => {
-  const world = new ReadingWorld({ partBytes: 64 * 1024 })
+  const world = new TierReadHarness({ partBytes: 64 * 1024 })
   for (let i = 0; i < 1000; i++) {
     world.log.append(plan({ records: 1, valueBytes: 3000, timestampMs: Math.max(5, i - 900) }))
   }
@@ -261,7 +261,7 @@ test('the first record at or after a time is found among all segments', async ()
 })
 
 test('a partition without a tier state has no tiered records', async () => {
-  const world = new ReadingWorld()
+  const world = new TierReadHarness()
   assert.equal(await world.older.seekTimestamp(0, END), undefined)
   assert.equal(await world.older.maxTimestampMs(), -1)
   assert.deepEqual(await world.older.oldest(() => true), [])

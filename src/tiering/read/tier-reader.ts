@@ -22,7 +22,7 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
 import type { TieredIndexes } from './read-indexes.ts'
 import { type TierReadPosition, TierReadPositions } from './read-places.ts'
-import type { TierList } from '../tier-list.ts'
+import type { TieredSegmentList } from '../tier-list.ts'
 import { TieredObject } from './tiered-object.ts'
 import { verifyRange } from '../verify-range.ts'
 
@@ -33,7 +33,7 @@ export interface TierReaderResources {
   readonly isFenced: () => boolean
   readonly cache: ObjectCache
   readonly indexes: TieredIndexes
-  readonly lists: { open(manifest: string): Promise<TierList> }
+  readonly lists: { open(manifest: string): Promise<TieredSegmentList> }
   readonly buffers: MemoryPool
   readonly partBytes: number
   readonly log: QuietLog
@@ -308,7 +308,7 @@ export class TierReader implements RemoteLog {
    * within an epoch segments are only appended or expired. That manifest is not reused if it lists records that the log has since
    * lost.
    */
-  #listFor(state: TierState, offset: Offset): Promise<TierList> {
+  #listFor(state: TierState, offset: Offset): Promise<TieredSegmentList> {
     let known = this.#known
     const isEnough =
       known?.epoch === state.epoch && offset < known.end.offset && this.#log.epochs().holds(known.end, END_MAX)

@@ -11,14 +11,14 @@ import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
 import { TieredIndexes } from './read-indexes.ts'
 import { TierReadMetrics } from './read-metrics.ts'
-import type { TierLists } from '../tier-list.ts'
+import type { ManifestCache } from '../tier-list.ts'
 import { TierReader, type TieredLog, type TierReaderResources } from './tier-reader.ts'
 import { CACHED_PART_BYTES } from './tiered-object.ts'
 
 export interface TierReadServiceOptions {
   readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
   readonly store: Pick<ObjectStore, 'get'>
-  readonly lists: Pick<TierLists, 'open'>
+  readonly lists: Pick<ManifestCache, 'open'>
   /**
    * Whether another cluster may hold the bucket lease. No local segment is deleted then, because that cluster could delete the
    * uploaded copy.

@@ -28,7 +28,7 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
   async read(target: Uint8Array, position: number): Promise<number> {
     const end = Math.min(position + target.length, this.#segment.bytes)
     if (end <= position) return 0
-    const parts = partsBetween(this.#segment, { from: position, to: end }, this.#options.partBytes)
+    const parts = objectPartsInRange(this.#segment, { from: position, to: end }, this.#options.partBytes)
     const { cache, caller } = this.#options
     for (const part of parts) this.#read.add(part)
     if (parts.some((part) => !cache.isInMemory(part))) this.hasWaited = true
@@ -55,7 +55,7 @@ export class TieredObject implements Pick<DiskFile, 'read'> {
 }
 
 /** Returns the parts that overlap the byte range. An object's last part absorbs a remainder too small for its own request. */
-export function partsBetween(
+export function objectPartsInRange(
   { records: name, bytes }: Pick<TieredSegment, 'records' | 'bytes'>,
   { from, to }: { readonly from: number; readonly to: number },
   partBytes: number,

@@ -10,24 +10,24 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import type { TierLimits } from '../tier-limits.ts'
 import { TierUploader } from '../copy/copying.ts'
-import { decodeManifest, decodePage } from '../manifest-codec.ts'
+import { decodeManifest, decodeManifestPage } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
-import { decodeExtras } from '../segment-extras.ts'
-import { type ChangeFate, TierRegisterDouble } from './tier-register-double.ts'
-import { MemoryObjects, type InjectedStoreFailure } from './memory-objects.ts'
+import { decodeSegmentExtras } from '../segment-extras.ts'
+import { type TierChangeDelivery, TierStateStoreDouble } from './tier-register-double.ts'
+import { InMemoryObjectStore, type InjectedStoreFailure } from './memory-objects.ts'
 import { type TieredReplica, TieredReplicas } from './tiered-replicas.ts'
-import { TierLists } from '../tier-list.ts'
+import { ManifestCache } from '../tier-list.ts'
 
 const LOG = asLogId('dG9waWMtaWQtb2YtMTZiIQ-0')
 /** Small limits, so that all of them are reached quickly. */
 const LIMITS: TierLimits = { batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 }
 
-export class CopyingWorld {
+export class TierUploadSimulation {
   readonly #random: Prng
   readonly #time = new FakeClock({ microtasks: 20 })
   readonly #group = new TieredReplicas(LOG, [300, 450, 700])
-  readonly #register = new TierRegisterDouble()
-  readonly #store = new MemoryObjects()
+  readonly #register = new TierStateStoreDouble()
+  readonly #store = new InMemoryObjectStore()
   readonly #nodes: readonly { readonly copying: TierUploader; readonly hear: () => void }[]
   #isCalm = false
   /** The step at which data loss is simulated: a lagging replica becomes leader, and the records that it lacks are lost. */
@@ -59,7 +59,7 @@ export class CopyingWorld {
       env: { ...this.#time, random: this.#random, log },
       clusterId: 'cluster',
       store: this.#store,
-      lists: new TierLists(this.#store, { itemsMax: 20 }),
+      lists: new ManifestCache(this.#store, { itemsMax: 20 }),
       register,
       partitions: () => [{ topic: 'payments', log: replica, transactions: replica, copies: true }],
       bytesPerSecond: () => 1e6,
@@ -107,7 +107,7 @@ export class CopyingWorld {
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }
   }
 
-  async #fate(): Promise<ChangeFate> {
+  async #fate(): Promise<TierChangeDelivery> {
     await this.#step()
     if (this.#isCalm || this.#random.chance(0.7)) return 'answered'
     return this.#random.pick(['lost', 'unheard', 'late'])
@@ -163,12 +163,14 @@ export class CopyingWorld {
     }
     const { pages, segments } = decodeManifest(object(manifest), manifest)
     const all = [
-      ...pages.flatMap(({ name, from }) => decodePage(object(name), name).filter((segment) => segment.from >= from)),
+      ...pages.flatMap(({ name, from }) =>
+        decodeManifestPage(object(name), name).filter((segment) => segment.from >= from),
+      ),
       ...segments,
     ]
     for (const segment of all) {
       assert.equal(object(segment.records).length, segment.bytes)
-      decodeExtras(object(segment.extras), segment.extras)
+      decodeSegmentExtras(object(segment.extras), segment.extras)
     }
     const names = all.flatMap(({ records, extras }) => [records, extras])
     return { segments: all, objects: [manifest, ...pages.map(({ name }) => name), ...names] }

@@ -21,7 +21,7 @@ const LISTED_AT_ONCE = 100
 /** The size of the pieces in which a body is read, as in the real stores. */
 const PIECE_BYTES = 1024 * 1024
 
-export class MemoryObjects implements ObjectStore {
+export class InMemoryObjectStore implements ObjectStore {
   readonly objects = new Map<string, Uint8Array>()
   /** Every call so far, with its first object name. */
   readonly calls: { readonly call: StoreCall; readonly name: string }[] = []

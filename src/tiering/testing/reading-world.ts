@@ -7,27 +7,27 @@ import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { StoredBytes } from '../../storage/store.ts'
-import { TierLists } from '../tier-list.ts'
+import { ManifestCache } from '../tier-list.ts'
 import { TierReadService, type TierReadServiceOptions } from '../read/tier-reading.ts'
-import { MemoryObjects } from './memory-objects.ts'
+import { InMemoryObjectStore } from './memory-objects.ts'
 import { TieredLogDouble } from './tiered-log.ts'
 
-export const READING_DIRECTORY = '/data'
+export const TIER_READ_DATA_DIR = '/data'
 
 const KIB = 1024
 
 /** Cache limits small enough to fill up quickly. */
-export const SMALL_READING: ReturnType<TierReadServiceOptions['config']> = {
+export const SMALL_READ_CACHE_CONFIG: ReturnType<TierReadServiceOptions['config']> = {
   'remote.log.reader.threads': 4,
   'chronik.object.cache.bytes': 256 * KIB,
   'chronik.object.cache.memory.bytes': 64 * KIB,
 }
 
-export class ReadingWorld {
+export class TierReadHarness {
   readonly simulation: Simulation
   readonly host: SimHost
   readonly env: Env
-  readonly objects = new MemoryObjects()
+  readonly objects = new InMemoryObjectStore()
   readonly log = new TieredLogDouble(this.objects)
   readonly metrics = new Metrics()
   readonly reading: TierReadService
@@ -43,10 +43,10 @@ export class ReadingWorld {
     this.reading = new TierReadService({
       env: this.env,
       store: this.objects,
-      lists: new TierLists(this.objects),
+      lists: new ManifestCache(this.objects),
       isFenced: () => this.isFenced,
-      directory: READING_DIRECTORY,
-      config: () => ({ ...SMALL_READING, ...options.config }),
+      directory: TIER_READ_DATA_DIR,
+      config: () => ({ ...SMALL_READ_CACHE_CONFIG, ...options.config }),
       metrics: this.metrics,
       partBytes: options.partBytes ?? 4 * KIB,
     })

@@ -1,7 +1,7 @@
 // Test support: the tier states in the metadata, with changes decided as the controller does.
 
 import type { LogId } from '../../base/brand.ts'
-import type { TierChange, TierState } from '../../base/tier-state.ts'
+import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
 import type { TierMetadata } from '../clean/clean-metadata.ts'
 import type { TierChangeOutcome } from '../tier-register.ts'
 
@@ -26,7 +26,7 @@ export class TierMetadataDouble implements TierMetadata {
     return this.tiers.get(log)
   }
 
-  change({ log, epoch, before, to }: TierChange): Promise<TierChangeOutcome> {
+  change({ log, epoch, before, to }: TierStateUpdate): Promise<TierChangeOutcome> {
     if (!this.isReachable) return Promise.resolve('unknown')
     const now = this.tiers.get(log)
     const isFenced = now !== undefined && epoch < now.epoch

@@ -2,20 +2,20 @@
 // possibly stale view for each node.
 
 import type { LogId } from '../../base/brand.ts'
-import type { TierChange, TierState } from '../../base/tier-state.ts'
-import type { TierChangeOutcome, TierRegister } from '../tier-register.ts'
+import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
+import type { TierChangeOutcome, TierStateStore } from '../tier-register.ts'
 
 /**
  * What happens to a change. `answered` is the normal case. The others get no response: `lost` is never applied, `unheard` is applied
  * at once, and `late` is applied later.
  */
-export type ChangeFate = 'answered' | 'lost' | 'unheard' | 'late'
+export type TierChangeDelivery = 'answered' | 'lost' | 'unheard' | 'late'
 
-export class TierRegisterDouble {
+export class TierStateStoreDouble {
   /** Every state that was ever committed, by log. */
   readonly #states = new Map<LogId, (TierState | undefined)[]>()
   /** Decides the fate of each change. It may also delay the change. */
-  fate: (change: TierChange) => Promise<ChangeFate> = () => Promise.resolve('answered')
+  fate: (change: TierStateUpdate) => Promise<TierChangeDelivery> = () => Promise.resolve('answered')
   /** Schedules the decision on a `late` change. */
   later: (decide: () => void) => void = (decide) => decide()
   onChange: (state: TierState | undefined) => void = () => {}
@@ -25,7 +25,7 @@ export class TierRegisterDouble {
   }
 
   /** Returns one node's view of the metadata. Calling `hear` brings it up to date. */
-  node(): TierRegister & { readonly hear: () => void } {
+  node(): TierStateStore & { readonly hear: () => void } {
     const seen = new Map<LogId, number>()
     const hear = (): void => {
       for (const [log, states] of this.#states) seen.set(log, states.length)
@@ -45,7 +45,7 @@ export class TierRegisterDouble {
     }
   }
 
-  #decide({ log, epoch, before, to }: TierChange): boolean {
+  #decide({ log, epoch, before, to }: TierStateUpdate): boolean {
     const now = this.inForce(log)
     if ((now?.manifest ?? null) === (to?.manifest ?? null)) return true
     if (now !== undefined && epoch < now.epoch) return false

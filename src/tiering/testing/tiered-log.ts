@@ -10,10 +10,10 @@ import { SegmentIndex } from '../../storage/indexes/segment-index.ts'
 import { encodeAbortedIndex } from '../aborted-index.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
-import { encodeExtras, INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
+import { encodeSegmentExtras, INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
 import { positionAt } from '../tier-drafts.ts'
 import { tieredManifest, TIERED_FOLDER } from './manifests.ts'
-import type { MemoryObjects } from './memory-objects.ts'
+import type { InMemoryObjectStore } from './memory-objects.ts'
 
 export interface LoggedBatch extends BatchSummary {
   readonly bytes: number
@@ -21,7 +21,7 @@ export interface LoggedBatch extends BatchSummary {
   readonly epoch: LeaderEpoch
 }
 
-export interface BatchPlan {
+export interface TestBatchSpec {
   readonly records: number
   readonly valueBytes: number
   readonly timestampMs: number
@@ -35,11 +35,11 @@ export class TieredLogDouble {
   readonly epochs = new EpochTable()
   readonly batches: LoggedBatch[] = []
   state: TierState | undefined
-  readonly #objects: MemoryObjects
+  readonly #objects: InMemoryObjectStore
   #segments: readonly TieredSegment[] = []
   #manifests = 0
 
-  constructor(objects: MemoryObjects) {
+  constructor(objects: InMemoryObjectStore) {
     this.#objects = objects
     this.elect()
   }
@@ -60,7 +60,7 @@ export class TieredLogDouble {
     this.epochs.add({ epoch, start: from })
   }
 
-  append({ records, valueBytes, timestampMs, elected = false }: BatchPlan): LoggedBatch {
+  append({ records, valueBytes, timestampMs, elected = false }: TestBatchSpec): LoggedBatch {
     if (elected) this.elect()
     const epoch = this.epochs.last
     const value = Buffer.alloc(valueBytes, `${this.end} `)
@@ -83,7 +83,7 @@ export class TieredLogDouble {
       position += batch.bytes
     }
     index.seal()
-    const extras = encodeExtras({
+    const extras = encodeSegmentExtras({
       offsetIndex: index.pendingOffsets(),
       timeIndex: index.pendingTimes(),
       producers: undefined,

@@ -12,12 +12,12 @@ import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { MemoryLog } from '../../storage/testing/memory-log.ts'
 import type { ReadRequest, SegmentInfo, StoredBytes } from '../../storage/store.ts'
 import type { UploadableLog } from '../copy/tier-writer.ts'
-import type { LogTransactions } from '../copy/segment-upload.ts'
+import type { PartitionTxnState } from '../copy/segment-upload.ts'
 
 /** A batch as the leader stamped it, or the start of its epoch. */
 type Entry = { readonly epoch: LeaderEpoch } | { readonly batch: Uint8Array }
 
-export class TieredReplica implements UploadableLog, LogTransactions {
+export class TieredReplica implements UploadableLog, PartitionTxnState {
   readonly id: LogId
   role: Role = { kind: 'follower', epoch: asLeaderEpoch(-1), leader: undefined }
   highWatermark = asOffset(0)

@@ -2,7 +2,7 @@
 //
 // Request: int8 kind, int16 version, items. Response: int16 version, results.
 
-import { Level } from '../../base/format-level.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import { defineRpc, type RpcDefinition } from '../../peers/define-rpc.ts'
 import { type RpcBody, structBody } from '../../peers/rpc-bodies.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -49,13 +49,13 @@ const joinItem = struct([
 ])
 const joinResult = struct([field('errorCode', int16), field('position', position)])
 
-export type JoinRpcResult = DecodedValue<typeof joinResult>
+export type AddPartitionToTxnRpcResult = DecodedValue<typeof joinResult>
 
-export const JOIN_RPC: BatchedRpcSpec<DecodedValue<typeof joinItem>, JoinRpcResult> = {
+export const ADD_PARTITION_TO_TXN_RPC: BatchedRpcSpec<DecodedValue<typeof joinItem>, AddPartitionToTxnRpcResult> = {
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 0,
-    since: Level.TRANSACTIONS,
+    since: FeatureLevel.TRANSACTIONS,
     request: itemList('TransactionJoinRequest', joinItem),
     response: itemList('TransactionJoinResponse', joinResult),
   }),
@@ -82,14 +82,14 @@ const inquiryItem = struct([
 /** On success, `verdicts` has one code per transaction, as returned by `TransactionPartition.inquire`. */
 const inquiryResult = struct([field('errorCode', int16), field('verdicts', array(int16))])
 
-export type TransactionInquiry = DecodedValue<typeof inquiryItem>
-export type TransactionInquiryResult = DecodedValue<typeof inquiryResult>
+export type TransactionLookup = DecodedValue<typeof inquiryItem>
+export type TransactionLookupResult = DecodedValue<typeof inquiryResult>
 
-export const INQUIRY_RPC: BatchedRpcSpec<TransactionInquiry, TransactionInquiryResult> = {
+export const TRANSACTION_LOOKUP_RPC: BatchedRpcSpec<TransactionLookup, TransactionLookupResult> = {
   rpc: defineRpc({
     name: 'TRANSACTION_COORDINATOR',
     kind: 1,
-    since: Level.TRANSACTIONS,
+    since: FeatureLevel.TRANSACTIONS,
     request: itemList('TransactionInquiryRequest', inquiryItem),
     response: itemList('TransactionInquiryResponse', inquiryResult),
   }),
@@ -116,7 +116,7 @@ export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
   rpc: defineRpc({
     name: 'TRANSACTION_MARKERS',
     kind: 0,
-    since: Level.TRANSACTIONS,
+    since: FeatureLevel.TRANSACTIONS,
     request: itemList('TransactionMarkerRequest', markerItem),
     response: itemList('TransactionMarkerResponse', int16),
   }),
@@ -129,7 +129,7 @@ export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
   rpc: defineRpc({
     name: 'TRANSACTION_MARKERS',
     kind: 1,
-    since: Level.TRANSACTIONS,
+    since: FeatureLevel.TRANSACTIONS,
     request: itemList('OrphanCheckRequest', int32),
     response: itemList('OrphanCheckResponse', bool),
   }),

@@ -8,14 +8,14 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import type { TransactionMarker, UnendedTransaction } from '../../replicated-log/transaction-ports.ts'
+import type { TransactionMarker, OngoingTransaction } from '../../replicated-log/transaction-ports.ts'
 import { packPartitions } from '../partition-set.ts'
-import type { LocalParticipant, TransactionCluster } from '../transaction-cluster.ts'
+import type { LocalTransactionalPartition, TransactionCluster } from '../transaction-cluster.ts'
 import { TransactionCoordinator } from '../transaction-coordinator.ts'
 import type { ProducerIdAndEpoch } from '../transaction-metadata.ts'
 
 /** Partition 0 of a topic. */
-export class PartitionDouble implements LocalParticipant {
+export class PartitionDouble implements LocalTransactionalPartition {
   readonly topic: string
   readonly topicId: string
   readonly index = 0
@@ -24,7 +24,7 @@ export class PartitionDouble implements LocalParticipant {
   /** The error code that it returns for markers. */
   markerError: ErrorCode = ErrorCode.NONE
   readonly markers: TransactionMarker[] = []
-  open: UnendedTransaction[] = []
+  open: OngoingTransaction[] = []
 
   /** `generation` tells apart the topics that have had this name. */
   constructor(topic: string, generation = 0) {
@@ -44,8 +44,8 @@ export class PartitionDouble implements LocalParticipant {
       this.open = this.open.filter(({ producerId }) => producerId !== marker.producerId)
       return ErrorCode.NONE
     },
-    unendedTransactions: (): readonly UnendedTransaction[] => this.open,
-    abortOrphan: async (transaction: UnendedTransaction): Promise<ErrorCode> => {
+    unendedTransactions: (): readonly OngoingTransaction[] => this.open,
+    abortOrphan: async (transaction: OngoingTransaction): Promise<ErrorCode> => {
       this.open = this.open.filter((one) => one !== transaction)
       return ErrorCode.NONE
     },

@@ -3,7 +3,7 @@
 import type { Admin, Kafka, Producer, Transaction } from 'kafkajs'
 import { check, equal } from './host.ts'
 
-export interface KafkajsTools {
+export interface KafkajsScenarioContext {
   readonly kafka: Kafka
   readonly withAdmin: <T>(body: (admin: Admin) => Promise<T>) => Promise<T>
   /** Reads committed records. */
@@ -14,7 +14,7 @@ export function transactionScenarios({
   kafka,
   withAdmin,
   readAll,
-}: KafkajsTools): Record<string, (topic: string) => Promise<void>> {
+}: KafkajsScenarioContext): Record<string, (topic: string) => Promise<void>> {
   const connected = async (transactionalId: string): Promise<Producer> => {
     const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 })
     await producer.connect()

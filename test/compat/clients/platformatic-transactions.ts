@@ -5,7 +5,7 @@ import type { Admin, BaseOptions } from '@platformatic/kafka'
 import { inspect } from 'node:util'
 import { check, equal } from './host.ts'
 
-export interface PlatformaticTools {
+export interface PlatformaticScenarioContext {
   readonly base: BaseOptions
   readonly withAdmin: <T>(body: (admin: Admin) => Promise<T>) => Promise<T>
   /** Reads committed records. */
@@ -16,7 +16,7 @@ export function transactionScenarios({
   base,
   withAdmin,
   readAll,
-}: PlatformaticTools): Record<string, (topic: string) => Promise<void>> {
+}: PlatformaticScenarioContext): Record<string, (topic: string) => Promise<void>> {
   const create = (...topics: string[]) =>
     withAdmin((admin) => admin.createTopics({ topics, partitions: 1, replicas: 1 }))
   // Pass -1 for the producer id and epoch. This client's default of 0 for both gets it fenced, also by Kafka, if the transactional id

@@ -6,7 +6,7 @@ import type { MessageFormat } from '../../../src/protocol/message.ts'
 
 const FOLDER = join(import.meta.dirname, '../../../src/protocol/fixtures')
 
-export interface Vector {
+export interface CodecTestVector {
   readonly version: number
   readonly bytes: Uint8Array
   /** In the form of Kafka's JSON converters. */
@@ -16,7 +16,7 @@ export interface Vector {
 /** One file per message; one vector per line: [version, bytes in base64, contents]. */
 export async function writeFixtures(
   message: MessageFormat<unknown, unknown>,
-  vectors: readonly Vector[],
+  vectors: readonly CodecTestVector[],
 ): Promise<void> {
   await mkdir(FOLDER, { recursive: true })
   const lines = vectors.map(({ version, bytes, json }) => {

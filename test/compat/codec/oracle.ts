@@ -1,4 +1,4 @@
-// Runs `Oracle.java` on Kafka's jars and talks to it line by line.
+// Runs `KafkaCodecOracle.java` on Kafka's jars and talks to it line by line.
 
 import assert from 'node:assert/strict'
 import { readdir } from 'node:fs/promises'
@@ -23,7 +23,7 @@ export interface KafkaError {
   readonly retriable: boolean
 }
 
-export class Oracle {
+export class KafkaCodecOracle {
   readonly kafkaVersion: string
   readonly #program = new Program('java', ['-cp', kafkaClassPath, join(HERE, 'Oracle.java')])
   readonly #nextLine = this.#program.lineReader()
@@ -32,12 +32,12 @@ export class Oracle {
     this.kafkaVersion = kafkaVersion
   }
 
-  static async start(): Promise<Oracle> {
+  static async start(): Promise<KafkaCodecOracle> {
     await install('java')
     const jars = await readdir(kafkaLibraries)
     const clients = jars.find((jar) => jar.startsWith('kafka-clients-'))
     assert.ok(clients, `no kafka-clients in ${kafkaLibraries}`)
-    return new Oracle(clients.slice('kafka-clients-'.length, -'.jar'.length))
+    return new KafkaCodecOracle(clients.slice('kafka-clients-'.length, -'.jar'.length))
   }
 
   async convert(

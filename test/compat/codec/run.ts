@@ -18,8 +18,8 @@ import { generateRandomMessage, type GeneratedSizeLimits } from '../../../src/pr
 import { fromKafkaJson, toKafkaJson, withRecordSizes } from '../../../src/protocol/testing/kafka-json.ts'
 import { mulberry32 } from '../../../src/protocol/testing/random.ts'
 import { commandLine } from '../../../harness/command-line.ts'
-import { writeFixtures, type Vector } from './fixtures.ts'
-import { Oracle, type KafkaApi, type KafkaError } from './oracle.ts'
+import { writeFixtures, type CodecTestVector } from './fixtures.ts'
+import { KafkaCodecOracle, type KafkaApi, type KafkaError } from './oracle.ts'
 
 const LARGE: GeneratedSizeLimits = { arrayMin: 0, arrayMax: 5, bytesMax: 40, long: true }
 const SMALL: GeneratedSizeLimits = { arrayMin: 1, arrayMax: 2, bytesMax: 12, long: false }
@@ -36,7 +36,12 @@ function kafkaVersion(message: AnyMessage, version: number): number | undefined 
   return version
 }
 
-async function compareCase(oracle: Oracle, message: AnyMessage, version: number, value: unknown): Promise<Vector> {
+async function compareCase(
+  oracle: KafkaCodecOracle,
+  message: AnyMessage,
+  version: number,
+  value: unknown,
+): Promise<CodecTestVector> {
   const ours = concatChunks(message.encode(value, version))
   const json = toKafkaJson(message.node, value, version)
   const kafka = kafkaVersion(message, version)
@@ -51,11 +56,11 @@ async function compareCase(oracle: Oracle, message: AnyMessage, version: number,
 }
 
 async function compareMessage(
-  oracle: Oracle,
+  oracle: KafkaCodecOracle,
   message: AnyMessage,
   options: { readonly cases: number; readonly seed: number; readonly size: GeneratedSizeLimits },
-): Promise<Vector[]> {
-  const vectors: Promise<Vector>[] = []
+): Promise<CodecTestVector[]> {
+  const vectors: Promise<CodecTestVector>[] = []
   for (const version of versionsOf(message)) {
     for (let i = 0; i < options.cases; i++) {
       const seed = options.seed + i
@@ -110,7 +115,7 @@ async function main(): Promise<void> {
     },
   })
   const options = { cases: Number(values.cases), seed: Number(values.seed), size: LARGE }
-  const oracle = await Oracle.start()
+  const oracle = await KafkaCodecOracle.start()
   try {
     const tables = await oracle.tables()
     compareApis(tables.apis)

@@ -3,7 +3,7 @@
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { type Program, userEnvironment } from '../../../harness/program.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { SuiteContext } from '../suite.ts'
 import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts'
 
@@ -20,7 +20,7 @@ export async function javaProgram(
   const here = (name: string): string => path.join(import.meta.dirname, name)
   if (!main.includes('.')) {
     const options = [...SMALL_JVM.map((flag) => `-J${flag}`), '-proc:none', '-d', classes]
-    await runOk('javac', [...options, ...classPath, here(`${main}.java`)], { timeoutMs: 300_000 })
+    await runOrThrow('javac', [...options, ...classPath, here(`${main}.java`)], { timeoutMs: 300_000 })
   }
   const options = [
     ...SMALL_JVM,

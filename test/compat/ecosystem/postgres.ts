@@ -3,7 +3,7 @@
 import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { aptInstallIfMissing, throwIfMissing } from '../../../harness/install/provide.ts'
 import type { SuiteContext } from '../suite.ts'
 
@@ -34,7 +34,7 @@ export async function startPostgres(context: SuiteContext): Promise<Postgres> {
   await server.says(/ready to accept/)
   return {
     port,
-    sql: (statements) => runOk(binary('psql'), [...address, '-U', 'postgres', '-c', statements]),
+    sql: (statements) => runOrThrow(binary('psql'), [...address, '-U', 'postgres', '-c', statements]),
     async stop() {
       await server.stop('SIGQUIT')
       rmSync(cwd, { recursive: true, force: true })

@@ -8,7 +8,7 @@ import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
-import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 import type { SuiteContext } from '../suite.ts'
 import { firstDifference, inputLine, keyOf } from './lines.ts'
@@ -145,7 +145,7 @@ class KillRun {
 
   async #createTopic(topic: string): Promise<void> {
     const partitions = ['--partitions', String(this.#pipeline.partitions)]
-    await runOk(CHRONIK, ['topic', 'create', topic, ...partitions, '--bootstrap', this.#setup.bootstrap])
+    await runOrThrow(CHRONIK, ['topic', 'create', topic, ...partitions, '--bootstrap', this.#setup.bootstrap])
   }
 
   #kcat(...args: string[]): Program {
@@ -226,7 +226,7 @@ class KillRun {
     const { bootstrap, output } = this.#setup
     const what = ['-C', '-t', output, '-o', 'beginning', '-e', '-q']
     const how = ['-b', bootstrap, '-X', `isolation.level=${isolation}`]
-    const { stdout } = await runOk('kcat', [...what, ...how])
+    const { stdout } = await runOrThrow('kcat', [...what, ...how])
     return stdout.toString().split('\n').filter(Boolean)
   }
 }

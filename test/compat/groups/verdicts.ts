@@ -30,7 +30,7 @@ export function ownershipViolations(events: readonly WorkerEvent[]): string[] {
   )
 }
 
-export function recordsWith(type: WorkerEvent['type'], events: readonly WorkerEvent[]): Set<string> {
+export function recordKeysWithEvent(type: WorkerEvent['type'], events: readonly WorkerEvent[]): Set<string> {
   return new Set(events.filter((event) => event.type === type).map(recordKey))
 }
 
@@ -43,7 +43,7 @@ export function unfinishedRecords(
   events: readonly WorkerEvent[],
   deadLetters: ReadonlySet<string>,
 ): string[] {
-  const attempted = recordsWith('accepting', events)
+  const attempted = recordKeysWithEvent('accepting', events)
   return [...produced]
     .filter((key) => !attempted.has(key) && !deadLetters.has(key))
     .map((key) => `${key} was neither accepted nor dead-lettered`)
@@ -82,7 +82,7 @@ export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
   ).length
 }
 
-export function assertNone(violations: readonly string[]): void {
+export function assertNoViolations(violations: readonly string[]): void {
   if (violations.length === 0) return
   throw new Error(`${violations.length} violations:\n${violations.slice(0, 10).join('\n')}`)
 }

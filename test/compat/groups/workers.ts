@@ -5,7 +5,7 @@
 
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
-import { LineProgram } from '../../../src/chaos/processes/line-program.ts'
+import { LineProtocolProcess } from '../../../src/chaos/processes/line-program.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
 import { javaClients } from '../needs.ts'
 
@@ -58,7 +58,7 @@ export interface Worker {
 export class Workers {
   readonly events: WorkerEvent[] = []
   readonly #subscription: Subscription
-  readonly #programs = new Map<Worker, LineProgram>()
+  readonly #programs = new Map<Worker, LineProtocolProcess>()
   #started = 0
   #failure: Error | undefined
 
@@ -75,7 +75,7 @@ export class Workers {
   start(library: Library, protocol: Protocol): Worker {
     const worker = { name: `${library}-${protocol}-${++this.#started}`, library, protocol }
     const { bootstrap, topic, group } = this.#subscription
-    const program = new LineProgram({
+    const program = new LineProtocolProcess({
       name: worker.name,
       command: [...commandOf(library), protocol, bootstrap, topic, group],
       onLine: (line) => {

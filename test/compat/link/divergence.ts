@@ -8,7 +8,7 @@ import { dumpTopic, type Migration, produce } from './migration.ts'
 
 const values = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
 
-export async function stopOnDivergence(migration: Migration): Promise<void> {
+export async function testLinkStopsOnDivergence(migration: Migration): Promise<void> {
   const { from, to, source } = migration
   const [first, second] = [source.brokers[0]!, source.brokers[1]!]
   const unclean = { 'unclean.leader.election.enable': 'true' }

@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Program } from '../../../harness/program.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { ProcessServer } from '../../../src/chaos/processes/server.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { SECURITY_PROTOCOLS } from '../../../src/security/security-protocol.ts'
@@ -64,7 +64,7 @@ export async function startKafkaSource(options: KafkaSourceOptions): Promise<Kaf
     mkdirSync(directory, { recursive: true })
     writeFileSync(file, [`log.dirs=${data}`, `dataDir=${data}`, ...lines, ''].join('\n'))
     if (isKraft && !existsSync(data)) {
-      await runOk('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
+      await runOrThrow('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
     }
     return directory
   }

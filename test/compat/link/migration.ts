@@ -7,7 +7,7 @@ import kafkajs from 'kafkajs'
 import type { Program } from '../../../harness/program.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
-import { type FinishedProcess, run, runOk } from '../../../src/chaos/processes/process.ts'
+import { type FinishedProcess, run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { SuiteContext } from '../suite.ts'
 import { type KafkaSource, type SourceVersion, startKafkaSource } from './kafka-source.ts'
 
@@ -71,7 +71,7 @@ export class Migration {
 
   /** Runs `chronik link …`, which must succeed. */
   link(...words: string[]): Promise<FinishedProcess> {
-    return runOk(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
+    return runOrThrow(CHRONIK, this.#linkArguments(words), { timeoutMs: COMMAND_TIMEOUT_MS })
   }
 
   /** Runs `chronik link …`, which must fail, and returns its output. */
@@ -93,7 +93,7 @@ export class Migration {
   /** Waits until the destination has the topic with the same records as the source. */
   async untilCopied(link: Program, topic: string): Promise<void> {
     await link.until(`the copy of ${topic}`, async () => {
-      const { stdout } = await runOk('kcat', ['-L', '-m', '30', '-b', this.to])
+      const { stdout } = await runOrThrow('kcat', ['-L', '-m', '30', '-b', this.to])
       if (!stdout.includes(`"${topic}"`)) return false
       return (await dumpTopic(this.to, topic)).join() === (await dumpTopic(this.from, topic)).join()
     })
@@ -130,7 +130,7 @@ export async function dumpTopic(
 ): Promise<DumpedRecord[]> {
   const settings = [`isolation.level=${isolation}`, 'check.crcs=true', 'fetch.wait.max.ms=50']
   const args = ['-CeqZ', '-m', '30', '-b', bootstrap, '-t', topic, '-f', '%p|%o|%T|%k|%h|%s\n']
-  const { stdout } = await runOk('kcat', [...args, ...settings.flatMap((one) => ['-X', one])])
+  const { stdout } = await runOrThrow('kcat', [...args, ...settings.flatMap((one) => ['-X', one])])
   const lines = stdout.toString().split('\n').slice(0, -1)
   const records = lines.map((line) => line.split('|') as [...DumpedRecord])
   return records.sort((a, b) => Number(a[0]) - Number(b[0]))
@@ -139,7 +139,7 @@ export async function dumpTopic(
 /** Produces one record per line with kcat. Each line is `key:value`, or only a value. */
 export async function produce(bootstrap: string, topic: string, lines: readonly string[]): Promise<void> {
   const args = ['-P', '-K:', '-b', bootstrap, '-t', topic, '-X', 'enable.idempotence=true']
-  await runOk('kcat', args, { input: `${lines.join('\n')}\n`, timeoutMs: COMMAND_TIMEOUT_MS })
+  await runOrThrow('kcat', args, { input: `${lines.join('\n')}\n`, timeoutMs: COMMAND_TIMEOUT_MS })
 }
 
 /** Closes the application's standard input and asserts that it exits with 0. */

@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
 import { TokenIssuer } from '../logins/token-issuer.ts'
 import type { SuiteContext } from '../suite.ts'
@@ -84,7 +84,7 @@ export async function startSecuredSource(context: SuiteContext, version: SourceV
   }
   // Create a separate JKS truststore for the CA, because a JKS keystore does not make its key's issuer trusted.
   const jksTruststore = `${ca}.jks`
-  await runOk('keytool', [
+  await runOrThrow('keytool', [
     ...['-J-XX:TieredStopAtLevel=1', '-importcert', '-noprompt', '-file', ca],
     ...['-keystore', jksTruststore, '-storetype', 'JKS', '-storepass', PASSWORD],
   ])
@@ -114,8 +114,8 @@ const store = (kind: 'key' | 'trust', location: string, type: string): string[] 
 
 async function storesOf(PEM: string) {
   const [PKCS12, JKS] = [`${PEM}.p12`, `${PEM}.jks`]
-  await runOk('openssl', ['pkcs12', '-export', '-in', PEM, '-out', PKCS12, '-passout', `pass:${PASSWORD}`])
-  await runOk('keytool', [
+  await runOrThrow('openssl', ['pkcs12', '-export', '-in', PEM, '-out', PKCS12, '-passout', `pass:${PASSWORD}`])
+  await runOrThrow('keytool', [
     ...['-J-XX:TieredStopAtLevel=1', '-importkeystore', '-noprompt'],
     ...['-srckeystore', PKCS12, '-srcstorepass', PASSWORD],
     ...['-destkeystore', JKS, '-deststoretype', 'JKS', '-deststorepass', PASSWORD],

@@ -1,6 +1,6 @@
 // Tests that clients with SASL re-authentication keep their connection across several sessions, and that no write fails.
 
-import { clientLogins, type LoginClientName } from '../../../harness/docs/client-logins.ts'
+import { clientAuthSupport, type LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
@@ -10,7 +10,7 @@ export const SASL_SESSION_MS_MAX = 2_000
 /** Long enough for several re-authentications. */
 const STAY_MS = 7_000
 
-const names = (Object.keys(clientLogins) as LoginClientName[]).filter((name) => clientLogins[name].again)
+const names = (Object.keys(clientAuthSupport) as LoginClientName[]).filter((name) => clientAuthSupport[name].again)
 
 export function reauthenticationTest({ node, clients }: LoginFixture): Test {
   const stay = async (name: LoginClientName, way: 'SCRAM-SHA-512' | 'OAUTHBEARER') => {

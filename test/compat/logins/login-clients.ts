@@ -3,9 +3,9 @@
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { LoginClientName } from '../../../harness/docs/client-logins.ts'
-import { HostClient } from '../client.ts'
+import { SubprocessClient } from '../client.ts'
 import { check } from '../clients/host.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
 import type { SuiteContext } from '../suite.ts'
@@ -41,15 +41,15 @@ export function openLoginClient(
   if (name === 'kcat') return new KcatLogin(node)
   if (name === 'java') return new HostLogin(context.java)
   const [command, ...args] = programs[name]()
-  const host = new HostClient(name, command, args)
+  const host = new SubprocessClient(name, command, args)
   context.afterSuite(() => host.close())
   return new HostLogin(host)
 }
 
 class HostLogin implements LoginClient {
-  readonly #host: HostClient
+  readonly #host: SubprocessClient
 
-  constructor(host: HostClient) {
+  constructor(host: SubprocessClient) {
     this.#host = host
   }
 
@@ -88,7 +88,7 @@ class KcatLogin implements LoginClient {
       .filter((line) => !known.includes(line))
     const kcat = (...args: readonly string[]) => {
       const all = ['-F', file, ...others.flatMap((line) => ['-X', line]), ...args]
-      return runOk('kcat', all, { input: value, timeoutMs: patienceMs })
+      return runOrThrow('kcat', all, { input: value, timeoutMs: patienceMs })
     }
     await kcat('-P', '-t', topic)
     const { stdout } = await kcat('-q', '-e', '-X', 'auto.offset.reset=earliest', '-G', group, topic)

@@ -2,7 +2,7 @@
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { clientLogins, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import { clientAuthSupport, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
@@ -28,7 +28,7 @@ interface Refusal {
   readonly logged: readonly RegExp[]
 }
 
-const names = Object.keys(clientLogins) as LoginClientName[]
+const names = Object.keys(clientAuthSupport) as LoginClientName[]
 
 export function refusalTests(bench: LoginFixture): Test[] {
   const { elsewhere } = bench.node
@@ -76,7 +76,7 @@ export function refusalTests(bench: LoginFixture): Test[] {
 }
 
 /** Returns a test in which clients are rejected for using a disabled SASL mechanism. PLAIN must be disabled on the node. */
-export function mechanismTest(bench: LoginFixture): Test {
+export function disabledMechanismTest(bench: LoginFixture): Test {
   return refusalTest(bench, {
     name: 'a mechanism that is not enabled',
     way: 'PLAIN',

@@ -5,7 +5,7 @@ import kafkajs from 'kafkajs'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { packageRoot } from '../../../src/env/node/package-files.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
 import type { ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
 import type { ClientAuthSettings } from './access.ts'
@@ -95,7 +95,7 @@ export class SecuredNode {
   /** Runs `chronik` with these arguments and returns its output. */
   async chronik(...args: readonly string[]): Promise<string> {
     const program = process.env['CHRONIK_BIN'] ?? path.join(packageRoot(), 'bin/chronik')
-    const { stdout } = await runOk(program, args, { cwd: this.directory })
+    const { stdout } = await runOrThrow(program, args, { cwd: this.directory })
     return stdout.toString()
   }
 

@@ -2,7 +2,7 @@
 
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { S3Client } from '../../../src/objects/s3-client.ts'
-import { staticKeySource } from '../../../src/objects/s3-keys.ts'
+import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { ACCESS_KEY, SECRET_KEY } from '../object-server.ts'
 
@@ -21,6 +21,6 @@ export function createTestS3Client(own: Pick<S3Options, 'endpoint' | 'bucket'> &
     pageObjects: 1000,
     ...own,
   }
-  const keys = staticKeySource({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
+  const keys = staticS3CredentialsProvider({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
   return new S3Client(options, keys, nodeEnv())
 }

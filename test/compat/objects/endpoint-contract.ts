@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { testBytes } from '../../../src/env/testing/test-bytes.ts'
-import { CheckedStore } from '../../../src/objects/checked-store.ts'
+import { SelfTestingObjectStore } from '../../../src/objects/checked-store.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { CONTRACT_PAGE_OBJECTS, objectStoreContract } from '../../../src/objects/contract/object-store-contract.ts'
 import { objectBody } from '../../../src/objects/object-body.ts'
@@ -25,7 +25,7 @@ objectStoreContract('S3', (body) => body(new S3Store(newClient())))
 
 test('it passes the startup check without a warning', async () => {
   const client = newClient()
-  const store = new CheckedStore({ store: new S3Store(client), env: nodeEnv() })
+  const store = new SelfTestingObjectStore({ store: new S3Store(client), env: nodeEnv() })
   assert.deepEqual(await store.checkWriting(), [])
   assert.equal(client.hasIgnoredRange, false)
 })

@@ -9,7 +9,7 @@ export const SERVER_KINDS = ['versitygw', 'SeaweedFS', 'rclone'] as const
 export type ServerKind = (typeof SERVER_KINDS)[number]
 
 /** The number of consecutive ports that SeaweedFS needs, starting at the S3 port. The other servers need one. */
-export const SERVER_PORTS = 8
+export const S3_SERVER_PORT_COUNT = 8
 
 export interface S3ServerConfig {
   /** Has the subdirectories `buckets` and `attributes`. */

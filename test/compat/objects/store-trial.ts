@@ -7,16 +7,16 @@ import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { CommandProcess } from '../../../src/chaos/processes/command-process.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
-import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
 import { createTestS3Client } from './client-of.ts'
-import { SERVER_PORTS, type ServerKind } from './server-commands.ts'
+import { S3_SERVER_PORT_COUNT, type ServerKind } from './server-commands.ts'
 
 export const BUCKET = 'trial'
-export const FIXTURE_PORT_COUNT = PORTS_PER_CLUSTER + SERVER_PORTS
+export const FIXTURE_PORT_COUNT = PORTS_PER_CLUSTER + S3_SERVER_PORT_COUNT
 
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1]
@@ -203,7 +203,7 @@ export class ObjectStoreFixture {
   }
 
   async #run(command: readonly string[], flags: readonly string[]): Promise<void> {
-    await runOk(CHRONIK, [...command, ...flags], { timeoutMs: WAIT_MS })
+    await runOrThrow(CHRONIK, [...command, ...flags], { timeoutMs: WAIT_MS })
   }
 
   get #kcat(): KcatClient {

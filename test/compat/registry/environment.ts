@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { cacheDirectory } from '../../../harness/install/cache.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { aptInstallIfMissing, runsSuccessfully, throwIfMissing } from '../../../harness/install/provide.ts'
 
 const PYTHON_PACKAGES = [
@@ -40,8 +40,8 @@ export async function installPython(): Promise<string> {
   const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
     const hasVenv = () => runsSuccessfully('python3', ['-c', 'import ensurepip, venv'])
     throwIfMissing(await aptInstallIfMissing(hasVenv, ['python3-venv']))
-    await runOk('python3', ['-m', 'venv', directory], patient)
-    await runOk(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
+    await runOrThrow('python3', ['-m', 'venv', directory], patient)
+    await runOrThrow(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
   })
   return path.join(environment, 'bin/python3')
 }
@@ -50,7 +50,7 @@ export async function installPython(): Promise<string> {
 export async function installJavaScript(): Promise<string> {
   const prefix = await cached(NODE_PACKAGE, async (directory) => {
     const options = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund']
-    await runOk('npm', ['install', ...options, NODE_PACKAGE], patient)
+    await runOrThrow('npm', ['install', ...options, NODE_PACKAGE], patient)
   })
   return path.join(prefix, 'node_modules')
 }
@@ -62,8 +62,8 @@ export const installGo = (): Promise<string> => goProgram('registry-go', path.jo
 export function installConfluentTests(): Promise<string> {
   return cached(TESTS_COMMIT, async (cwd) => {
     const repository = process.env['CONFLUENT_KAFKA_PYTHON_GIT'] ?? TESTS_REPOSITORY
-    await runOk('git', ['init', '-q'], { cwd })
-    await runOk('git', ['fetch', '-q', '--depth=1', repository, TESTS_COMMIT], { cwd, ...patient })
-    await runOk('git', ['checkout', '-q', TESTS_COMMIT, '--', 'tests', 'pyproject.toml'], { cwd })
+    await runOrThrow('git', ['init', '-q'], { cwd })
+    await runOrThrow('git', ['fetch', '-q', '--depth=1', repository, TESTS_COMMIT], { cwd, ...patient })
+    await runOrThrow('git', ['checkout', '-q', TESTS_COMMIT, '--', 'tests', 'pyproject.toml'], { cwd })
   })
 }

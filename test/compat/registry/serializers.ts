@@ -5,7 +5,7 @@ import kafkajs from 'kafkajs'
 import assert from 'node:assert/strict'
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { SuiteContext, Test } from '../suite.ts'
 import { installGo, installJavaScript, installPython } from './environment.ts'
 
@@ -81,12 +81,12 @@ async function prepareLibraries(context: SuiteContext): Promise<Record<string, L
   mkdirSync(cwd, { recursive: true })
   const outputs = ['--python_out=.', '--descriptor_set_out=shop.binpb', '--include_imports']
   const inputs = [`-I${here}/schemas`, FORMATS.PROTOBUF.order, FORMATS.PROTOBUF.address]
-  await runOk(python, ['-m', 'grpc_tools.protoc', ...outputs, ...inputs], { cwd })
+  await runOrThrow(python, ['-m', 'grpc_tools.protoc', ...outputs, ...inputs], { cwd })
   const library =
     (command: string, argument: string): Library =>
     async (jobs) => {
       const options = { cwd, timeoutMs: 300_000, env: { NODE_PATH }, input: JSON.stringify(jobs) }
-      const { stdout } = await runOk(command, [argument], options)
+      const { stdout } = await runOrThrow(command, [argument], options)
       return JSON.parse(stdout.toString()) as Outcome[]
     }
   return {

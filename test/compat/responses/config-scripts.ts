@@ -1,7 +1,7 @@
 // A script that compares the brokers' handling of group configs.
 
 import { APIS } from '../../../src/protocol/apis.ts'
-import { GROUP_RESOURCE, type Script } from './conversation.ts'
+import { GROUP_RESOURCE_TYPE, type Script } from './conversation.ts'
 
 const [SET, DELETE, APPEND] = [0, 1, 2]
 
@@ -33,7 +33,7 @@ const VALUES: Readonly<Record<string, readonly (string | null)[]>> = {
 }
 
 const groupConfigs: Script = async (c) => {
-  const resource = { resourceType: GROUP_RESOURCE, resourceName: c.id }
+  const resource = { resourceType: GROUP_RESOURCE_TYPE, resourceName: c.id }
   const alter = (
     label: string,
     name: string,
@@ -59,7 +59,7 @@ const groupConfigs: Script = async (c) => {
     const resources = [{ ...resource, configurationKeys: [name] }]
     await c.ask(`describe ${name}`, APIS.DescribeConfigs, { resources, includeSynonyms: true })
   }
-  await c.ask('list', APIS.ListConfigResources, { resourceTypes: [GROUP_RESOURCE] })
+  await c.ask('list', APIS.ListConfigResources, { resourceTypes: [GROUP_RESOURCE_TYPE] })
 }
 
 export const configScripts: Readonly<Record<string, Script>> = { 'group-configs': groupConfigs }

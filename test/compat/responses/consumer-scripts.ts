@@ -6,7 +6,7 @@ import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
 } from '../../../src/protocol/persisted/consumer-protocol.ts'
-import { type Conversation, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 type Heartbeat = Partial<RequestInputOf<typeof APIS.ConsumerGroupHeartbeat>>
 
@@ -14,22 +14,29 @@ const owning = ({ topicId }: Topic, ...partitions: number[]): Heartbeat => ({
   topicPartitions: [{ topicId, partitions }],
 })
 
-function beat(c: Conversation, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) {
+function beat(c: ScriptedBrokerSession, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) {
   const request = { groupId: c.id, memberId, memberEpoch, ...rest }
   return c.ask(label, APIS.ConsumerGroupHeartbeat, request)
 }
 
 /** Joins the group and returns the member epoch. */
-export async function join(c: Conversation, label: string, memberId: string, topic: Topic, rest: Heartbeat = {}) {
+export async function join(
+  c: ScriptedBrokerSession,
+  label: string,
+  memberId: string,
+  topic: Topic,
+  rest: Heartbeat = {},
+) {
   const subscription = { subscribedTopicNames: [topic.name], serverAssignor: 'range' }
   const request = { rebalanceTimeoutMs: 60_000, topicPartitions: [], ...subscription, ...rest }
   return (await beat(c, label, memberId, 0, request)).memberEpoch
 }
 
-const describe = (c: Conversation, label: string) => c.ask(label, APIS.ConsumerGroupDescribe, { groupIds: [c.id] })
+const describe = (c: ScriptedBrokerSession, label: string) =>
+  c.ask(label, APIS.ConsumerGroupDescribe, { groupIds: [c.id] })
 
 function commit(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   [memberId, generationIdOrMemberEpoch]: readonly [string, number],
   topic: Topic,
@@ -41,7 +48,7 @@ function commit(
 }
 
 function fetch(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   [memberId, memberEpoch]: readonly [string | null, number],
   topic: Topic | null,

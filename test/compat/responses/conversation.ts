@@ -10,8 +10,8 @@ import { buildBatch, type BatchOptions } from '../../../src/records/build.ts'
 import { dataRecordsIn } from '../../../src/records/read.ts'
 
 /** The fields of a response by their paths, such as `topics.0.errorCode`. */
-export type Fields = Map<string, string>
-export type Script = (conversation: Conversation) => Promise<void>
+export type FlattenedResponse = Map<string, string>
+export type Script = (conversation: ScriptedBrokerSession) => Promise<void>
 
 export interface Topic {
   readonly name: string
@@ -19,7 +19,7 @@ export interface Topic {
 }
 
 export const UNKNOWN_TOPIC: Topic = { name: 'unknown', topicId: 'AAAAAAAAAAAAAAAAAAAAQg' }
-export const GROUP_RESOURCE = 32
+export const GROUP_RESOURCE_TYPE = 32
 
 const SETTLE_MS = 20_000
 const ERROR_CODE = /[eE]rrorCode$/
@@ -33,9 +33,9 @@ const TIMES = /^(transactionStartTimeMs|lastTimestamp)$/
 /** Epoch fields whose values differ from Kafka's, because Chronik uses Raft terms, which start higher. */
 const TERMS = /^(leaderEpoch|coordinatorEpoch)$/
 
-export class Conversation {
+export class ScriptedBrokerSession {
   /** The recorded responses, keyed by step label. */
-  readonly responses = new Map<string, Fields>()
+  readonly responses = new Map<string, FlattenedResponse>()
   /** The script's name, which is also its group id or transactional id, and the prefix of its topics. */
   readonly id: string
   readonly #port: number
@@ -67,7 +67,7 @@ export class Conversation {
     const endMs = Date.now() + SETTLE_MS
     for (;;) {
       const response = await connection.request(api, () => body, { versionMax: version })
-      const fields: Fields = new Map()
+      const fields: FlattenedResponse = new Map()
       this.#flatten(response, [], fields)
       const isTransient = [...fields.values()].some((value) => TRANSIENT.test(value))
       if ((!isTransient && until(response)) || Date.now() > endMs) {
@@ -118,7 +118,7 @@ export class Conversation {
 
   /** Sets group configs, and waits until the broker has applied them. */
   async configureGroup(configs: Readonly<Record<string, string>>): Promise<void> {
-    const resource = { resourceType: GROUP_RESOURCE, resourceName: this.id }
+    const resource = { resourceType: GROUP_RESOURCE_TYPE, resourceName: this.id }
     const changes = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: 0 }))
     await this.ask(`configure ${Object.keys(configs).join()}`, APIS.IncrementalAlterConfigs, {
       resources: [{ ...resource, configs: changes }],
@@ -150,7 +150,7 @@ export class Conversation {
   }
 
   /** Flattens a response into `fields`, keyed by path. Arrays are sorted, because the protocol does not define their order. */
-  #flatten(value: unknown, path: readonly string[], fields: Fields): void {
+  #flatten(value: unknown, path: readonly string[], fields: FlattenedResponse): void {
     const key = path.at(-1) ?? ''
     if (IGNORED.test(key)) return
     if (typeof value !== 'object' || value === null || value instanceof Uint8Array) {
@@ -161,11 +161,11 @@ export class Conversation {
       fields.set(path.join('.'), `[${value.map(String).toSorted().join()}]`)
     } else {
       const items = value.map((one) => {
-        const item: Fields = new Map()
+        const item: FlattenedResponse = new Map()
         this.#flatten(one, [], item)
         return item
       })
-      const rank = (item: Fields): string =>
+      const rank = (item: FlattenedResponse): string =>
         [...item].flatMap(([name, text]) => (ERROR_CODE.test(name) ? [] : [text])).join()
       items.sort((a, b) => rank(a).localeCompare(rank(b), 'en', { numeric: true }))
       fields.set(path.join('.'), `${items.length} items`)
@@ -190,7 +190,7 @@ export class Conversation {
 }
 
 /** One line for each field that differs. Where an array or struct differs in shape, its contents are not compared. */
-export function differences(kafka: Conversation, chronik: Conversation): string[] {
+export function diffResponses(kafka: ScriptedBrokerSession, chronik: ScriptedBrokerSession): string[] {
   return [...kafka.responses].flatMap(([label, expected]) => {
     const actual = chronik.responses.get(label) ?? new Map<string, string>()
     const lines: string[] = []

@@ -5,7 +5,7 @@ import { APIS } from '../../../src/protocol/apis.ts'
 import type { RequestInputOf } from '../../../src/protocol/message.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
 import { join as joinConsumerGroup } from './consumer-scripts.ts'
-import { type Conversation, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const EARLIEST = { 'share.auto.offset.reset': 'earliest' }
@@ -14,11 +14,11 @@ type Heartbeat = Partial<RequestInputOf<typeof APIS.ShareGroupHeartbeat>>
 type Fetch = Partial<RequestInputOf<typeof APIS.ShareFetch>>
 type Ack = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
 
-const beat = (c: Conversation, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) =>
+const beat = (c: ScriptedBrokerSession, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) =>
   c.ask(label, APIS.ShareGroupHeartbeat, { groupId: c.id, memberId, memberEpoch, ...rest })
 
 /** Joins, and waits for an assignment. Returns the member's epoch. */
-async function join(c: Conversation, memberId: string, { name }: Topic): Promise<number> {
+async function join(c: ScriptedBrokerSession, memberId: string, { name }: Topic): Promise<number> {
   const request = { groupId: c.id, memberId, memberEpoch: 0, subscribedTopicNames: [name] }
   const { memberEpoch } = await c.ask(`${memberId} is assigned`, APIS.ShareGroupHeartbeat, request, {
     until: ({ assignment }) => assignment?.topicPartitions.length === 1,
@@ -26,20 +26,26 @@ async function join(c: Conversation, memberId: string, { name }: Topic): Promise
   return memberEpoch
 }
 
-const describe = (c: Conversation, label: string, groupId = c.id) =>
+const describe = (c: ScriptedBrokerSession, label: string, groupId = c.id) =>
   c.ask(label, APIS.ShareGroupDescribe, { groupIds: [groupId], includeAuthorizedOperations: true })
 
-function describeOffsets(c: Conversation, label: string, topic: Topic | null, partitions = [0]) {
+function describeOffsets(c: ScriptedBrokerSession, label: string, topic: Topic | null, partitions = [0]) {
   const topics = topic === null ? null : [{ topicName: topic.name, partitions }]
   return c.ask(label, APIS.DescribeShareGroupOffsets, { groups: [{ groupId: c.id, topics }] })
 }
 
-function alterOffsets(c: Conversation, label: string, { name }: Topic, startOffset: number, partitionIndex = 0) {
+function alterOffsets(
+  c: ScriptedBrokerSession,
+  label: string,
+  { name }: Topic,
+  startOffset: number,
+  partitionIndex = 0,
+) {
   const topics = [{ topicName: name, partitions: [{ partitionIndex, startOffset }] }]
   return c.ask(label, APIS.AlterShareGroupOffsets, { groupId: c.id, topics })
 }
 
-const deleteOffsets = (c: Conversation, label: string, { name }: Topic) =>
+const deleteOffsets = (c: ScriptedBrokerSession, label: string, { name }: Topic) =>
   c.ask(label, APIS.DeleteShareGroupOffsets, { groupId: c.id, topics: [{ topicName: name }] })
 
 function topicsOf({ topicId }: Topic, acks: readonly Ack[] = [], partitionIndex = 0) {
@@ -54,11 +60,11 @@ function topicsOf({ topicId }: Topic, acks: readonly Ack[] = [], partitionIndex 
 /** A member's share session for partition 0 of a topic, on its own connection. Each successful request increments the epoch. */
 class Session {
   epoch = 0
-  readonly #c: Conversation
+  readonly #c: ScriptedBrokerSession
   readonly #memberId: string
   readonly #topic: Topic
 
-  constructor(c: Conversation, memberId: string, topic: Topic) {
+  constructor(c: ScriptedBrokerSession, memberId: string, topic: Topic) {
     this.#c = c
     this.#memberId = memberId
     this.#topic = topic
@@ -89,7 +95,7 @@ class Session {
 }
 
 /** Creates a topic with batches of these sizes, and share sessions for two members. */
-async function queue(c: Conversation, batches: readonly number[], configs = {}) {
+async function queue(c: ScriptedBrokerSession, batches: readonly number[], configs = {}) {
   const topic = await c.createTopic('t', 1)
   await c.configureGroup({ ...EARLIEST, ...configs })
   for (const count of batches) await c.produce('', topic, count)

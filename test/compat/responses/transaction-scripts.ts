@@ -2,7 +2,7 @@
 
 import { APIS } from '../../../src/protocol/apis.ts'
 import { join } from './consumer-scripts.ts'
-import { type Conversation, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 interface Producer {
   readonly transactionalId: string
@@ -16,7 +16,7 @@ const V2 = { produce: 12, endTxn: 5, offsetCommit: 5 }
 type Versions = typeof V1
 
 async function init(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   rest: Partial<Producer> & { transactionTimeoutMs?: number } = {},
   version = 5,
@@ -27,7 +27,7 @@ async function init(
 }
 
 function addPartitions(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   producer: Producer,
   { name }: Topic,
@@ -44,7 +44,7 @@ function addPartitions(
 }
 
 function write(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   versions: Versions,
   producer: Producer,
@@ -59,7 +59,7 @@ function write(
 
 /** Ends the transaction, and returns the producer id and epoch for the next one. */
 async function end(
-  c: Conversation,
+  c: ScriptedBrokerSession,
   label: string,
   version: number,
   producer: Producer,
@@ -70,7 +70,7 @@ async function end(
 }
 
 /** Describes the transaction, retrying until its commit or abort markers have been written. */
-const describe = (c: Conversation, label: string) =>
+const describe = (c: ScriptedBrokerSession, label: string) =>
   c.ask(
     label,
     APIS.DescribeTransactions,
@@ -78,7 +78,7 @@ const describe = (c: Conversation, label: string) =>
     { until: ({ transactionStates }) => !transactionStates[0]!.transactionState.startsWith('Prepare') },
   )
 
-async function inspect(c: Conversation, when: string, { name, topicId }: Topic): Promise<void> {
+async function inspect(c: ScriptedBrokerSession, when: string, { name, topicId }: Topic): Promise<void> {
   await describe(c, `describe ${when}`)
   await c.ask(`producers ${when}`, APIS.DescribeProducers, { topics: [{ name, partitionIndexes: [0] }] })
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100_000 }]
@@ -102,7 +102,7 @@ const impostorsOf = (producer: Producer): Record<string, Producer> => ({
 })
 
 /** Initializes the producer three times, so that its epoch is 2. */
-async function initToEpochTwo(c: Conversation): Promise<Producer> {
+async function initToEpochTwo(c: ScriptedBrokerSession): Promise<Producer> {
   await init(c, '')
   await init(c, '')
   return init(c, 'init')

@@ -4,24 +4,24 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { buildCachePath } from '../../../harness/install/cache.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { avroFormat } from '../../../src/schemas/avro/format.ts'
 import { randomAvroPair } from '../../../src/schemas/testing/random-avro.ts'
-import { mavenJars, provideJava } from '../../../harness/install/provide.ts'
+import { mavenJars, tryInstallJava } from '../../../harness/install/provide.ts'
 
 /** Throws at the first difference, and otherwise returns a summary. */
 export async function compareWithApacheAvro(directory: string, seed: number, count: number): Promise<string> {
   const pom = path.join(import.meta.dirname, 'pom.xml')
   const jars = buildCachePath('avro', [pom])
-  assert.ifError(await provideJava())
+  assert.ifError(await tryInstallJava())
   await mavenJars(pom, jars)
   const pairs = Array.from({ length: count }, (_, i) => randomAvroPair(new Prng(`avro ${seed + i}`)))
   const [input, output] = [path.join(directory, 'pairs'), path.join(directory, 'verdicts')]
   writeFileSync(input, pairs.map((pair) => `${pair.join('\t')}\n`).join(''))
   const program = path.join(import.meta.dirname, 'AvroReference.java')
   const flags = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', path.join(jars, '*')]
-  await runOk('java', [...flags, program, input, output], { timeoutMs: 240_000 })
+  await runOrThrow('java', [...flags, program, input, output], { timeoutMs: 240_000 })
   const answers = readFileSync(output, 'utf8').split('\n')
   const tally = new Map<string, number>()
   for (const [i, texts] of pairs.entries()) {

@@ -11,7 +11,7 @@ import {
   FileDescriptorSetSchema,
   MethodOptionsSchema,
 } from '@bufbuild/protobuf/wkt'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { builtInProtoFile } from '../../../src/schemas/protobuf/built-ins.ts'
 import { protoScopes } from '../../../src/schemas/protobuf/file.ts'
 import { protobufFormat } from '../../../src/schemas/protobuf/format.ts'
@@ -90,7 +90,9 @@ async function installProtoc(): Promise<string> {
   const target = path.join(cacheDirectory, PACKAGES.join('-').replaceAll('==', '-'))
   if (existsSync(target)) return target
   const staging = `${target}.${process.pid}`
-  await runOk('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], { timeoutMs: 240_000 })
+  await runOrThrow('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], {
+    timeoutMs: 240_000,
+  })
   renameSync(staging, target)
   return target
 }
@@ -102,6 +104,6 @@ async function protoc(packages: string, root: string, texts: ReadonlyMap<string,
   }
   const output = path.join(root, 'descriptors')
   const flags = [`-I${root}`, '--retain_options', '--include_imports', `--descriptor_set_out=${output}`]
-  await runOk('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], { env: { PYTHONPATH: packages } })
+  await runOrThrow('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], { env: { PYTHONPATH: packages } })
   return fromBinary(FileDescriptorSetSchema, readFileSync(output))
 }

@@ -4,14 +4,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import {
-  decisions,
+  evaluateAclScenario,
   packBitsAsHex,
   type AuthorizationQuery,
-  type Scenario,
-  scenario,
-  SCENARIOS,
+  type AclScenario,
+  randomAclScenario,
+  ACL_SCENARIO_COUNT,
 } from '../../../src/security/testing/decision-cases.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { equal } from '../clients/host.ts'
 import type { Suite } from '../suite.ts'
 
@@ -25,19 +25,19 @@ export const accessSuite: Suite = {
     {
       name: '100,000 decisions are those of Kafka (WRITE_KAFKA_DECISIONS writes them)',
       run: async () => {
-        const scenarios = Array.from({ length: SCENARIOS }, (_, seed) => scenario(seed))
+        const scenarios = Array.from({ length: ACL_SCENARIO_COUNT }, (_, seed) => randomAclScenario(seed))
         const quiet = '-Dorg.apache.logging.log4j.level=OFF'
-        const finished = await runOk('java', [quiet, '-cp', kafkaClassPath, program], {
+        const finished = await runOrThrow('java', [quiet, '-cp', kafkaClassPath, program], {
           input: scenarios.flatMap(linesOf).join(''),
           timeoutMs: 50_000,
         })
         const told = finished.stdout.toString().trimEnd().split('\n')
-        equal(told.length, SCENARIOS, 'scenarios that Kafka decided')
+        equal(told.length, ACL_SCENARIO_COUNT, 'scenarios that Kafka decided')
         const text = `${told.map(packBitsAsHex).join('\n')}\n`
         if (process.env['WRITE_KAFKA_DECISIONS'] !== undefined) writeFileSync(fixture, text)
         if (text !== readFileSync(fixture, 'utf8')) throw new Error(`${fixture} is out of date`)
         for (const [seed, one] of scenarios.entries()) {
-          const ours = decisions(one)
+          const ours = evaluateAclScenario(one)
           const at = [...ours].findIndex((digit, i) => digit !== told[seed]?.[i])
           equal(at, -1, `scenario ${seed}: ${JSON.stringify(one.questions[at])}`)
         }
@@ -46,7 +46,7 @@ export const accessSuite: Suite = {
   ],
 }
 
-function linesOf({ superusers, allowsUnruled, rules, questions }: Scenario): string[] {
+function linesOf({ superusers, allowsUnruled, rules, questions }: AclScenario): string[] {
   const line = (...words: readonly (string | number | boolean)[]): string => `${words.join('\t')}\n`
   const ask = ({ principal, host, operation, resourceType, name }: AuthorizationQuery): string =>
     name === null

@@ -2,8 +2,8 @@
 
 import path from 'node:path'
 import kafkajs from 'kafkajs'
-import { serverOf } from '../../../harness/kafka/kafka-server.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { createServerOfKind } from '../../../harness/kafka/kafka-server.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
@@ -27,7 +27,7 @@ export const aclsSuite: Suite = {
         name: 'librdkafka',
         run: async () => {
           const program = path.join(import.meta.dirname, '../clients/acls.py')
-          await runOk(newestPython, [program, server.bootstrap, context.topic('acls')])
+          await runOrThrow(newestPython, [program, server.bootstrap, context.topic('acls')])
         },
       },
     ]
@@ -38,7 +38,7 @@ async function secured(context: SuiteContext): Promise<Server> {
   const { kind } = context.server
   const directory = path.join(context.directory, 'acls')
   const free = { directory, port: await context.freePorts(2) }
-  const server = serverOf(kind, { ...free, settings: SETTINGS })
+  const server = createServerOfKind(kind, { ...free, settings: SETTINGS })
   await server.start()
   return server
 }

@@ -1,7 +1,7 @@
 // Compares our codec with Kafka's own Java classes byte for byte, by running codec/run.ts.
 
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { Suite } from '../suite.ts'
 
 export const codecSuite: Suite = {
@@ -13,7 +13,7 @@ export const codecSuite: Suite = {
       timeoutMs: 300_000,
       run: async () => {
         const program = path.resolve(import.meta.dirname, '../codec/run.ts')
-        await runOk(process.execPath, [program], { timeoutMs: 290_000 })
+        await runOrThrow(process.execPath, [program], { timeoutMs: 290_000 })
       },
     },
   ],

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { Suite } from '../suite.ts'
 
 const fixture = path.resolve(import.meta.dirname, '../../../src/base/config/fixtures/kafka-4.4.0.tsv')
@@ -16,7 +16,7 @@ export const configsSuite: Suite = {
     {
       name: 'the list of configs is that of Kafka (WRITE_KAFKA_CONFIGS writes it)',
       run: async () => {
-        const finished = await runOk('java', ['-cp', kafkaClassPath, program], { timeoutMs: 50_000 })
+        const finished = await runOrThrow('java', ['-cp', kafkaClassPath, program], { timeoutMs: 50_000 })
         const stdout = finished.stdout.toString()
         if (process.env['WRITE_KAFKA_CONFIGS'] !== undefined) writeFileSync(fixture, stdout)
         if (stdout !== readFileSync(fixture, 'utf8')) throw new Error(`${fixture} is out of date`)

@@ -1,6 +1,6 @@
 // The console's page of cluster links, while a link runs and after it has stopped.
 
-import { commandsFor } from '../../../src/cli/testing/run-command.ts'
+import { createCommandRunner } from '../../../src/cli/testing/run-command.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
@@ -16,8 +16,8 @@ async function followed({ console, cluster }: ConsoleFixture): Promise<void> {
   const source = await Chronik.start()
   let isDone = false
   try {
-    await commandsFor(source.bootstrap)('topic create linked --partitions 2')
-    const link = commandsFor(cluster.bootstrap())(`link start --from ${source.bootstrap} --json`, {
+    await createCommandRunner(source.bootstrap)('topic create linked --partitions 2')
+    const link = createCommandRunner(cluster.bootstrap())(`link start --from ${source.bootstrap} --json`, {
       stopWhen: () => isDone,
     })
     await console.same(

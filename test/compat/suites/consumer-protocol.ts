@@ -2,7 +2,7 @@
 
 import { equal } from '../clients/host.ts'
 import { TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
-import { assertNone, ownershipViolations, recordsWith } from '../groups/verdicts.ts'
+import { assertNoViolations, ownershipViolations, recordKeysWithEvent } from '../groups/verdicts.ts'
 import type { Library } from '../groups/workers.ts'
 import type { Suite } from '../suite.ts'
 
@@ -71,11 +71,11 @@ async function judge(trial: GroupFixture): Promise<void> {
   const { workers, produced } = trial
   await trial.stopProducing()
   await trial.until('every record to be read', () => {
-    const read = recordsWith('read', workers.events)
+    const read = recordKeysWithEvent('read', workers.events)
     return [...produced.keys()].every((key) => read.has(key))
   })
   await Promise.all(workers.running.map((worker) => workers.stop(worker)))
-  assertNone(ownershipViolations(workers.events))
+  assertNoViolations(ownershipViolations(workers.events))
   const count = (type: string): number => workers.events.filter((one) => one.type === type).length
   console.log(`        ${produced.size} records, ${count('read')} reads, ${count('assigned')} partitions assigned`)
 }

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { packageRoot } from '../../../src/env/node/package-files.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
@@ -63,7 +63,7 @@ async function delegationTokens(context: SuiteContext): Promise<void> {
   const created = await run('TopicCommand', token, `--create --topic ${topic}`)
   equal(created.status, 0, created.text)
   const program = path.join(packageRoot(), 'bin/chronik')
-  const listed = await runOk(program, [...['topic', 'list', '--bootstrap', bootstrap, '--command-config', token]])
+  const listed = await runOrThrow(program, [...['topic', 'list', '--bootstrap', bootstrap, '--command-config', token]])
   check(listed.stdout.toString().includes(topic), listed.stdout.toString())
   const another = await run('DelegationTokenCommand', token, '--create --max-life-time-period -1')
   check(another.status !== 0 && /not allowed/i.test(another.text), another.text)

@@ -10,7 +10,7 @@ import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from 
 import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
-import { provideJava, throwIfMissing } from '../../../harness/install/provide.ts'
+import { tryInstallJava, throwIfMissing } from '../../../harness/install/provide.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 /** Includes the download of the libraries. */
@@ -20,7 +20,7 @@ export const ecosystemSuite: Suite = {
   name: 'ecosystem',
   needs: ['kcat'],
   async tests(context) {
-    throwIfMissing(await provideJava())
+    throwIfMissing(await tryInstallJava())
     const tests = {
       'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,

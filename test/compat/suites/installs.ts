@@ -6,7 +6,7 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { check } from '../clients/host.ts'
-import { type FinishedProcess, run, runOk } from '../../../src/chaos/processes/process.ts'
+import { type FinishedProcess, run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { SuiteContext, Suite, Test } from '../suite.ts'
 
 const repository = path.resolve(import.meta.dirname, '../../..')
@@ -110,7 +110,7 @@ function withoutScripts(tarball: string): (use: Use) => Promise<void> {
       check(refused.code === 1, `it ended with ${refused.code}`)
       const command = /^chronik: needs Node 24 .*: (npm install .*)\n$/.exec(refused.stderr)?.[1]
       check(command !== undefined, `it names no command:\n${refused.stderr}`)
-      await runOk('sh', ['-c', `${command} --ignore-scripts`], inside(use))
+      await runOrThrow('sh', ['-c', `${command} --ignore-scripts`], inside(use))
     }
     await writeAndRead(use, [installed(use)])
   }
@@ -123,14 +123,14 @@ function npx(packages: readonly string[], options: readonly string[] = []): stri
 }
 
 async function install(use: Use, args: readonly string[]): Promise<void> {
-  await runOk('npm', ['install', '--no-audit', '--no-fund', ...args], inside(use))
+  await runOrThrow('npm', ['install', '--no-audit', '--no-fund', ...args], inside(use))
 }
 
 async function writeAndRead(use: Use, chronik: readonly string[]): Promise<void> {
   const [program = '', ...first] = chronik
   const client = (...args: string[]): Promise<FinishedProcess> => {
     const all = [...first, ...args, '--bootstrap', use.bootstrap]
-    return runOk(program, all, { ...inside(use), input: 'a record\n' })
+    return runOrThrow(program, all, { ...inside(use), input: 'a record\n' })
   }
   await client('produce', use.topic)
   const { stdout } = await client('consume', use.topic, '--until-end')
@@ -149,14 +149,14 @@ function runtimePackage(): string {
 async function pack(directory: string): Promise<string> {
   mkdirSync(directory, { recursive: true })
   const args = ['pack', '--ignore-scripts', '--silent', '--pack-destination', directory]
-  await runOk('npm', args, { cwd: repository, timeoutMs: INSTALL_MS_MAX })
+  await runOrThrow('npm', args, { cwd: repository, timeoutMs: INSTALL_MS_MAX })
   const name = readdirSync(directory).find((file) => file.endsWith('.tgz'))
   return path.join(directory, name ?? 'none')
 }
 
 /** Creates a private npm cache, so that npx installs are removed with the suite. The download cache stays shared. */
 async function ownNpmCache(directory: string): Promise<string> {
-  const { stdout } = await runOk('npm', ['config', 'get', 'cache'], { timeoutMs: INSTALL_MS_MAX })
+  const { stdout } = await runOrThrow('npm', ['config', 'get', 'cache'], { timeoutMs: INSTALL_MS_MAX })
   const shared = path.join(stdout.toString().trim(), '_cacache')
   mkdirSync(directory, { recursive: true })
   mkdirSync(shared, { recursive: true })
@@ -178,7 +178,7 @@ async function provide(): Promise<ReadonlyMap<string, string>> {
     if (existsSync(programs)) continue
     mkdirSync(place, { recursive: true })
     const options = ['install', '--no-audit', '--no-fund', '--prefix', place]
-    await runOk('npm', [...options, name], { timeoutMs: INSTALL_MS_MAX })
+    await runOrThrow('npm', [...options, name], { timeoutMs: INSTALL_MS_MAX })
   }
   return places
 }

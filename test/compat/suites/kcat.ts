@@ -2,7 +2,7 @@
 
 import { type Codec, codecs } from '../client.ts'
 import type { SuiteContext, Suite, Test } from '../suite.ts'
-import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 
 export const kcatSuite: Suite = {
@@ -139,7 +139,7 @@ async function longPoll(context: SuiteContext): Promise<void> {
   const topic = context.topic('kcat-poll')
   await context.createTopics({ topic, numPartitions: 1 })
   const waitLong = ['-X', 'fetch.wait.max.ms=10000', '-X', 'fetch.min.bytes=1']
-  const consumer = runOk('kcat', [
+  const consumer = runOrThrow('kcat', [
     '-b',
     context.server.bootstrap,
     '-C',

@@ -7,7 +7,7 @@ import { parseAddress } from '../../../src/base/parse-options.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { readCommandConfig } from '../../../src/cli/connect/command-config.ts'
-import { commandsFor, type CommandRunSetup } from '../../../src/cli/testing/run-command.ts'
+import { createCommandRunner, type CommandRunSetup } from '../../../src/cli/testing/run-command.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../../src/client/connection.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
@@ -54,7 +54,7 @@ export const linkMetadataSuite: Suite = {
 const runnerFor =
   (bootstrap: string): Run =>
   async (line, { exit = 0, ...setting } = {}) => {
-    const { code, out, said } = await commandsFor(bootstrap)(line, setting)
+    const { code, out, said } = await createCommandRunner(bootstrap)(line, setting)
     assert.equal(code, exit, `${line}: ${out}${said}`)
     return line.includes('--json') ? out : out + said
   }

@@ -2,16 +2,16 @@
 // node must log it.
 
 import path from 'node:path'
-import { clientLogins, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import { clientAuthSupport, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
 import { reauthenticationTest, SASL_SESSION_MS_MAX } from '../logins/again.ts'
 import { commandConfigTests } from '../logins/command-config.ts'
 import { type LoginClient, openLoginClient } from '../logins/login-clients.ts'
-import { refusalTests, mechanismTest } from '../logins/refusals.ts'
+import { refusalTests, disabledMechanismTest } from '../logins/refusals.ts'
 import { SecuredNode } from '../logins/secured-node.ts'
 import type { SuiteContext, Suite, Test } from '../suite.ts'
 
 const PATIENCE_MS = 20_000
-const names = Object.keys(clientLogins) as LoginClientName[]
+const names = Object.keys(clientAuthSupport) as LoginClientName[]
 
 /** The shared fixture of the authentication tests. */
 export interface LoginFixture {
@@ -37,13 +37,13 @@ export const loginsSuite: Suite = {
       ...names.map((name) => entering(bench, name)),
       ...commandConfigTests(bench),
       ...refusalTests(bench),
-      ...withOtherSettings(bench, [mechanismTest(bench), reauthenticationTest(bench)]),
+      ...withOtherSettings(bench, [disabledMechanismTest(bench), reauthenticationTest(bench)]),
     ]
   },
 }
 
 function entering({ node, clients }: LoginFixture, name: LoginClientName): Test {
-  const { client, ways } = clientLogins[name]
+  const { client, ways } = clientAuthSupport[name]
   const enter = async (way: ClientAuthMethod): Promise<void> => {
     const asked = { topic: name, group: `${name}-${way}`, value: way, patienceMs: PATIENCE_MS }
     try {

@@ -1,6 +1,6 @@
 // Migrations from real Kafkas with `chronik link`, checked by kcat, librdkafka and Kafka Streams.
 
-import { stopOnDivergence } from '../link/divergence.ts'
+import { testLinkStopsOnDivergence } from '../link/divergence.ts'
 import { SOURCE_VERSIONS } from '../link/kafka-source.ts'
 import { migrateUnderKills } from '../link/kills.ts'
 import { withMigration } from '../link/migration.ts'
@@ -11,7 +11,7 @@ const TIMEOUT_MS = 1_500_000
 
 const CASES = [
   { name: '50 kills leave identical dumps', brokers: 2, test: migrateUnderKills },
-  { name: 'an unclean election and a recreated topic stop the copy', brokers: 2, test: stopOnDivergence },
+  { name: 'an unclean election and a recreated topic stop the copy', brokers: 2, test: testLinkStopsOnDivergence },
   { name: 'Kafka Streams keeps its exactly-once counts', brokers: 1, test: moveStreamsApplication },
 ]
 

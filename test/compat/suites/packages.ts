@@ -4,8 +4,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { codecs } from '../client.ts'
-import { expectedDigests, packageIndex } from '../packages.ts'
-import type { Input } from '../packages.ts'
+import { expectedDigests, loadPackageIndex } from '../packages.ts'
+import type { PackageIndexInput } from '../packages.ts'
 import type { ClientName, SuiteContext, Suite, Test } from '../suite.ts'
 
 const partitions = 3
@@ -14,7 +14,7 @@ export const packagesSuite: Suite = {
   name: 'packages',
   needs: [],
   async tests(context) {
-    const input = await packageIndex(context.directory, context.options.records)
+    const input = await loadPackageIndex(context.directory, context.options.records)
     console.log(`        ${input.count} stanzas, ${(input.bytes / 1e6).toFixed(0)} MB`)
     const expected = expectedDigests(input, partitions)
     const tests: Test[] = []
@@ -43,7 +43,7 @@ async function write(
   context: SuiteContext,
   writer: ClientName,
   topic: string,
-  input: Input,
+  input: PackageIndexInput,
   turn: number,
 ): Promise<void> {
   await context.createTopics({ topic, numPartitions: partitions })

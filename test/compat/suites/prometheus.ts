@@ -8,7 +8,7 @@ import { waitFor } from '../../../harness/wait.ts'
 import { parseAddresses } from '../../../src/base/parse-options.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
-import { run, runOk, sleep } from '../../../src/chaos/processes/process.ts'
+import { run, runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
@@ -185,8 +185,8 @@ async function metricsFormat({ cluster }: MonitoredCluster): Promise<void> {
 }
 
 async function ruleTests(): Promise<void> {
-  await runOk('promtool', ['check', 'rules', ruleFile])
-  await runOk('promtool', ['test', 'rules', path.join(ops, 'prometheus/alerts.test.yaml')])
+  await runOrThrow('promtool', ['check', 'rules', ruleFile])
+  await runOrThrow('promtool', ['test', 'rules', path.join(ops, 'prometheus/alerts.test.yaml')])
 }
 
 async function allScraped({ prometheus }: MonitoredCluster): Promise<void> {

@@ -1,7 +1,7 @@
 // Sets, lists and removes quotas with Kafka's own tool, and checks that its producer is throttled.
 
 import path from 'node:path'
-import { serverOf } from '../../../harness/kafka/kafka-server.ts'
+import { createServerOfKind } from '../../../harness/kafka/kafka-server.ts'
 import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { checkQuotaRequests } from '../clients/quota-requests.ts'
@@ -28,7 +28,7 @@ export const quotasSuite: Suite = {
 async function measuring(context: SuiteContext): Promise<Server> {
   const { kind } = context.server
   const free = { directory: path.join(context.directory, 'quotas'), port: await context.freePorts(2) }
-  const server = serverOf(kind, { ...free, settings: SETTINGS })
+  const server = createServerOfKind(kind, { ...free, settings: SETTINGS })
   await server.start()
   return server
 }

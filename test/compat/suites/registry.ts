@@ -1,7 +1,7 @@
 // Tests the schema registry with programs that were written for Confluent Schema Registry.
 
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
 import { installConfluentTests, installPython } from '../registry/environment.ts'
 import { serializerTests } from '../registry/serializers.ts'
@@ -37,7 +37,7 @@ async function runConfluentTests(context: SuiteContext, url: string): Promise<vo
   const pytest = ['-B', '-m', 'pytest', '-q', '--tb=short', '-p', 'existing_cluster']
   // Skip the two tests that would download Confluent 7.0.1 and expect one of its bugs.
   const args = [...pytest, '-k', 'not cp_7_0_1', 'tests/integration/schema_registry']
-  const { stdout } = await runOk(python, args, { cwd, env, timeoutMs: 600_000 })
+  const { stdout } = await runOrThrow(python, args, { cwd, env, timeoutMs: 600_000 })
   const summary = stdout.toString().trim().split('\n').at(-1)!
   check(summary.startsWith(`${CONFLUENT_TESTS} passed`), summary)
   console.log(`        ${summary}`)

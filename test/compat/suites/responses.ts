@@ -9,7 +9,7 @@ import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { check } from '../clients/host.ts'
 import { configScripts } from '../responses/config-scripts.ts'
 import { consumerScripts } from '../responses/consumer-scripts.ts'
-import { Conversation, differences, type Script } from '../responses/conversation.ts'
+import { ScriptedBrokerSession, diffResponses, type Script } from '../responses/conversation.ts'
 import { INTENDED_DIFFERENCES } from '../responses/intended.ts'
 import { shareScripts } from '../responses/share-scripts.ts'
 import { transactionScripts } from '../responses/transaction-scripts.ts'
@@ -67,7 +67,7 @@ export const responsesSuite: Suite = {
           converse(kafka, name, script, directory),
           converse(chronik, name, script, directory),
         ])
-        judge(name, differences(expected, actual))
+        judge(name, diffResponses(expected, actual))
       },
     }))
   },
@@ -77,8 +77,13 @@ const createInternalTopics: Script = async (c) => {
   for (const keyType of [0, 1]) await c.ask('', APIS.FindCoordinator, { keyType, coordinatorKeys: [c.id] })
 }
 
-async function converse(server: Server, name: string, script: Script, directory: string): Promise<Conversation> {
-  const conversation = new Conversation(name, server.port)
+async function converse(
+  server: Server,
+  name: string,
+  script: Script,
+  directory: string,
+): Promise<ScriptedBrokerSession> {
+  const conversation = new ScriptedBrokerSession(name, server.port)
   try {
     await script(conversation)
     return conversation

@@ -9,9 +9,9 @@ import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.
 import { check } from '../clients/host.ts'
 import { GROUP, TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
 import {
-  assertNone,
+  assertNoViolations,
   readsAfterAcceptance,
-  recordsWith,
+  recordKeysWithEvent,
   redeliveryViolations,
   unfinishedRecords,
 } from '../groups/verdicts.ts'
@@ -89,11 +89,11 @@ async function judge(trial: GroupFixture): Promise<void> {
   })
   await Promise.all(workers.running.map((worker) => workers.stop(worker)))
   const deadLetters = await readDeadLetters(trial)
-  assertNone([
+  assertNoViolations([
     ...unfinishedRecords(produced.keys(), workers.events, deadLetters),
     ...redeliveryViolations(workers.events, deadLetters),
   ])
-  const confirmed = recordsWith('accepted', workers.events).size
+  const confirmed = recordKeysWithEvent('accepted', workers.events).size
   console.log(
     `        ${produced.size} records: ${confirmed} confirmed acceptances, ${deadLetters.size} dead-lettered, ` +
       `${readsAfterAcceptance(workers.events)} reads after a confirmed acceptance`,

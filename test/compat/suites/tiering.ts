@@ -5,7 +5,7 @@ import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
-import { dumpedOffsets } from '../segment-dump.ts'
+import { dumpSegmentOffsets } from '../segment-dump.ts'
 import type { ClientName, SuiteContext, Suite } from '../suite.ts'
 import { TieredTopic } from '../tiered-topic.ts'
 
@@ -115,7 +115,7 @@ async function dump(context: SuiteContext, tiered: TieredTopic): Promise<void> {
     }
   }
   for (const [partition, { count }] of tiered.expected.entries()) {
-    const offsets = await dumpedOffsets(context.java, path.join(directory, String(partition)))
+    const offsets = await dumpSegmentOffsets(context.java, path.join(directory, String(partition)))
     check(offsets.length > count / 2, `${offsets.length} of ${count} records are in the bucket`)
     check(
       offsets.every((offset, i) => offset === i),

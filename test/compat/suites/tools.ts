@@ -1,14 +1,14 @@
 // Apache Kafka's own command-line tools, run unchanged in one JVM.
 
-import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ToolResult } from '../client.ts'
-import { dumpedOffsets } from '../segment-dump.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { dumpSegmentOffsets } from '../segment-dump.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 const mains = {
@@ -66,7 +66,7 @@ async function tool(
 /** Runs a tool in its own JVM. The verifiable tools need that, because they call System.exit and print from a shutdown hook. */
 async function ownJvm(name: keyof typeof mains, args: readonly string[]): Promise<string> {
   const quiet = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.apache.logging.log4j.level=OFF']
-  const done = await runOk('java', [...quiet, '-cp', kafkaClassPath, mains[name], ...args])
+  const done = await runOrThrow('java', [...quiet, '-cp', kafkaClassPath, mains[name], ...args])
   return done.stdout.toString()
 }
 
@@ -237,7 +237,7 @@ async function features(context: SuiteContext): Promise<void> {
   check(new RegExp(`Feature: ${name}\\s+SupportedMinVersion: `).test(described), described)
   if (context.server.kind === 'kafka') return
   const upgrade = (level: number) => [...at(context), 'upgrade', '--feature', `${name}=${level}`]
-  const { max } = KNOWN_LEVELS
+  const { max } = SUPPORTED_FEATURE_LEVELS
   await tool(context, 'features', upgrade(max))
   check(new RegExp(`${name}\\s.*FinalizedVersionLevel: ${max}\\s`).test(await describe()), described)
   const refused = await context.java.tool(mains.features, upgrade(99), '')
@@ -268,7 +268,7 @@ async function dumpFiles(context: SuiteContext, topic: string): Promise<void> {
   })
   const segments = readdirSync(directory).filter((name) => name.endsWith('.log'))
   check(segments.length >= 5, `${segments.length} segments`)
-  const offsets = await dumpedOffsets(context.java, directory)
+  const offsets = await dumpSegmentOffsets(context.java, directory)
   equal(offsets.length, 6050, 'records dumped')
   check(
     offsets.every((offset, i) => offset === i),

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { showsOutput, transcript } from '../../../harness/docs/manual-commands.ts'
+import { matchesDocumentedOutput, transcript } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
 import type { SuiteContext } from '../suite.ts'
 
@@ -39,7 +39,7 @@ export async function followTutorial(context: SuiteContext): Promise<void> {
   })
   try {
     await cluster.says(/Lines to paste/)
-    check(showsOutput(start.output, cluster.output), `npm start printed:\n${cluster.output}`)
+    check(matchesDocumentedOutput(start.output, cluster.output), `npm start printed:\n${cluster.output}`)
     const script = [
       'exec 2>&1; unset "${!CHRONIK_@}"',
       `export LC_ALL=C CHRONIK_CLUSTER_HTTP=${addresses(http).join()}`,
@@ -50,7 +50,7 @@ export async function followTutorial(context: SuiteContext): Promise<void> {
     for (const [index, { command, output }] of steps.entries()) {
       const [, printed = '', code] = results[index] ?? []
       check(
-        code === '0' && showsOutput(output, printed),
+        code === '0' && matchesDocumentedOutput(output, printed),
         `$ ${command}\n${printed.trim()}\nexit code ${code}; the page shows:\n${output}`,
       )
     }

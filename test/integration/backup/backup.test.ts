@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { listBases } from '../../../src/backup/bases.ts'
+import { listBackupBases } from '../../../src/backup/bases.ts'
 import type { BackupRun } from '../../../src/backup/backup-run.ts'
 import { verifyBackup } from '../../../src/backup/verify.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
@@ -17,7 +17,7 @@ import { SecretSealer } from '../../../src/security/sealed.ts'
 import { BackedUpCluster, metadataSourceOf, valuesInBackup } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import { TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 
 const SEEDS = Number(process.env['BACKUP_SEEDS'] ?? 1)
 
@@ -205,7 +205,7 @@ test('a new base takes over once complete; the old one is kept current until the
   let isOver = false
   const producing = world.produce('orders', 1, () => isOver)
   await cluster.settle(world.backup().once(), 60_000)
-  const bases = (): Promise<readonly string[]> => cluster.settle(listBases(world.store, 'test'))
+  const bases = (): Promise<readonly string[]> => cluster.settle(listBackupBases(world.store, 'test'))
   const [first] = await bases()
   const backup = world.backup({ isNewBase: true, keep: 1 })
   const running = backup.continuously()
@@ -335,7 +335,7 @@ test('a run with a clock in the future does not hide or cut short the runs after
 })
 
 test('a single run fails when a partition stays unreadable', async () => {
-  const tiered = new TieredWorld()
+  const tiered = new TieredStorageSimulation()
   const { sim } = await tiered.cluster('node', 1).begin(2)
   for (const key of tiered.objects) if (key.endsWith('.log')) tiered.s3.server.objects.delete(key)
   const run = (await BackedUpCluster.of(sim)).backup({ fetchTimeoutMs: 500 })
@@ -352,7 +352,7 @@ test('single runs begin a new base when it is due, and forget a topic that the c
   }
   const basesAfterRun = async (renewMs: number): Promise<readonly string[]> => {
     await cluster.settle(world.backup({ renewMs, keep: 1 }).once(), 60_000)
-    return cluster.settle(listBases(world.store, 'test'))
+    return cluster.settle(listBackupBases(world.store, 'test'))
   }
   const first = await basesAfterRun(60_000)
   await world.deleteTopic('deleted')
@@ -377,7 +377,7 @@ test('a single run resumes the base that an interrupted one began, and deletes t
   await cluster.pass(500)
   interrupted.end()
   await cluster.settle(running)
-  const bases = (): Promise<readonly string[]> => cluster.settle(listBases(world.store, 'test'))
+  const bases = (): Promise<readonly string[]> => cluster.settle(listBackupBases(world.store, 'test'))
   const [, begun] = await bases()
   await cluster.settle(world.backup({ isNewBase: true, keep: 1 }).once(), 60_000)
   assert.deepEqual(await bases(), [begun])

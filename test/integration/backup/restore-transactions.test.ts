@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { collected } from '../../../src/backup/testing/written-backup.ts'
+import { collectAsync } from '../../../src/backup/testing/written-backup.ts'
 import { OpenBackup } from '../../../src/backup/open-backup.ts'
 import { verifyBackup } from '../../../src/backup/verify.ts'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
@@ -16,8 +16,8 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import {
   initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
   consumeFromShareGroup,
 } from '../../../src/server/testing/transaction-script.ts'
 
@@ -33,7 +33,7 @@ type RestoreArguments = Parameters<typeof newRestoreRun> extends [unknown, ...in
 
 async function clusterAt(level: number): Promise<SimCluster> {
   const cluster = SimCluster.off({ ...ALONE, seed: 3 })
-  cluster.levels.set(1, { min: Level.FIRST, max: level })
+  cluster.levels.set(1, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(1)
   return cluster
 }
@@ -45,12 +45,12 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   const client = world.client()
   const slow = await old.settle(initTransactionalProducer(client, 'slow'))
   const quick = await old.settle(initTransactionalProducer(client, 'quick', { protocol: 1 }))
-  await old.settle(transact(quick, { topic: 'out', values: ['a'], end: 'commit' }))
-  await old.settle(transact(quick, { topic: 'out', values: ['aborted'], end: 'abort' }))
+  await old.settle(runScriptedTransaction(quick, { topic: 'out', values: ['a'], end: 'commit' }))
+  await old.settle(runScriptedTransaction(quick, { topic: 'out', values: ['aborted'], end: 'abort' }))
   await old.pass(100)
-  await old.settle(transact(slow, { topic: 'out', values: ['late'], end: 'open' }))
+  await old.settle(runScriptedTransaction(slow, { topic: 'out', values: ['late'], end: 'open' }))
   await old.settle(slow.sendOffsets('g', [{ ...OUT, offset: 1 }]))
-  await old.settle(transact(quick, { topic: 'out', values: ['b'], end: 'commit' }))
+  await old.settle(runScriptedTransaction(quick, { topic: 'out', values: ['b'], end: 'commit' }))
   await old.settle(world.backup().once(), 60_000)
   const early = (await old.settle(world.open()))!
   assert.equal((await old.settle(verifyBackup(world.store, early, {}))).openTransactions, 1)
@@ -68,19 +68,19 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   const { producerId } = slow.identity!
   assert.deepEqual([topics, aborted], [2, [{ ...OUT, producerId, firstOffset: 4 }]])
   await cluster.pass(2000)
-  assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b'])
+  assert.deepEqual(await cluster.settle(consumeAllValues(reader, 'out')), ['a', 'b'])
   assert.deepEqual(await offsetsOf(), [])
   const again = await cluster.settle(initTransactionalProducer(reader, 'slow'))
-  await cluster.settle(transact(again, { topic: 'out', values: ['c'], end: 'commit' }))
+  await cluster.settle(runScriptedTransaction(again, { topic: 'out', values: ['c'], end: 'commit' }))
   await cluster.pass(100)
-  assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b', 'c'])
+  assert.deepEqual(await cluster.settle(consumeAllValues(reader, 'out')), ['a', 'b', 'c'])
 
   const renames = new Map([['out', 'whole']])
   assert.deepEqual((await restore(cluster, store, { topics: ['out'], renames })).aborted, [])
-  assert.deepEqual(await cluster.settle(valuesOf(reader, 'whole')), ['a', 'late', 'b'])
+  assert.deepEqual(await cluster.settle(consumeAllValues(reader, 'whole')), ['a', 'late', 'b'])
   assert.deepEqual(await offsetsOf(), ['whole 1'])
 
-  const older = await clusterAt(Level.TRANSACTIONS - 1)
+  const older = await clusterAt(FeatureLevel.TRANSACTIONS - 1)
   await assert.rejects(restore(older, store), {
     name: 'RestoreRefused',
     message: /^the transactional records of topic out need feature level 8\n.* level 7: .*cluster upgrade/,
@@ -106,7 +106,8 @@ test('consumer groups, share groups and group configs continue in the restored c
   const world = await BackedUpCluster.of(old)
   const client = world.client()
   const producer = await old.settle(initTransactionalProducer(client, 'p'))
-  const write = (...values: string[]) => old.settle(transact(producer, { topic: 'out', values, end: 'commit' }))
+  const write = (...values: string[]) =>
+    old.settle(runScriptedTransaction(producer, { topic: 'out', values, end: 'commit' }))
   const workers = { groupId: 'workers', topics: ['out'] }
   const readers = { groupId: 'readers', topics: ['out'], protocol: 'consumer' } as const
   const resource = { type: 'group', name: 'workers' } as const
@@ -141,7 +142,7 @@ test('consumer groups, share groups and group configs continue in the restored c
   assert.equal(next, 'c')
 
   await assert.rejects(
-    restore(await clusterAt(Level.TRANSACTIONS), store),
+    restore(await clusterAt(FeatureLevel.TRANSACTIONS), store),
     /group configs need feature level 9\nthe offsets of share group workers need feature level 10\n/,
   )
 })
@@ -156,7 +157,7 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
     old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000))
   const backedUp = async (): Promise<number | undefined> => {
     const backup = (await old.settle(world.open()))!
-    const [group] = await old.settle(collected(backup.committedOffsets()))
+    const [group] = await old.settle(collectAsync(backup.committedOffsets()))
     return group?.topics[0]?.partitions[0]?.offset
   }
   await commit(1)

@@ -7,15 +7,15 @@ import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../../../src/controller/metadata/metadata-image.ts'
-import { acceptAll, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
+import { acceptAllDataLoss, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 import {
   initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
 } from '../../../src/server/testing/transaction-script.ts'
 
 async function started(nodes: number) {
@@ -26,7 +26,7 @@ async function started(nodes: number) {
   const producer = new Producer(client, { lingerMs: 0 })
   const send = (text: string, bytes = 0) =>
     producer.send({ topic: 't', partition: 0, key: null, value: Buffer.from(text.padEnd(bytes)) })
-  return { sim, moves, client, send, values: () => sim.settle(valuesOf(client, 't')) }
+  return { sim, moves, client, send, values: () => sim.settle(consumeAllValues(client, 't')) }
 }
 
 test('a partition moves to three other nodes under load, while its leader is killed in a joint epoch, and back', async () => {
@@ -114,7 +114,7 @@ test('a joined node learns the metadata, and takes over a coordinator partition'
 })
 
 test('a new replica of a tiered topic copies only what the bucket lacks, and hides aborted records', async () => {
-  const cluster = new TieredWorld().cluster('node', 2)
+  const cluster = new TieredStorageSimulation().cluster('node', 2)
   const { sim } = cluster
   const moves = new SimReassignments(sim)
   for (const id of sim.ids) sim.configs.set(id, SMALL_INTERNAL_TOPICS)
@@ -124,20 +124,20 @@ test('a new replica of a tiered topic copies only what the bucket lacks, and hid
   const client = sim.client()
   const producer = await sim.settle(initTransactionalProducer(client, 'p'))
   const write = (values: string[], end: 'commit' | 'abort' | 'open') =>
-    sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
+    sim.settle(runScriptedTransaction(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
   await write(['a', 'b'], 'commit')
   await write(['aborted 1', 'aborted 2'], 'abort')
   await write(['c'], 'open')
-  await sim.pass(SETTLED_MS / 2)
+  await sim.pass(TIERING_SETTLE_MS / 2)
   const id = moves.logId('t')
   const { end } = moves.metadata.image.tiers.get(id)!
   assert.deepEqual([moves.replica(1, id)!.stored.localStart, end.offset], [0, 6])
   await moves.move('t', [2])
   assert.equal(moves.replica(2, id)!.stored.localStart, end.offset)
-  assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['a', 'b'])
+  assert.deepEqual(await sim.settle(consumeAllValues(client, 't')), ['a', 'b'])
   await write(['d'], 'commit')
   await sim.pass(500)
-  assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['a', 'b', 'c', 'd'])
+  assert.deepEqual(await sim.settle(consumeAllValues(client, 't')), ['a', 'b', 'c', 'd'])
 })
 
 test('a moved partition that loses its only disk comes back with the recorded voters once the loss is accepted', async () => {
@@ -149,7 +149,7 @@ test('a moved partition that loses its only disk comes back with the recorded vo
   await replaceDisks(sim, 3)
   await sim.boot(3)
   assert.equal(sim.leaderOf('t'), undefined)
-  assert.deepEqual([...new Set(await acceptAll(sim, 1))], ['t-0'])
+  assert.deepEqual([...new Set(await acceptAllDataLoss(sim, 1))], ['t-0'])
   await sim.until('node 3 leads', () => sim.leaderOf('t') === 3)
   assert.deepEqual(await values(), [])
 })

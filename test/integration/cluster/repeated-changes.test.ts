@@ -6,7 +6,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { deleteGroup, findGroup } from '../../../src/client/admin/groups.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
-import { createTopic, deleteTopic, growTopic, listTopics } from '../../../src/client/admin/topics.ts'
+import { createTopic, deleteTopic, increasePartitionCount, listTopics } from '../../../src/client/admin/topics.ts'
 import { listUsers, removeUser, setPassword } from '../../../src/client/admin/users.ts'
 import { RequestError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
@@ -55,10 +55,10 @@ test('a topic is created and grown, and one that existed before is still an erro
   loseResponse(t, 'CreateTopics')
   await nodes.settle(createTopic(client, { ...kept, name: 'kept' }, REPEAT))
   loseResponse(t, 'CreatePartitions')
-  await nodes.settle(growTopic(client, 'orders', 4, REPEAT))
+  await nodes.settle(increasePartitionCount(client, 'orders', 4, REPEAT))
   assert.equal(await partitionsOf('orders'), 4)
   loseResponse(t, 'CreatePartitions')
-  await assert.rejects(nodes.settle(growTopic(client, 'orders', 3, REPEAT)), /INVALID_PARTITIONS/)
+  await assert.rejects(nodes.settle(increasePartitionCount(client, 'orders', 3, REPEAT)), /INVALID_PARTITIONS/)
 })
 
 test('a repeated deletion spares a new topic of the same name', async (t) => {

@@ -8,8 +8,8 @@ import { ShareMember } from '../../../src/broker/testing/share-member.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
 import { buildBatch } from '../../../src/records/build.ts'
-import { type CreateOptions, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import { type SimTopicOptions, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 
 const { ACCEPT, RELEASE, REJECT } = AcknowledgeType
 const STATE = '__share_group_state'
@@ -28,7 +28,7 @@ const CONFIG = {
 /** Sets up share group `g` on topic `jobs`. Initially, different nodes lead `jobs` and the share state topic. */
 async function queue(
   group: Readonly<Record<string, string>>,
-  { cluster = SimCluster.off(), ...topic }: CreateOptions & { readonly cluster?: SimCluster } = {},
+  { cluster = SimCluster.off(), ...topic }: SimTopicOptions & { readonly cluster?: SimCluster } = {},
 ) {
   for (const id of cluster.ids) cluster.configs.set(id, CONFIG)
   await cluster.boot(...cluster.ids)
@@ -198,7 +198,7 @@ test('records in tiered storage are delivered, and copied into their dead letter
   const { cluster, connect, member, total } = await queue(
     { 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' },
     {
-      cluster: new TieredWorld().cluster('node', 1).sim,
+      cluster: new TieredStorageSimulation().cluster('node', 1).sim,
       configs: {
         'remote.storage.enable': 'true',
         'segment.bytes': '4096',
@@ -211,7 +211,7 @@ test('records in tiered storage are delivered, and copied into their dead letter
   const client = await connect()
   const values = Array.from('abc', (letter) => letter.repeat(3000))
   for (const value of values) await cluster.settle(produce(client, 'jobs', batchOf([value])))
-  await cluster.pass(SETTLED_MS)
+  await cluster.pass(TIERING_SETTLE_MS)
   const files = cluster.host(1).files.files()
   assert.ok(!files.some(({ path }) => /\/jobs-0[^/]*\/0+\.log$/.test(path)))
   const one = await member('one')

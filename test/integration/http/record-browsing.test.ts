@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { BATCH_PARTS_MAX } from '../../../src/admin/api/operations/records.ts'
+import { BATCH_RECORDS_AND_HEADERS_MAX } from '../../../src/admin/api/operations/records.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { produce } from '../../../src/broker/testing/requests.ts'
@@ -98,7 +98,7 @@ test('small batches with very many headers end a scan, or are refused', async ()
   const params = { name: 'headers' }
   await api.call('createTopic', { body: { ...params, partitions: 1 } })
   const client = await RawClient.connect(nodeEnv().network, node.listeners[0]!.advertisedPort)
-  for (const count of [1, BATCH_PARTS_MAX - 1, 1, BATCH_PARTS_MAX]) {
+  for (const count of [1, BATCH_RECORDS_AND_HEADERS_MAX - 1, 1, BATCH_RECORDS_AND_HEADERS_MAX]) {
     const headers = Array(count).fill({ key: new Uint8Array(0), value: null })
     const record = { key: null, value: null, timestampMs: 1, headers }
     await produce(client, 'headers', buildBatch([record], { codec: 'gzip' }))

@@ -10,8 +10,8 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import {
-  commitAt,
-  committedAt,
+  commitGroupOffset,
+  fetchGroupOffset,
   LinkedClusters,
   rewriteResponses,
   writeBatch,
@@ -25,7 +25,7 @@ test('unreadable groups and a taken topic name are reported, also by a failover 
   for (const topic of ['a', 'taken']) await source.create(topic)
   await pair.destination.create('taken')
   await settle(writeBatch(from, A, ['x', 'y']))
-  for (const group of ['bad', 'good']) await settle(commitAt(from, group, A, 2))
+  for (const group of ['bad', 'good']) await settle(commitGroupOffset(from, group, A, 2))
   const options = pair.process()
   let isListed = true
   rewriteResponses(options.source, offsetFetch, (response) => ({
@@ -39,7 +39,7 @@ test('unreadable groups and a taken topic name are reported, also by a failover 
   )
   const { run } = pair.link(options)
   await source.pass(6_000)
-  assert.equal(await settle(committedAt(to, 'good', A)), 2)
+  assert.equal(await settle(fetchGroupOffset(to, 'good', A)), 2)
   assert.deepEqual(await pair.problems(), ['error topic taken', 'error group bad'])
 
   isListed = false

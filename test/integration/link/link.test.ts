@@ -4,11 +4,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
-import { deleteRecordsBefore, growTopic } from '../../../src/client/admin/topics.ts'
+import { deleteRecordsBefore, increasePartitionCount } from '../../../src/client/admin/topics.ts'
 import { PromotionRefused } from '../../../src/link/link-types.ts'
 import { promote } from '../../../src/link/promotion.ts'
-import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../src/server/testing/linked.ts'
-import { initTransactionalProducer, transact } from '../../../src/server/testing/transaction-script.ts'
+import {
+  commitGroupOffset,
+  fetchGroupOffset,
+  dumpLog,
+  LinkedClusters,
+  writeBatch,
+} from '../../../src/server/testing/linked.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../src/server/testing/transaction-script.ts'
 
 const A = { topic: 'a', partition: 0 }
 
@@ -27,15 +33,15 @@ test('a link copies a topic, keeps it read-only, and promotes it once the source
   await settle(deleteRecordsBefore(from, [{ ...A, offset: 2 }]))
   const writer = await settle(initTransactionalProducer(from, 'writer'))
   for (const end of ['abort', 'commit', 'open'] as const)
-    await settle(transact(writer, { topic: 'a', values: [end], end }))
-  await settle(commitAt(from, 'group', A, 3))
+    await settle(runScriptedTransaction(writer, { topic: 'a', values: [end], end }))
+  await settle(commitGroupOffset(from, 'group', A, 3))
 
   await pair.linkFor(2_000)
   await assertEqual()
-  assert.equal(await settle(committedAt(to, 'group', A)), 3)
+  assert.equal(await settle(fetchGroupOffset(to, 'group', A)), 3)
   const topic = { type: 'topic', name: 'a' } as const
   await assert.rejects(settle(writeBatch(to, A, ['x'])), /read-only copy/)
-  await assert.rejects(settle(growTopic(to, 'a', 2)), /read-only copy/)
+  await assert.rejects(settle(increasePartitionCount(to, 'a', 2)), /read-only copy/)
   await assert.rejects(settle(alterConfig(to, topic, { 'cleanup.policy': 'compact' })), /read-only copy/)
   await assert.rejects(settle(deleteRecordsBefore(to, [{ ...A, offset: 3 }])), { error: 'POLICY_VIOLATION' })
   await settle(alterConfig(to, topic, { 'min.insync.replicas': '1' }))
@@ -45,12 +51,12 @@ test('a link copies a topic, keeps it read-only, and promotes it once the source
   )
 
   await settle(writer.commit())
-  await settle(commitAt(from, 'group', A, 2))
-  await settle(growTopic(from, 'a', 2))
+  await settle(commitGroupOffset(from, 'group', A, 2))
+  await settle(increasePartitionCount(from, 'a', 2))
   const { promoted, aborted } = await settle(promote(pair.process()))
   assert.deepEqual([promoted[0]?.partitionCount, aborted], [2, []])
   await assertEqual()
-  assert.equal(await settle(committedAt(to, 'group', A)), 2)
+  assert.equal(await settle(fetchGroupOffset(to, 'group', A)), 2)
   assert.equal(await settle(writeBatch(to, A, ['same id', 'same sequence'], { producer })), 9)
   assert.equal(await settle(writeBatch(to, A, ['same id', 'same sequence'], { producer })), 9)
   assert.equal((await settle(promote(pair.process()))).alreadyPromoted.length, 1)

@@ -11,8 +11,8 @@ import { FILLER_OFFSETS_MAX } from '../../../src/records/filler.ts'
 import { buildMarker } from '../../../src/records/markers.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import {
-  BOUNDARY_BATCH_CHOICES,
-  foreignBatch,
+  BOUNDARY_BATCH_INPUT_LENGTH,
+  buildUncheckedBatch,
   boundaryValueBatch,
 } from '../../../src/records/testing/boundary-values.ts'
 import { ManualLink } from '../../../src/server/testing/manual-link.ts'
@@ -30,7 +30,7 @@ const COMPACTED = {
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 const steps = fc.record({
-  given: fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch),
+  given: fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch),
   gap: fc.noBias(fc.constantFrom(0, 0, 0, 1, 2 ** 31 - 1, 2 ** 31, 2 ** 33)),
   end: fc.noBias(fc.constantFrom('none', 'none', 'commit', 'abort')),
   producerId: fc.constantFrom(0, 2 ** 32, 2 ** 52, Number.MAX_SAFE_INTEGER),
@@ -70,13 +70,13 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       const baseOffset = BigInt(link.end + step.gap)
       const attributes = given.attributes! | header.TRANSACTIONAL_BIT
       const transaction = step.end === 'none' ? {} : { attributes, producerId: BigInt(producerId) }
-      const batch = foreignBatch({ ...given, ...transaction, baseOffset })
+      const batch = buildUncheckedBatch({ ...given, ...transaction, baseOffset })
       const batches = [batch]
       if (step.end !== 'none') {
         const producerEpoch = given.producerEpoch!
         const ending = { producerId, producerEpoch, coordinatorEpoch, committed: step.end === 'commit' }
         const marker = buildMarker(ending, Number.MAX_SAFE_INTEGER)
-        header.putInt64(marker, header.BASE_OFFSET_AT, header.nextOffsetAt(batch, 0))
+        header.putInt64(marker, header.BASE_OFFSET_FIELD_POS, header.nextOffsetAt(batch, 0))
         batches.push(marker)
       }
       await cluster.settle(link.append(batches))
@@ -118,8 +118,8 @@ test('compaction removes more offsets than one filler can cover, below the log s
   const logStart = 10_000_000_000
   const next = logStart + FILLER_OFFSETS_MAX + 1
   const batches = [
-    foreignBatch({ baseOffset: BigInt(logStart), lastOffsetDelta: FILLER_OFFSETS_MAX, records: [record(0)] }),
-    foreignBatch({ baseOffset: BigInt(next), records: [record(0)] }),
+    buildUncheckedBatch({ baseOffset: BigInt(logStart), lastOffsetDelta: FILLER_OFFSETS_MAX, records: [record(0)] }),
+    buildUncheckedBatch({ baseOffset: BigInt(next), records: [record(0)] }),
   ]
   await cluster.settle(link.append(batches, logStart))
   await cluster.settle(link.promote())
@@ -137,7 +137,7 @@ test('compaction removes more offsets than one filler can cover, below the log s
 test('a share group reads across gaps of more than 2^31 offsets', async () => {
   const { cluster, client, link, errors } = await start(1)
   for (const baseOffset of [2n ** 33n, 2n ** 40n]) {
-    const batch = foreignBatch({ baseOffset, records: [record(0), record(1)] })
+    const batch = buildUncheckedBatch({ baseOffset, records: [record(0), record(1)] })
     await cluster.settle(link.append([batch]))
   }
   await cluster.settle(link.promote())

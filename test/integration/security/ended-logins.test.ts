@@ -15,7 +15,7 @@ import { saslAuthenticate } from '../../../src/protocol/messages/sasl-authentica
 import { saslHandshake } from '../../../src/protocol/messages/sasl-handshake.ts'
 import { encodeSaslPlainMessage } from '../../../src/security/sasl/plain.ts'
 import { saltPassword } from '../../../src/security/sasl/scram-credential.ts'
-import { LOGIN_PORT, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { SIM_SASL_PORT, SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const HELD_ON_MS_MAX = 1_000
 const RUN_MS = 12_000
@@ -103,7 +103,7 @@ class Clients {
   /** Sends requests on one connection until it is closed. */
   async work(node: number): Promise<void> {
     const { password } = this
-    await this.on(node, LOGIN_PORT, async (client) => {
+    await this.on(node, SIM_SASL_PORT, async (client) => {
       await client.send(saslHandshake, 1, { mechanism: 'PLAIN' })
       const authBytes = encodeSaslPlainMessage({ user: 'alice', password: String(password) })
       const { errorCode } = await client.send(saslAuthenticate, 2, { authBytes })

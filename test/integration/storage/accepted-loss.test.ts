@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../../src/base/brand.ts'
 import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
-import { acceptAll, lossesOf, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
+import { acceptAllDataLoss, lossesOf, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -31,7 +31,7 @@ test("after two of three disks are lost, the third's data is kept and the cluste
   const both = cluster.begin(2, 3)
   await cluster.pass(12_000)
   assert.deepEqual(cluster.up, [1])
-  const accepted = await acceptAll(cluster, 1)
+  const accepted = await acceptAllDataLoss(cluster, 1)
   await cluster.settle(both)
   assert.deepEqual(accepted, ['disk of 2', 'disk of 3', '__cluster_metadata-0', 't-0'])
   assert.ok(lines.some((line) => /operator accepted data loss .*count=1 partitions=t-0/.test(line)))
@@ -53,7 +53,7 @@ test('after one of two disks is lost, no majority can confirm its data, and the 
   await replaceDisks(cluster, 2)
   const back = cluster.begin(2)
   await cluster.pass(3_000)
-  assert.deepEqual(await acceptAll(cluster, 1), ['disk of 2', '__cluster_metadata-0', 't-0'])
+  assert.deepEqual(await acceptAllDataLoss(cluster, 1), ['disk of 2', '__cluster_metadata-0', 't-0'])
   await cluster.settle(back)
   assert.equal(await values(cluster), '0:a')
   await write(cluster, 'b')
@@ -91,7 +91,7 @@ test('loss of the metadata waits for a learner, which may hold topics that no vo
 
   const back = cluster.begin(4)
   await cluster.pass(3_000)
-  await acceptAll(cluster, 1)
+  await acceptAllDataLoss(cluster, 1)
   await cluster.settle(Promise.all([replaced, back]), 20_000)
   assert.equal(await values(cluster), '0:a')
 })
@@ -105,7 +105,7 @@ test('a learner that became the only metadata voter lets the founder be removed'
   await replaceDisks(cluster, 1)
   const back = cluster.begin(1)
   await cluster.pass(3_000)
-  await acceptAll(cluster, 2)
+  await acceptAllDataLoss(cluster, 2)
   await cluster.settle(back, 20_000)
   const nodeId = asNodeId(1)
   const { errorCode } = await cluster.settle(moves.metadata.changeMember({ kind: 'leave', nodeId }))
@@ -147,7 +147,7 @@ test('accepting twice concurrently, with power cuts meanwhile, loses nothing of 
     }
     const all = Promise.all(starts.values())
     if (!cluster.up.includes(1)) await cluster.settle(all, 30_000)
-    await acceptAll(cluster, 1)
+    await acceptAllDataLoss(cluster, 1)
     await cluster.settle(all, 30_000)
     assert.equal(await values(cluster), '0:a 1:b 2:c', `seed ${seed}`)
     await write(cluster, 'd')
@@ -190,7 +190,7 @@ test('after two of five disks are lost, partitions that lost a majority are acce
     ['must be started first', ...['whole', 'none'].map(() => 'has a leader or does not exist')],
   )
   await cluster.boot(3)
-  assert.deepEqual((await acceptAll(cluster, 5)).toSorted(), ['only-0', 'pair-0', 't-0'])
+  assert.deepEqual((await acceptAllDataLoss(cluster, 5)).toSorted(), ['only-0', 'pair-0', 't-0'])
   const left: string[] = []
   for (const topic of topics) left.push(await values(cluster, topic))
   assert.deepEqual(left, ['0:a', '0:a', '', '0:a', '0:a'])

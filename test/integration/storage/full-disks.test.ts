@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { writeFileAtomically } from '../../../src/storage/files.ts'
-import { FullCluster, REMEDIES } from '../../../src/server/testing/full-cluster.ts'
+import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/full-cluster.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const KIB = 1024
@@ -21,9 +21,9 @@ const STORAGE = {
   copyForwardBytesMax: 1 * KIB,
 }
 
-function operatorOf(cluster: SimCluster): FullCluster {
+function operatorOf(cluster: SimCluster): DiskFullDrill {
   const hosts = cluster.ids.map((id) => cluster.host(id))
-  return new FullCluster({
+  return new DiskFullDrill({
     client: cluster.client(),
     recordBytes: 16 * KIB,
     segmentBytes: 1024 * KIB,
@@ -57,7 +57,7 @@ for (const restarts of [false, true]) {
     }
     await cluster.boot(...cluster.ids)
     const operator = operatorOf(cluster)
-    for (const remedy of REMEDIES) {
+    for (const remedy of DISK_FULL_REMEDIES) {
       await cluster.settle(operator.fill(), 120_000)
       // The first node to fill up continues as a follower, using up to half of its reserve, until a second node is full.
       const [least, second] = hosts.map(({ files }) => files.freeBytes / RESERVE).toSorted((a, b) => a - b)

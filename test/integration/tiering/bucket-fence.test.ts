@@ -3,14 +3,18 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { recordsOfSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
 import { TestS3Error } from '../../../src/objects/testing/test-s3.ts'
 import { metadataSourceOf } from '../../../src/server/testing/backed-up.ts'
 import { replaceDisks } from '../../../src/server/testing/lost-disks.ts'
-import { SETTLED_MS, type TieredCluster, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import {
+  TIERING_SETTLE_MS,
+  type TieredCluster,
+  TieredStorageSimulation,
+} from '../../../src/server/testing/tiered-cluster.ts'
 
-async function assertHarmless(world: TieredWorld, copy: TieredCluster, why: RegExp): Promise<void> {
+async function assertHarmless(world: TieredStorageSimulation, copy: TieredCluster, why: RegExp): Promise<void> {
   const { objects } = world
   await copy.boot()
   await copy.write(3)
@@ -22,7 +26,7 @@ async function assertHarmless(world: TieredWorld, copy: TieredCluster, why: RegE
   assert.ok(world.lines.some((line) => line.includes('this node is fenced from the bucket')))
 }
 
-async function assertTiers(world: TieredWorld, cluster: TieredCluster): Promise<void> {
+async function assertTiers(world: TieredStorageSimulation, cluster: TieredCluster): Promise<void> {
   const before = world.objects.length
   await cluster.write(2)
   assert.deepEqual(new Set(cluster.fenced), new Set([0]))
@@ -30,7 +34,7 @@ async function assertTiers(world: TieredWorld, cluster: TieredCluster): Promise<
 }
 
 test('a snapshot that starts at once beside the idle original is fenced', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 1).begin(4)
   await assertHarmless(world, world.cluster('copy', 1).copyFrom(real, 'snapshot'), /Another copy/)
   await assertTiers(world, real)
@@ -38,7 +42,7 @@ test('a snapshot that starts at once beside the idle original is fenced', async 
 })
 
 test('copied directories are fenced while the original is stopped', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 3).begin(4)
   real.kill()
   const { requests } = world.s3.server
@@ -54,7 +58,7 @@ test('copied directories are fenced while the original is stopped', async () => 
 })
 
 test('directories that were copied before anything was tiered do not take the first lease', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = world.cluster('real', 1)
   await real.boot()
   await real.sim.pass(1000)
@@ -65,13 +69,13 @@ test('directories that were copied before anything was tiered do not take the fi
 })
 
 test('an old snapshot is fenced until it is claimed, and then the original is', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 1).begin(4)
   const old = world.cluster('old', 1).copyFrom(real, 'snapshot')
-  await real.sim.pass(SETTLED_MS)
+  await real.sim.pass(TIERING_SETTLE_MS)
   real.kill()
   await old.boot()
-  await old.sim.pass(SETTLED_MS)
+  await old.sim.pass(TIERING_SETTLE_MS)
   assert.deepEqual(old.fenced, [1])
   assert.equal((await old.sim.settle(old.sim.node(1).tiers!.claim())).state, 'open')
   await assertTiers(world, old)
@@ -80,7 +84,7 @@ test('an old snapshot is fenced until it is claimed, and then the original is', 
 })
 
 test('a moved cluster is claimed once', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 1).begin(2)
   real.kill()
   const moved = world.cluster('moved', 1).copyFrom(real, 'files')
@@ -92,12 +96,12 @@ test('a moved cluster is claimed once', async () => {
 })
 
 test('restarts, a crash within a renewal, a new disk, a moved node and lagging listings fence nothing', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 3).begin(2)
   const { sim } = real
   // Fill the store, so that a lease renewal is committed in the metadata but its marker object can't be written.
   world.s3.faults.isFull = true
-  await sim.pass(SETTLED_MS)
+  await sim.pass(TIERING_SETTLE_MS)
   real.kill()
   world.s3.faults.isFull = false
   real.copyFrom(real, 'files', [2])
@@ -117,9 +121,9 @@ test('restarts, a crash within a renewal, a new disk, a moved node and lagging l
 })
 
 test('before the feature level nothing of the lease is written, and an older snapshot still deletes nothing', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const [real, old] = [world.cluster('real', 1), world.cluster('old', 1)]
-  for (const { sim } of [real, old]) sim.levels.set(1, { min: Level.FIRST, max: Level.TIERS })
+  for (const { sim } of [real, old]) sim.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.TIERS })
   await real.begin(3)
   old.copyFrom(real, 'files')
   await assertTiers(world, real)
@@ -139,7 +143,7 @@ test('before the feature level nothing of the lease is written, and an older sna
 })
 
 test("a node writes only to its cluster's folder, to which its credentials may be limited", async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const { sim } = await world.cluster('real', 1).begin(1)
   const writes = world.s3.server.requests.filter((one) => one.startsWith('PUT'))
   const own = `PUT ${sim.node(1).admin.view().clusterId}/`
@@ -148,7 +152,7 @@ test("a node writes only to its cluster's folder, to which its credentials may b
 })
 
 test('a full store does not keep a deleted topic from freeing it', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const real = await world.cluster('real', 1).begin(2)
   world.s3.faults.isFull = true
   await real.sim.pass(2000)
@@ -157,7 +161,7 @@ test('a full store does not keep a deleted topic from freeing it', async () => {
 })
 
 test('credentials that may not delete still upload, and the markers stay few', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const { server } = world.s3
   const answer = server.answer.bind(server)
   server.answer = (request) =>
@@ -173,13 +177,13 @@ test('credentials that may not delete still upload, and the markers stay few', a
 })
 
 test("a backup's copy of the metadata does not change with the lease, and version 0.2.0 reads it", async () => {
-  const { sim } = await new TieredWorld().cluster('real', 1).begin(2)
+  const { sim } = await new TieredStorageSimulation().cluster('real', 1).begin(2)
   const read = () => metadataSourceOf(sim).read({ after: undefined, secrets: false })
   const before = (await read())!
   await sim.pass(2000)
   const after = (await read())!
   assert.ok(after.offset > before.offset)
   assert.deepEqual(after.open, before.open)
-  const records = recordsOfSnapshot(after.open, { min: Level.FIRST, max: Level.TIERS })
+  const records = recordsOfSnapshot(after.open, { min: FeatureLevel.FIRST, max: FeatureLevel.TIERS })
   assert.ok(records.every(({ type }) => type !== 'bucketLease'))
 })

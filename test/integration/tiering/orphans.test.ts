@@ -7,7 +7,7 @@ import { EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { soleVoterOf, standaloneLogHost } from '../../../src/replicated-log/testing/standalone.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
-import { dropOrphans } from '../../../src/controller/orphans.ts'
+import { dropOrphanedReplicas } from '../../../src/controller/orphans.ts'
 
 test('a log that is still opening is dropped once it is open', async () => {
   const simulation = new Simulation(1)
@@ -21,7 +21,7 @@ test('a log that is still opening is dropped once it is open', async () => {
     config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
     voters: soleVoterOf(store),
   })
-  dropOrphans({ env, store, host, controller: { image: EMPTY_METADATA } })
+  dropOrphanedReplicas({ env, store, host, controller: { image: EMPTY_METADATA } })
   await simulation.settle(opening)
   await simulation.run({ untilMs: simulation.nowMs + 100 })
   assert.deepEqual(machine.fatals, [])

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../src/objects/testing/sim-s3.ts'
-import { acceptAll, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
+import { acceptAllDataLoss, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const BUCKET = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '1000' }
@@ -44,7 +44,7 @@ test('tiered records survive the loss of disks, although the metadata names a ma
   await replaceDisks(cluster, 2, 3)
   const both = cluster.begin(2, 3)
   await cluster.pass(12_000)
-  await acceptAll(cluster, 1)
+  await acceptAllDataLoss(cluster, 1)
   await cluster.settle(both, 30_000)
   const isWhole = (id: number) => cluster.node(id).admin.view().suspects === undefined
   await cluster.until('all are whole', () => isWhole(2) && isWhole(3), 30_000)

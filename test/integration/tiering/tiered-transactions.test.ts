@@ -6,17 +6,17 @@ import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 import {
   initTransactionalProducer,
   type ScriptedTransaction,
   SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
 } from '../../../src/server/testing/transaction-script.ts'
 
 test('aborted records stay hidden in the bucket, on a replica that never saw them, and in a restore', async () => {
-  const cluster = new TieredWorld().cluster('node', 3)
+  const cluster = new TieredStorageSimulation().cluster('node', 3)
   const { sim } = cluster
   for (const id of sim.ids) sim.configs.set(id, SMALL_INTERNAL_TOPICS)
   await cluster.boot()
@@ -31,20 +31,20 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   const long = await sim.settle(initTransactionalProducer(client, 'long'))
   const short = await sim.settle(initTransactionalProducer(client, 'short'))
   const write = (producer: typeof long, values: string[], end: ScriptedTransaction['end']) =>
-    sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
+    sim.settle(runScriptedTransaction(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
   sim.kill(3)
   await write(long, ['a'], 'commit')
   await write(long, ['aborted 1'], 'open')
   await write(short, ['b'], 'commit')
   await write(short, ['aborted 2'], 'abort')
   await write(long, ['aborted 3'], 'open')
-  await sim.pass(SETTLED_MS)
+  await sim.pass(TIERING_SETTLE_MS)
   assert.equal(cluster.localStartOn(1), 2, 'only what is below the last stable offset has left')
-  assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['a'])
+  assert.deepEqual(await sim.settle(consumeAllValues(client, 't')), ['a'])
 
   await write(short, ['c'], 'commit')
   await write(long, [], 'abort')
-  await sim.pass(SETTLED_MS)
+  await sim.pass(TIERING_SETTLE_MS)
   await sim.boot(3)
   for (const id of [1, 2]) await sim.settle(sim.node(id).admin.drain(id), 30_000)
   await sim.until('node 3 leads', () => sim.leaderOf('t') === 3, 30_000)
@@ -52,10 +52,10 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   await write(long, ['d'], 'commit')
   await sim.pass(1000)
   const committed = ['a', 'b', 'c', 'd']
-  assert.deepEqual(await sim.settle(valuesOf(client, 't')), committed)
-  const fromInside = valuesOf(client, 't', 'read_committed', { offset: 7 })
+  assert.deepEqual(await sim.settle(consumeAllValues(client, 't')), committed)
+  const fromInside = consumeAllValues(client, 't', 'read_committed', { offset: 7 })
   assert.deepEqual(await sim.settle(fromInside), ['c', 'd'])
-  assert.equal((await sim.settle(valuesOf(client, 't', 'read_uncommitted'))).length, 7)
+  assert.equal((await sim.settle(consumeAllValues(client, 't', 'read_uncommitted'))).length, 7)
   const byTime = [{ topic: 't', partition: 0, at: { timestampMs: 0 } }]
   const [first] = await sim.settle(findOffsets(client, byTime, undefined, 'read_committed'))
   assert.equal(first?.offset, 0)
@@ -67,5 +67,5 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   const run = await newRestoreRun(target, await copyBackupStore(world))
   const { aborted } = await target.settle(run.run(await target.settle(run.plan())), 60_000)
   assert.deepEqual(aborted, [])
-  assert.deepEqual(await target.settle(valuesOf(target.client(), 't')), committed)
+  assert.deepEqual(await target.settle(consumeAllValues(target.client(), 't')), committed)
 })

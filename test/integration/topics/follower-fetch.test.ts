@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { batchOf, fetchRequest, produce, valuesIn } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { initTransactionalProducer, transact } from '../../../src/server/testing/transaction-script.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../src/server/testing/transaction-script.ts'
 
 async function start({ config = {}, level = undefined as number | undefined } = {}) {
   const cluster = SimCluster.off({ config })
   for (const id of cluster.ids) cluster.racks.set(id, 'abc'[id - 1]!)
-  if (level !== undefined) cluster.levels.set(3, { min: Level.FIRST, max: level })
+  if (level !== undefined) cluster.levels.set(3, { min: FeatureLevel.FIRST, max: level })
   await cluster.boot(...cluster.ids)
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   const leader = await cluster.connect(1)
@@ -57,8 +57,8 @@ test('a consumer is redirected to the follower in its rack, which serves committ
   assert.equal((await read(1, 'b', 99)).error, 'OFFSET_OUT_OF_RANGE')
 
   const producer = await cluster.settle(initTransactionalProducer(cluster.client(), 'id'))
-  await cluster.settle(transact(producer, { topic: 't', values: ['aborted'], end: 'abort' }))
-  await cluster.settle(transact(producer, { topic: 't', values: ['open'], end: 'open' }))
+  await cluster.settle(runScriptedTransaction(producer, { topic: 't', values: ['aborted'], end: 'abort' }))
+  await cluster.settle(runScriptedTransaction(producer, { topic: 't', values: ['open'], end: 'open' }))
   await cluster.pass(50)
   const committed = await read(2, 'b', 2, { isolationLevel: 1 })
   assert.deepEqual(committed, { ...served('2:aborted'), aborted: [2] })
@@ -80,7 +80,7 @@ test('a follower that is cut off sends its consumers back, and the leader keeps 
 })
 
 test('only leaders serve without a selector, and while a node runs an earlier version', async () => {
-  for (const options of [{ config: { 'replica.selector.class': '' } }, { level: Level.MEMBERSHIP - 1 }]) {
+  for (const options of [{ config: { 'replica.selector.class': '' } }, { level: FeatureLevel.MEMBERSHIP - 1 }]) {
     const { read } = await start(options)
     assert.deepEqual(await read(1, 'b', 0), served('0:x'))
     assert.deepEqual(await read(2, 'b', 0), REFUSED)

@@ -7,9 +7,9 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { valuesOf } from '../../../src/server/testing/transaction-script.ts'
+import { consumeAllValues } from '../../../src/server/testing/transaction-script.ts'
 import { batchOf, produceRequest } from '../../../src/broker/testing/requests.ts'
-import { HOLD_MS_MAX } from '../../../src/broker/produce/holds.ts'
+import { PRODUCE_HOLD_MS_MAX } from '../../../src/broker/produce/holds.ts'
 
 async function started() {
   const sim = SimCluster.off({ nodes: 4 })
@@ -39,7 +39,7 @@ test('a producer never backs off while a follower and then the leader move, and 
   }
   const longestMs = Math.max(...(await sim.settle(Promise.all(latencies))))
   assert.ok(longestMs < retryBackoffMs / 2, `${longestMs} ms`)
-  assert.deepEqual(await sim.settle(valuesOf(client, 't')), [...latencies.keys()].map(String))
+  assert.deepEqual(await sim.settle(consumeAllValues(client, 't')), [...latencies.keys()].map(String))
 })
 
 test('a long pause holds batches only once, and then rejects them', async () => {
@@ -56,7 +56,7 @@ test('a long pause holds batches only once, and then rejects them', async () => 
   }
   const closed = assert.rejects(withoutAcks.send(produce, 9, produceRequest('t', batchOf(['b']), { acks: 0 })))
   const heldMs = await refusedAfterMs()
-  assert.ok(heldMs > HOLD_MS_MAX / 2 && heldMs < 2 * HOLD_MS_MAX, `${heldMs} ms`)
-  assert.ok((await refusedAfterMs()) < HOLD_MS_MAX / 2)
+  assert.ok(heldMs > PRODUCE_HOLD_MS_MAX / 2 && heldMs < 2 * PRODUCE_HOLD_MS_MAX, `${heldMs} ms`)
+  assert.ok((await refusedAfterMs()) < PRODUCE_HOLD_MS_MAX / 2)
   await sim.settle(closed)
 })

@@ -11,8 +11,8 @@ import type { AnyApi } from '../../../src/protocol/message.ts'
 import { decodeResponse, encodeRequest } from '../../../src/protocol/requests.ts'
 import type { Field, TypeNode } from '../../../src/protocol/schema.ts'
 import { hasField } from '../../../src/protocol/testing/generate.ts'
-import { BASE_TIMESTAMP_AT, BATCH_HEADER_BYTES } from '../../../src/records/batch-header.ts'
-import { sealBatch } from '../../../src/records/build.ts'
+import { BASE_TIMESTAMP_FIELD_POS, BATCH_HEADER_BYTES } from '../../../src/records/batch-header.ts'
+import { assembleBatchWithCrc } from '../../../src/records/build.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const LIMITS = [2n ** 63n - 1n, 2n ** 63n - 2n, 2n ** 53n, 2n ** 53n - 1n].flatMap((one) => [one, -one - 1n])
@@ -139,8 +139,8 @@ test('a record whose timestamp is Long.MAX_VALUE is replicated, survives a resta
   const cluster = await SimCluster.start({ config: { 'log.message.timestamp.after.max.ms': '9223372036854775807' } })
   await cluster.create('t')
   const plain = Buffer.from(batchOf(['a']))
-  plain.writeBigInt64BE(2n ** 63n - 1n, BASE_TIMESTAMP_AT)
-  const batch = sealBatch(plain.subarray(0, BATCH_HEADER_BYTES), plain.subarray(BATCH_HEADER_BYTES))
+  plain.writeBigInt64BE(2n ** 63n - 1n, BASE_TIMESTAMP_FIELD_POS)
+  const batch = assembleBatchWithCrc(plain.subarray(0, BATCH_HEADER_BYTES), plain.subarray(BATCH_HEADER_BYTES))
   const first = await cluster.connect(cluster.leaderOf('t')!)
   assert.equal((await cluster.settle(produce(first, 't', batch))).errorCode, ErrorCode.NONE)
   for (const id of cluster.ids) cluster.kill(id)

@@ -8,11 +8,11 @@ import { brokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import { type ConfigTable, LONG_MAX_TEXT } from '../../../src/base/config/definition.ts'
 import { parseConfig } from '../../../src/base/config/parse.ts'
 import { topicConfigs } from '../../../src/base/config/topic-configs.ts'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { groupByLeader, findOffsets } from '../../../src/client/partition-offsets.ts'
-import { retrying } from '../../../src/client/retrying.ts'
+import { retryKafkaRequest } from '../../../src/client/retrying.ts'
 import { MAX_TIMESTAMP } from '../../../src/partition/list-offsets.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
@@ -20,25 +20,25 @@ import { produce } from '../../../src/protocol/messages/produce.ts'
 import * as header from '../../../src/records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
-import { retireProducerIds } from '../../../src/records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../../../src/records/retired-producer-ids.ts'
 import {
-  BOUNDARY_BATCH_CHOICES,
-  foreignBatch,
+  BOUNDARY_BATCH_INPUT_LENGTH,
+  buildUncheckedBatch,
   NANOSECOND_TIMESTAMP,
   boundaryValueBatch,
 } from '../../../src/records/testing/boundary-values.ts'
-import { commitAt, dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
+import { commitGroupOffset, dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
-import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/testing/tiered-cluster.ts'
 
 const A = { topic: 'a', partition: 0 }
 const TOPIC = { type: 'topic', name: 'a' } as const
 const RESTORING = { 'chronik.restoring': 'true', 'retention.ms': '-1' }
-const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICES).map(boundaryValueBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch)
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 function leaderOf(client: Cluster) {
-  return retrying(client, { timeoutMs: 10_000 }, async () => {
+  return retryKafkaRequest(client, { timeoutMs: 10_000 }, async () => {
     await client.refresh([A.topic])
     const [node] = (await groupByLeader(client, [A])).keys()
     return client.connectionTo(node!)
@@ -70,8 +70,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     let largestMs = -1
     let end = 0
     for (const [i, given] of fc.sample(oddBatches, { seed, numRuns: 60 }).entries()) {
-      const batch = foreignBatch({ ...given, baseOffset: BigInt(end) })
-      retireProducerIds(batch)
+      const batch = buildUncheckedBatch({ ...given, baseOffset: BigInt(end) })
+      remapRestoredProducerIds(batch)
       // Let the segment roll regularly, so that the boundary timestamps also occur as a segment's first timestamp, which storage
       // records separately.
       if (i % 6 === 0) await cluster.pass(1_500)
@@ -120,7 +120,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
 }
 
 test('segments that begin with a boundary timestamp are tiered and read back', async () => {
-  const world = new TieredWorld()
+  const world = new TieredStorageSimulation()
   const { sim } = world.cluster('node', 1)
   await sim.boot(1)
   const tiered = { 'remote.storage.enable': 'true', 'segment.bytes': '4096', 'local.retention.bytes': '1' }
@@ -128,11 +128,14 @@ test('segments that begin with a boundary timestamp are tiered and read back', a
   const client = sim.client()
   const timestamps = [-(2n ** 63n), -5n, NANOSECOND_TIMESTAMP, 2n ** 63n - 1n, 0n]
   for (const [offset, timestamp] of timestamps.entries()) {
-    const batch = foreignBatch({ baseOffset: BigInt(offset), records: [{ timestamp, key: 0, valueBytes: 3_000 }] })
+    const batch = buildUncheckedBatch({
+      baseOffset: BigInt(offset),
+      records: [{ timestamp, key: 0, valueBytes: 3_000 }],
+    })
     assert.equal(await sim.settle(restore(client, batch)), ErrorCode.NONE)
   }
   await sim.settle(alterConfig(client, TOPIC, { 'chronik.restoring': null }))
-  await sim.pass(SETTLED_MS)
+  await sim.pass(TIERING_SETTLE_MS)
   await sim.stop(1)
   await sim.boot(1)
   const places = ['local', { timestampMs: MAX_TIMESTAMP }] as const
@@ -147,7 +150,7 @@ test('segments that begin with a boundary timestamp are tiered and read back', a
 
 async function atLevel(max: number): Promise<{ cluster: SimCluster; client: Cluster }> {
   const cluster = SimCluster.off({ nodes: 1 })
-  cluster.levels.set(1, { min: Level.FIRST, max })
+  cluster.levels.set(1, { min: FeatureLevel.FIRST, max })
   await cluster.boot(1)
   await cluster.create('a', { configs: RESTORING })
   return { cluster, client: cluster.client() }
@@ -155,15 +158,15 @@ async function atLevel(max: number): Promise<{ cluster: SimCluster; client: Clus
 
 test('a cluster gets no wide timestamp that its feature level lacks', async () => {
   const records = [{ timestamp: NANOSECOND_TIMESTAMP, key: 0, valueBytes: 0 }]
-  const tiers = await atLevel(Level.WIDE_TIMESTAMPS - 1)
+  const tiers = await atLevel(FeatureLevel.WIDE_TIMESTAMPS - 1)
   assert.equal(
-    await tiers.cluster.settle(restore(tiers.client, foreignBatch({ records }))),
+    await tiers.cluster.settle(restore(tiers.client, buildUncheckedBatch({ records }))),
     ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
   )
-  const { cluster, client } = await atLevel(Level.WIDE_BATCH_HEADERS - 1)
-  assert.equal(await cluster.settle(restore(client, foreignBatch({ records }))), ErrorCode.NONE)
+  const { cluster, client } = await atLevel(FeatureLevel.WIDE_BATCH_HEADERS - 1)
+  assert.equal(await cluster.settle(restore(client, buildUncheckedBatch({ records }))), ErrorCode.NONE)
   await cluster.settle(alterConfig(client, TOPIC, { 'chronik.restoring': null }))
-  const clamped = foreignBatch({ records, maxTimestamp: BigInt(Number.MAX_SAFE_INTEGER) })
+  const clamped = buildUncheckedBatch({ records, maxTimestamp: BigInt(Number.MAX_SAFE_INTEGER) })
   assert.equal((await cluster.settle(dumpLog(client, A))).records[0]!.crc, header.crcAt(clamped, 0))
 })
 
@@ -177,7 +180,7 @@ test('records behind a gap of more than 2^31 offsets are read, searched and comp
   )
   const timestamps = [2n ** 53n - 9n, 2n ** 53n - 7n, 2n ** 53n - 5n]
   const batches = timestamps.map((timestamp, i) =>
-    foreignBatch({
+    buildUncheckedBatch({
       baseOffset: BigInt(gap + i),
       records: [{ timestamp, key: 0, valueBytes: 1 }],
       maxTimestamp: NANOSECOND_TIMESTAMP,
@@ -217,7 +220,7 @@ test('a node works with every long config at either end of its range', async () 
     await cluster.create('a', { configs })
     const client = cluster.client()
     await cluster.settle(writeBatch(client, A, ['kept']))
-    await cluster.settle(commitAt(client, 'group', A, 1))
+    await cluster.settle(commitGroupOffset(client, 'group', A, 1))
     await cluster.pass(3_000)
     await cluster.stop(1)
     await cluster.boot(1)

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopic, growTopic } from '../../../src/client/admin/topics.ts'
+import { createTopic, increasePartitionCount } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer, type ConsumedRecord } from '../../../src/client/consumer/consumer.ts'
 import { GroupConsumer, type GroupConsumerOptions } from '../../../src/client/consumer/group-consumer.ts'
@@ -192,7 +192,7 @@ test('a group consumes partitions that are added', async () => {
   const shared = (): number[] => members.flatMap(({ partitions }) => partitions).toSorted()
   await simulation.run({ until: () => shared().length === 3 || simulation.nowMs > 20_000 })
   assert.deepEqual(shared(), [0, 1, 2])
-  await simulation.settle(growTopic(cluster, TOPIC, 5))
+  await simulation.settle(increasePartitionCount(cluster, TOPIC, 5))
   const limitMs = simulation.nowMs + 20_000
   await simulation.run({ until: () => shared().length === 5 || simulation.nowMs > limitMs })
   assert.deepEqual(shared(), [0, 1, 2, 3, 4])

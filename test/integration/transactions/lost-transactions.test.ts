@@ -7,13 +7,13 @@ import { alterConfig } from '../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
-import { acceptAll, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
+import { acceptAllDataLoss, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import {
   initTransactionalProducer,
   SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
+  runScriptedTransaction,
+  consumeAllValues,
   consumeFromShareGroup,
 } from '../../../src/server/testing/transaction-script.ts'
 
@@ -22,7 +22,7 @@ async function lose(cluster: SimCluster, topic: string): Promise<void> {
   const id = cluster.leaderOf(topic)!
   await replaceDisks(cluster, id)
   await cluster.boot(id)
-  assert.deepEqual(await acceptAll(cluster, id), [`${topic}-0`])
+  assert.deepEqual(await acceptAllDataLoss(cluster, id), [`${topic}-0`])
 }
 
 test('a transaction that its coordinator has lost is aborted at once', async () => {
@@ -31,22 +31,22 @@ test('a transaction that its coordinator has lost is aborted at once', async () 
   await cluster.create('t', { replicas: 3 })
   const client = cluster.client()
   const before = await cluster.settle(initTransactionalProducer(client, 'p'))
-  await cluster.settle(transact(before, { topic: 't', values: ['a'], end: 'commit' }))
-  await cluster.settle(transact(before, { topic: 't', values: ['orphaned'], end: 'open' }))
+  await cluster.settle(runScriptedTransaction(before, { topic: 't', values: ['a'], end: 'commit' }))
+  await cluster.settle(runScriptedTransaction(before, { topic: 't', values: ['orphaned'], end: 'open' }))
   await lose(cluster, '__transaction_state')
   await cluster.pass(3000)
   await assert.rejects(cluster.settle(before.commit()), { name: 'TransactionError' })
   const after = await cluster.settle(initTransactionalProducer(client, 'p'))
-  await cluster.settle(transact(after, { topic: 't', values: ['b'], end: 'commit' }))
+  await cluster.settle(runScriptedTransaction(after, { topic: 't', values: ['b'], end: 'commit' }))
   await cluster.pass(100)
-  assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b'])
+  assert.deepEqual(await cluster.settle(consumeAllValues(client, 't')), ['a', 'b'])
 })
 
 const WORKERS = { groupId: 'workers', topics: ['t'] }
 
 async function produce(cluster: SimCluster, client: Cluster, ...values: string[]): Promise<void> {
   const producer = await cluster.settle(initTransactionalProducer(client, 'p'))
-  await cluster.settle(transact(producer, { topic: 't', values, end: 'commit' }))
+  await cluster.settle(runScriptedTransaction(producer, { topic: 't', values, end: 'commit' }))
 }
 
 /** Returns a cluster in which the workers have consumed all of `t`. */

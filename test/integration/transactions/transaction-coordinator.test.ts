@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { batchOf, fetchRequest, produceRequest } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
@@ -61,7 +61,7 @@ test('a commit that its coordinator decided reaches all partitions, although the
 test('below their feature level, transactions get a non-retriable error and are not advertised', async () => {
   const seen = async (max: number) => {
     const cluster = SimCluster.off({ nodes: 1 })
-    cluster.levels.set(1, { min: Level.FIRST, max })
+    cluster.levels.set(1, { min: FeatureLevel.FIRST, max })
     await cluster.boot(1)
     const { errorCode, errorMessage } = await findCoordinator(cluster)
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' }
@@ -69,9 +69,9 @@ test('below their feature level, transactions get a non-retriable error and are 
     const kafkas = versions.finalizedFeatures.filter(({ name }) => !name.startsWith('chronik.'))
     return { errorCode, errorMessage, features: kafkas.map((one) => `${one.name}=${one.maxVersionLevel}`) }
   }
-  const before = await seen(Level.TRANSACTIONS - 1)
+  const before = await seen(FeatureLevel.TRANSACTIONS - 1)
   assert.deepEqual([before.errorCode, before.features], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, []])
   assert.match(before.errorMessage ?? '', /chronik cluster upgrade/)
-  const after = await seen(Level.TRANSACTIONS)
+  const after = await seen(FeatureLevel.TRANSACTIONS)
   assert.deepEqual([after.errorCode, after.features], [ErrorCode.NONE, ['transaction.version=2']])
 })

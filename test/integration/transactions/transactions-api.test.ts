@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { parseAddresses } from '../../../src/base/parse-options.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
-import { HeartbeatMember } from '../../../src/client/consumer/heartbeat-member.ts'
+import { ServerAssignedMember } from '../../../src/client/consumer/heartbeat-member.ts'
 import { ShareConsumer, type SharedRecord } from '../../../src/client/share/share-consumer.ts'
 import { untilMarkersWritten } from '../../../src/client/transactions/open-transactions.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
@@ -158,7 +158,7 @@ test("a consumer group shows a member's target while it differs from the assignm
   const options = { groupId: 'modern', topics: ['split'], rebalanceTimeoutMs: 60_000 }
   // The first member never revokes a partition, so the second member's assignment stays behind its target.
   for (let i = 0; i < 2; i++) {
-    const member = new HeartbeatMember(client, { kind: 'consumer', ...options }, () => undefined)
+    const member = new ServerAssignedMember(client, { kind: 'consumer', ...options }, () => undefined)
     t.after(() => member.stop())
     await member.join()
   }

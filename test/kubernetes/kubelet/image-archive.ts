@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { mkdir, rename } from 'node:fs/promises'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 
 /** The container defaults that a pod can override, with the field names of the OCI image specification. */
 export interface ImageConfig {
@@ -18,7 +18,7 @@ export interface ImageConfig {
   readonly StopSignal?: string
 }
 
-export interface ImageParts {
+export interface ImageArchiveInput {
   /** The image name that pods refer to. */
   readonly name: string
   /** The root file system, with its owners and modes. */
@@ -30,7 +30,7 @@ const typeOf = (what: string): string => `application/vnd.oci.image.${what}`
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' }
 
 /** Writes the archive; the directory may be changed or removed afterwards. */
-export async function writeImageArchive(image: ImageParts, file: string): Promise<void> {
+export async function writeImageArchive(image: ImageArchiveInput, file: string): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true })
   const staging = mkdtempSync(`${file}-`)
   try {
@@ -38,7 +38,7 @@ export async function writeImageArchive(image: ImageParts, file: string): Promis
     await mkdir(blobs, { recursive: true })
     const unnamed = path.join(staging, 'layer')
     const stable = ['--sort=name', '--numeric-owner', '--mtime=@0']
-    await runOk('tar', ['-c', ...stable, '-f', unnamed, '-C', image.directory, '.'])
+    await runOrThrow('tar', ['-c', ...stable, '-f', unnamed, '-C', image.directory, '.'])
     const layer = { digest: await digestOf(unnamed), size: statSync(unnamed).size }
     await rename(unnamed, path.join(blobs, hashIn(layer.digest)))
     const keep = (object: object): { digest: string; size: number } => {
@@ -65,7 +65,7 @@ export async function writeImageArchive(image: ImageParts, file: string): Promis
     writeFileSync(path.join(staging, 'index.json'), index)
     writeFileSync(path.join(staging, 'oci-layout'), '{"imageLayoutVersion":"1.0.0"}')
     const parts = ['oci-layout', 'index.json', 'blobs']
-    await runOk('tar', ['-c', '-f', `${staging}.tar`, '-C', staging, ...parts])
+    await runOrThrow('tar', ['-c', '-f', `${staging}.tar`, '-C', staging, ...parts])
     await rename(`${staging}.tar`, file)
   } finally {
     rmSync(staging, { recursive: true, force: true })

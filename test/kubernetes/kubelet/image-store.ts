@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, w
 import path from 'node:path'
 import { Program } from '../../../harness/program.ts'
 import { cachePath } from '../../../harness/paths.ts'
-import { run, runOk } from '../../../src/chaos/processes/process.ts'
+import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { containerPrograms } from './install.ts'
 import { unusedPlugins } from './settings.ts'
 
@@ -14,7 +14,7 @@ const startLimitMs = 30_000
 const importLimitMs = 300_000
 
 /** Builds the store unless it is cached, and returns its directory. `archives` come from image-archive.ts and are immutable. */
-export async function imageStore(archives: readonly string[]): Promise<string> {
+export async function buildImageStore(archives: readonly string[]): Promise<string> {
   const all = [containerPrograms.pauseArchive, ...archives]
   const name = createHash('sha256').update(all.join('\n')).digest('hex').slice(0, 12)
   const store = path.join(cache, name)
@@ -36,7 +36,7 @@ export async function cloneImageStore(store: string, root: string): Promise<void
   const linked = await run('cp', ['-al', store, root])
   if (linked.code !== 0) {
     rmSync(root, { recursive: true, force: true })
-    await runOk('cp', ['-a', store, root])
+    await runOrThrow('cp', ['-a', store, root])
   }
   for (const directory of databases) {
     const name = directory.endsWith('bolt') ? 'meta.db' : 'metadata.db'
@@ -67,7 +67,7 @@ async function fill(staging: string, archives: readonly string[]): Promise<void>
     for (const archive of archives) {
       const where = ['--address', socket, '--namespace', 'k8s.io']
       const take = [...where, 'images', 'import', archive]
-      await runOk(containerPrograms.ctr, take, { timeoutMs: importLimitMs })
+      await runOrThrow(containerPrograms.ctr, take, { timeoutMs: importLimitMs })
     }
   } finally {
     await containerd.kill()

@@ -3,10 +3,10 @@
 
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { whyFailed } from '../../../harness/install/provide.ts'
+import { rejectionMessage } from '../../../harness/install/provide.ts'
 import { createOnce } from '../../../harness/install/cache.ts'
 import { cachePath } from '../../../harness/paths.ts'
-import { run, runOk } from '../../../src/chaos/processes/process.ts'
+import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { writeImageArchive } from './image-archive.ts'
 
 const packages = ['containerd', 'crun', 'libyajl2', 'catatonit', 'containernetworking-plugins']
@@ -26,7 +26,7 @@ export const containerPrograms = {
 
 /** Installs the programs atomically. Returns undefined on success, or the reason for the failure. */
 export function installContainerPrograms(): Promise<string | undefined> {
-  return whyFailed(createOnce(directory, unpack))
+  return rejectionMessage(createOnce(directory, unpack))
 }
 
 async function unpack(staging: string): Promise<void> {
@@ -35,9 +35,10 @@ async function unpack(staging: string): Promise<void> {
   const download = ['download', ...packages]
   if ((await run('apt-get', download, { cwd: archives })).code !== 0) {
     await run('apt-get', ['update'], { timeoutMs: 240_000 })
-    await runOk('apt-get', download, { cwd: archives })
+    await runOrThrow('apt-get', download, { cwd: archives })
   }
-  for (const archive of readdirSync(archives)) await runOk('dpkg-deb', ['-x', path.join(archives, archive), staging])
+  for (const archive of readdirSync(archives))
+    await runOrThrow('dpkg-deb', ['-x', path.join(archives, archive), staging])
   rmSync(archives, { recursive: true })
   mkdirSync(path.join(staging, 'bin'))
   writeFileSync(path.join(staging, 'bin/runc'), runcScript, { mode: 0o755 })

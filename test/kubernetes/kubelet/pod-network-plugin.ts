@@ -3,7 +3,7 @@
 
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import type { NetworkResponse, NetworkRequest } from './pod-networks.ts'
 
 const cniVersion = '0.4.0'
@@ -23,8 +23,8 @@ async function main(): Promise<object | undefined> {
   switch (process.env['CNI_COMMAND']) {
     case 'ADD': {
       const { file = '', address = '' } = await ask({ what: 'open', container, podUid })
-      await runOk('umount', [namespace])
-      await runOk('mount', ['--bind', file, namespace])
+      await runOrThrow('umount', [namespace])
+      await runOrThrow('mount', ['--bind', file, namespace])
       const interfaces = [{ name: process.env['CNI_IFNAME'], sandbox: namespace }]
       return { cniVersion, interfaces, ips: [{ version: '4', interface: 0, address: `${address}/32` }] }
     }

@@ -10,7 +10,7 @@ export const machineAddress = (index: number): string => `172.31.0.${11 + index}
 export const balancerAddress = (index: number): string => within('172.31.128.0', index + 1)
 export const balancerRange = '172.31.128.0/17'
 /** Returns the address of the nth client outside the cluster. */
-export const outsideAddress = (index: number): string => within('172.31.64.0', index + 1)
+export const externalClientAddress = (index: number): string => within('172.31.64.0', index + 1)
 
 export const podRange = '10.244.0.0/16'
 const podCount = 65_534

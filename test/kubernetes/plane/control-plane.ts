@@ -6,7 +6,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { hubAddress, hubName, machineRange, podRange, serviceRange } from './addresses.ts'
 import { controlPlaneBinDirectory } from './install.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
@@ -68,7 +68,7 @@ export class ControlPlane {
     const token = randomBytes(16).toString('hex')
     mkdirSync(this.#file('etcd'), { recursive: true })
     // Keep etcd's data on tmpfs, where fsync is free. The data is not needed after the run.
-    await runOk('mount', ['-t', 'tmpfs', 'tmpfs', this.#file('etcd')])
+    await runOrThrow('mount', ['-t', 'tmpfs', 'tmpfs', this.#file('etcd')])
     this.#writeKeys(token)
     this.#spawn('etcd', etcdFlags(this.#file('etcd')))
     this.#spawn('kube-apiserver', this.#apiServerFlags())
@@ -83,7 +83,7 @@ export class ControlPlane {
 
   async stop(): Promise<void> {
     for (const program of this.#running.toReversed()) await program.kill()
-    await runOk('umount', ['-l', this.#file('etcd')])
+    await runOrThrow('umount', ['-l', this.#file('etcd')])
   }
 
   #file(name: string): string {

@@ -11,7 +11,7 @@ export interface DnsQuestion {
   readonly bytes: Buffer
 }
 
-export const typeA = 1
+export const DNS_TYPE_A = 1
 const typeSoa = 6
 const classInternet = 1
 const headerLength = 12
@@ -82,7 +82,7 @@ function message(
 
 function addressRecord(address: string, ttlSeconds: number): Buffer {
   const sameName = Buffer.from([0xc0, headerLength])
-  return record(sameName, typeA, ttlSeconds, Buffer.from(address.split('.').map(Number)))
+  return record(sameName, DNS_TYPE_A, ttlSeconds, Buffer.from(address.split('.').map(Number)))
 }
 
 /** Encodes the zone's SOA record, which sets the TTL for negative caching. */

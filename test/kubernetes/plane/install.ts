@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { cachePath } from '../../../harness/paths.ts'
-import { provide, installFromConda } from '../../../harness/install/provide.ts'
+import { tryInstall, installFromConda } from '../../../harness/install/provide.ts'
 import { whyNoNamespaces } from '../../../harness/not-runnable.ts'
 
 const packages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kubernetes-helm=4.2.0', 'etcd=3.4.16']
@@ -19,7 +19,7 @@ export const controlPlaneBinDirectory = path.join(
 export async function installPrograms(): Promise<string | undefined> {
   return (
     whyNoNamespaces() ??
-    (await provide('networks')) ??
+    (await tryInstall('networks')) ??
     installFromConda(path.dirname(controlPlaneBinDirectory), packages)
   )
 }

@@ -96,14 +96,14 @@ export class TestMachine implements Machine {
 }
 
 /** Registers the control plane's Node. No pod runs on it, but kube-proxy needs a Node. */
-export async function registerHub(api: KubeApi): Promise<void> {
+export async function registerControlPlaneNode(api: KubeApi): Promise<void> {
   const labels = { 'node-role.kubernetes.io/control-plane': '' }
   const taints = [{ key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' }]
   await registerNode(api, { name: hubName, address: hubAddress, labels, taints })
 }
 
 /** Renews the machines' leases until the signal aborts. A running machine that is marked as lost reports itself ready again. */
-export function keepAlive(
+export function renewMachineLeases(
   api: KubeApi,
   machines: readonly TestMachine[],
   leaseSeconds: number,
@@ -118,7 +118,7 @@ export function keepAlive(
   const onNode = (type: string, node: NodeObject): void => {
     const { name } = node.metadata
     if (type !== 'MODIFIED' || isReady(node)) return
-    if (name === hubName) settle(registerHub(api))
+    if (name === hubName) settle(registerControlPlaneNode(api))
     const machine = machines.find((one) => one.name === name)
     if (machine?.state === 'running') settle(machine.register())
   }

@@ -2,7 +2,7 @@
 
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { createServer, type Server, type Socket } from 'node:net'
-import { dnsResponseCodes, readQuestion, typeA, writeReply, type DnsQuestion } from './dns-message.ts'
+import { dnsResponseCodes, readQuestion, DNS_TYPE_A, writeReply, type DnsQuestion } from './dns-message.ts'
 
 export interface DnsZone {
   owns(name: string): boolean
@@ -66,7 +66,7 @@ export class NameServer {
     const found = names.find(name)
     return {
       code: found === undefined ? dnsResponseCodes.noSuchName : dnsResponseCodes.found,
-      addresses: found === undefined || type !== typeA ? [] : this.#inTurn(found),
+      addresses: found === undefined || type !== DNS_TYPE_A ? [] : this.#inTurn(found),
       ttlSeconds,
       zone: names.owns(name) ? zone : undefined,
     }

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { hubAddress } from './addresses.ts'
 
 const directoryVariable = 'CHRONIK_TEST_WORLD'
@@ -15,7 +15,7 @@ const directoryVariable = 'CHRONIK_TEST_WORLD'
 const lifeline = 3
 const stopLimitMs = 30_000
 /** The exit code of an interrupted sandbox. */
-export const interruptedCode = 130
+export const INTERRUPTED_EXIT_CODE = 130
 
 /**
  * The sandbox's init script. It mounts an empty /run, which hides the host's sockets and holds the network namespaces, and points DNS
@@ -73,7 +73,7 @@ export async function runInSandbox(options: SandboxOptions): Promise<number> {
     { stdio: ['inherit', 'inherit', 'inherit', 'pipe'], env: { ...process.env, [directoryVariable]: directory } },
   )
   const code = await untilEnded(child, options.interruptsGoInside ?? false)
-  if (options.directory === undefined && (code === 0 || code === interruptedCode))
+  if (options.directory === undefined && (code === 0 || code === INTERRUPTED_EXIT_CODE))
     rmSync(directory, { recursive: true, force: true })
   else console.log(`logs and disks are in ${directory}`)
   return code
@@ -95,7 +95,7 @@ function untilEnded(child: ChildProcess, ignoreInterrupts: boolean): Promise<num
     child.on('error', reject)
     child.on('exit', (code, signal) => {
       for (const name of signals) process.off(name, stop)
-      if (asked > 0) resolve(interruptedCode)
+      if (asked > 0) resolve(INTERRUPTED_EXIT_CODE)
       else resolve(code ?? 128 + constants.signals[signal ?? 'SIGKILL'])
     })
   })
@@ -103,7 +103,7 @@ function untilEnded(child: ChildProcess, ignoreInterrupts: boolean): Promise<num
 
 /** Throws unless the network has only a loopback interface, so that the control plane never starts in the host's network. */
 export async function assertNetworkIsolated(): Promise<void> {
-  const { stdout } = await runOk('ip', ['-json', 'link'])
+  const { stdout } = await runOrThrow('ip', ['-json', 'link'])
   const links = (JSON.parse(stdout.toString()) as { ifname: string }[]).map(({ ifname }) => ifname)
   const others = links.filter((name) => name !== 'lo')
   if (others.length > 0) throw new Error(`the test world starts in an empty network only, and here is ${others[0]}`)

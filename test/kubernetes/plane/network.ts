@@ -4,14 +4,14 @@
 import { writeFileSync } from 'node:fs'
 import { signalProcess } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
-import { run, runOk } from '../../../src/chaos/processes/process.ts'
+import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import {
   balancerRange,
   hubAddress,
   machineAddress,
   machineRange,
   dnsServiceAddress,
-  outsideAddress,
+  externalClientAddress,
   podAddress,
   podRange,
   serviceRange,
@@ -105,7 +105,7 @@ export class PodNetworks {
     return this.#connect({
       namespace: `outside-${index}`,
       cable: `${outsideCable}${index}`,
-      address: outsideAddress(index),
+      address: externalClientAddress(index),
       resolvConf: () => '',
       closed: () => {},
     })
@@ -176,12 +176,12 @@ function resolvConfOf(kubeNamespace: string, domain: string): string {
 }
 
 const ip = (...commands: readonly string[]): Promise<unknown> =>
-  runOk('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` })
+  runOrThrow('ip', ['-batch', '-'], { input: `${commands.join('\n')}\n` })
 
 const ipIn = (namespace: string, ...commands: readonly string[]): Promise<unknown> =>
-  runOk('ip', ['-netns', namespace, '-batch', '-'], { input: `${commands.join('\n')}\n` })
+  runOrThrow('ip', ['-netns', namespace, '-batch', '-'], { input: `${commands.join('\n')}\n` })
 
-const rules = (text: string): Promise<unknown> => runOk('nft', ['-f', '-'], { input: text })
+const rules = (text: string): Promise<unknown> => runOrThrow('nft', ['-f', '-'], { input: text })
 
 /** The static nftables rules. Traffic from outside the cluster reaches a pod only through a Service. */
 const fixedRules = `

@@ -3,7 +3,7 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { waitFor } from '../../../harness/wait.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { dnsServiceAddress } from './addresses.ts'
 import type { Scenario } from '../scenario.ts'
 import type { KubeObject, PersistentVolume, Service, VolumeClaim } from './objects.ts'
@@ -26,7 +26,7 @@ interface Played {
   readonly network: PodNetwork
 }
 
-export const planeScenario: Scenario = {
+export const clusterSelfTestScenario: Scenario = {
   name: 'plane',
   about: 'the test world itself: placing, volumes, names, services, a machine cut off and one lost',
   plane: { machineGraceSeconds: 6, evictionSeconds: 2 },
@@ -247,5 +247,5 @@ async function inside(network: PodNetwork, program: string): Promise<string> {
   const say = 'const say = (result) => { console.log(result); process.exit() }'
   const node = [process.execPath, '-e', `${say}\n${program}`]
   const command = ['netns', 'exec', network.namespace, ...node]
-  return (await runOk('ip', command)).stdout.toString().trim()
+  return (await runOrThrow('ip', command)).stdout.toString().trim()
 }

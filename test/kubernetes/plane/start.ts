@@ -4,14 +4,14 @@ import { mkdirSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { hubAddress, dnsServiceAddress } from './addresses.ts'
 import { ClusterDnsRecords } from './cluster-names.ts'
 import { ControlPlane } from './control-plane.ts'
 import { controlPlaneBinDirectory } from './install.ts'
 import { KubeClient } from './kube-client.ts'
 import { LoadBalancers } from './load-balancers.ts'
-import { keepAlive, registerHub, TestMachine } from './machines.ts'
+import { renewMachineLeases, registerControlPlaneNode, TestMachine } from './machines.ts'
 import { NameServer } from './name-server.ts'
 import { assertNetworkIsolated, sandboxDirectory } from './namespaces.ts'
 import { PodNetworks } from './network.ts'
@@ -58,10 +58,10 @@ export async function startKubeTestCluster(options: KubeTestClusterOptions = {})
   const hasStandIn = options.kubelets !== true
   const common = { directory, server: control.server, networks, leaseSeconds, hasStandIn }
   const machines = zones.map((zone, index) => new TestMachine({ index, zone, ...common }))
-  await registerHub(api)
+  await registerControlPlaneNode(api)
   const standIns = hasStandIn ? machines : []
   await Promise.all(standIns.map((machine) => machine.register()))
-  keepAlive(api, standIns, leaseSeconds, end.signal)
+  renewMachineLeases(api, standIns, leaseSeconds, end.signal)
   await createStorageClasses(api)
   provisionVolumes({ api, machines, directory }, end.signal)
   const nameServer = await startNames(api, domain, options.namesTtlSeconds ?? 5, end.signal)
@@ -73,7 +73,7 @@ export async function startKubeTestCluster(options: KubeTestClusterOptions = {})
   }
   const tool = async (name: string, args: readonly string[], input = ''): Promise<string> => {
     const limits = { env: environment, timeoutMs: 600_000, input }
-    return (await runOk(path.join(controlPlaneBinDirectory, name), args, limits)).stdout.toString()
+    return (await runOrThrow(path.join(controlPlaneBinDirectory, name), args, limits)).stdout.toString()
   }
   return {
     api,

@@ -2,7 +2,7 @@
 
 import { realpathSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import type { ClientKind } from '../../../src/chaos/clients/load-clients.ts'
+import type { LoadClientTraits } from '../../../src/chaos/clients/load-clients.ts'
 import type { Machine, KubeTestCluster, PodNetwork } from '../plane/plane.ts'
 
 type Command = readonly [command: string, ...args: string[]]
@@ -34,7 +34,7 @@ export class ClientPod {
     return ['nsenter', `--net=${this.#network.file}`, ...within, ...command]
   }
 
-  client(kind: ClientKind): ClientKind {
+  client(kind: LoadClientTraits): LoadClientTraits {
     return { ...kind, command: () => this.command(kind.command()) }
   }
 

@@ -4,7 +4,7 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { Scenario } from '../scenario.ts'
 import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
-import { provideMachines } from './needs.ts'
+import { installPodDependencies } from './needs.ts'
 
 const graceSeconds = 30
 const silenceMs = 20_000
@@ -13,7 +13,7 @@ export const networkPartitionScenario: Scenario = {
   name: 'cut-off',
   about: 'a machine is cut off and comes back; the name server is silent during a restart',
   plane: { kubelets: true, machineGraceSeconds: graceSeconds, evictionSeconds: 5 },
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run(stage) {
     const { plane } = stage
     const installation = await Installation.begin(stage, [await currentImage()])

@@ -6,16 +6,16 @@ import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
-import { provideMachines } from './needs.ts'
+import { installPodDependencies } from './needs.ts'
 
 const drainSeconds = 300
 const maintenanceMs = 3000
 
-export const drain: Scenario = {
+export const drainScenario: Scenario = {
   name: 'drain',
   about: 'machines are drained, one alone and two at the same time: no produce fails',
   plane: { kubelets: true },
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run(stage) {
     const installation = await Installation.begin(stage, [await currentImage()])
     const names = stage.plane.machines.map(({ name }) => name)

@@ -13,10 +13,10 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../../../harness/paths.ts'
-import { runOk } from '../../../src/chaos/processes/process.ts'
-import { releasedBuild } from '../../../harness/released/checkout.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
+import { buildRelease } from '../../../harness/released/checkout.ts'
 import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
-import { imageRoot, type ImageRoot } from '../../image/root.ts'
+import { buildImageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
 const cache = cachePath('kubernetes/images')
@@ -31,7 +31,7 @@ export const currentImageTag = 'today'
 
 /** Returns the image of this checkout. */
 export async function currentImage(): Promise<PodImage> {
-  const root = await imageRoot()
+  const root = await buildImageRoot()
   return archived(currentImageTag, root, () => Promise.resolve(root.directory))
 }
 
@@ -41,10 +41,10 @@ export const latestReleaseImage = (): Promise<PodImage> => imageOf(LATEST_RELEAS
 
 /** Returns the current image with its program replaced by a released build. */
 async function imageOf(release: Release): Promise<PodImage> {
-  const root = await imageRoot()
+  const root = await buildImageRoot()
   return archived(release.version, root, async (staging) => {
     const copy = path.join(staging, 'root')
-    await runOk('cp', ['-a', root.directory, copy])
+    await runOrThrow('cp', ['-a', root.directory, copy])
     takeProgram(release, path.join(copy, 'opt/chronik'))
     return copy
   })
@@ -88,7 +88,7 @@ interface Manifest {
 const unknownSettings = ['chronik.stop.wait.ms']
 
 function takeProgram(release: Release, target: string): void {
-  const build = releasedBuild(release)
+  const build = buildRelease(release)
   const program = path.join(target, 'dist/cli/main.js')
   const [firstLine = ''] = readFileSync(program, 'utf8').split('\n')
   for (const name of ['dist', 'node_modules']) rmSync(path.join(target, name), { recursive: true })

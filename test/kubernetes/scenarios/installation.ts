@@ -7,19 +7,19 @@ import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
-import { LoadDriver, type Delivery, type RunningLoad } from '../../../src/chaos/clients/driver.ts'
+import { LoadDriver, type ProduceAttempt, type RunningLoad } from '../../../src/chaos/clients/driver.ts'
 import { loadClients } from '../../../src/chaos/clients/load-clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import { Recorder } from '../../../src/chaos/history/recorder.ts'
-import { unavailableMs } from '../../../src/chaos/phases.ts'
+import { HistoryRecorder } from '../../../src/chaos/history/recorder.ts'
+import { longestAckGapMs } from '../../../src/chaos/phases.ts'
 import { TimingSamples } from '../../../harness/load/figures.ts'
 import { Group } from '../../../harness/load/group.ts'
-import { probe } from '../../../harness/load/probe.ts'
+import { measureRecoveryTime } from '../../../harness/load/probe.ts'
 import { checkRun, describeDelivery } from '../../../harness/load/judged.ts'
 import { findRelease } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
-import { releasedChart } from '../../helm/released-chart.ts'
-import { imageStore } from '../kubelet/image-store.ts'
+import { extractReleasedChart } from '../../helm/released-chart.ts'
+import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeScenarioContext } from '../scenario.ts'
 import { ClientPod, kubeNamespace } from './client-pod.ts'
@@ -40,7 +40,7 @@ const members = 2
 const problemsShown = 12
 
 /** Helm chart values, as in values.yaml. */
-export type Values = Readonly<Record<string, unknown>>
+export type HelmValues = Readonly<Record<string, unknown>>
 
 export class Installation {
   readonly figures = new TimingSamples()
@@ -50,10 +50,10 @@ export class Installation {
   readonly #env = nodeEnv({ log: { level: 'silent' } })
   readonly #stage: KubeScenarioContext
   readonly #clients: ClientPod
-  readonly #recorder: Recorder
+  readonly #recorder: HistoryRecorder
   readonly #problems: string[] = []
   #probes = 0
-  #values: Values
+  #values: HelmValues
   #driver: LoadDriver | undefined
   #load: RunningLoad | undefined
   #group: Group | undefined
@@ -65,17 +65,17 @@ export class Installation {
     this.#values = { access: 'open' }
     this.logs = new ContainerLogs(stage.plane, podsPath, labelSelector, this.#end.signal)
     const startedMs = nowMs()
-    this.#recorder = new Recorder(() => nowMs() - startedMs)
+    this.#recorder = new HistoryRecorder(() => nowMs() - startedMs)
   }
 
   /** Starts the machines and installs the first image. Resolves when the cluster is healthy and the clients are running. */
   static async begin(
     stage: KubeScenarioContext,
     images: readonly [PodImage, ...PodImage[]],
-    values: Values = {},
+    values: HelmValues = {},
   ): Promise<Installation> {
     const { plane } = stage
-    const store = await imageStore(images.map(({ archive }) => archive))
+    const store = await buildImageStore(images.map(({ archive }) => archive))
     const kubelets = await Promise.all(plane.machines.map((machine) => Kubelet.start(plane, machine, store)))
     stage.say('the machines take pods')
     const [machine] = plane.machines
@@ -90,12 +90,12 @@ export class Installation {
   }
 
   /** Runs `helm upgrade` with these values merged into the current ones, and waits until all pods are updated and ready. */
-  change(values: Values): Promise<void> {
+  change(values: HelmValues): Promise<void> {
     return this.tell(values, ['--wait', `--timeout=${rolloutSeconds}s`])
   }
 
   /** Runs `helm upgrade` with these values merged into the current ones. It does not wait for the pods unless `flags` include --wait. */
-  async tell(values: Values, flags: readonly string[] = []): Promise<void> {
+  async tell(values: HelmValues, flags: readonly string[] = []): Promise<void> {
     this.#values = { ...this.#values, ...values }
     const file = path.join(this.#stage.plane.directory, 'values.json')
     writeFileSync(file, JSON.stringify(this.#values))
@@ -103,7 +103,7 @@ export class Installation {
     // For a released image, use that release's chart, because the current chart passes flags that older builds reject.
     const { tag } = this.#values['image'] as { readonly tag: string }
     const released = findRelease(tag)
-    const matching = released === undefined ? chart : releasedChart(directory, released)
+    const matching = released === undefined ? chart : extractReleasedChart(directory, released)
     await helm(['upgrade', '--install', release, matching, '-f', file, ...flags])
   }
 
@@ -154,7 +154,7 @@ export class Installation {
     const hosts = [0, 1, 2].map((node) => `${release}-${node}.${domain}:9092`)
     const name = `probe-${++this.#probes}`
     const at = { ...where, bootstrap: hosts.join(','), partition: 0 }
-    await probe(this.#env, this.#recorder, { ...at, name, timeoutMs })
+    await measureRecoveryTime(this.#env, this.#recorder, { ...at, name, timeoutMs })
   }
 
   /** Waits until each pod has a running replacement, and returns the start time of the last one. */
@@ -173,7 +173,7 @@ export class Installation {
   }
 
   /** The outcome of each record produced so far, in send order. */
-  get deliveries(): readonly Delivery[] {
+  get deliveries(): readonly ProduceAttempt[] {
     return this.#driver?.deliveries ?? []
   }
 
@@ -182,7 +182,7 @@ export class Installation {
     const fromMs = nowMs()
     await body()
     const span = { fromMs, toMs: nowMs() }
-    const silentMs = unavailableMs(span, this.deliveries)
+    const silentMs = longestAckGapMs(span, this.deliveries)
     this.figures.add(what, span.toMs - span.fromMs)
     this.figures.add(`${what}: longest time without an acknowledgement`, silentMs)
     const failed = this.deliveries.filter(({ outcome = 'ok' }) => outcome !== 'ok')

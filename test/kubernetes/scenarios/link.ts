@@ -3,22 +3,22 @@
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import { chart } from '../../helm/charts.ts'
-import { imageStore } from '../kubelet/image-store.ts'
+import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { repository, currentImage, currentImageTag } from './images.ts'
-import { provideMachines } from './needs.ts'
+import { installPodDependencies } from './needs.ts'
 
 const fromSource = '--from-config /etc/chronik/link/source.properties'
 
-export const link: Scenario = {
+export const clusterLinkScenario: Scenario = {
   name: 'link',
   about: 'a secured node grows to three, copies another release through a link, and is promoted',
   plane: { kubelets: true },
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run({ plane, say }) {
-    const store = await imageStore([(await currentImage()).archive])
+    const store = await buildImageStore([(await currentImage()).archive])
     const kubelets = await Promise.all(plane.machines.map((one) => Kubelet.start(plane, one, store)))
     const chronik = (pod: string, command: string, input = '') =>
       plane.kubectl(['exec', '-i', pod, '--', 'chronik', ...command.split(' ')], input)

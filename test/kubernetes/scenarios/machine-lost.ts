@@ -10,7 +10,7 @@ import type { Pod } from './container-logs.ts'
 import { currentImage } from './images.ts'
 import { Installation } from './installation.ts'
 import { waitForLostDirectoryId } from './lost-directory.ts'
-import { provideMachines } from './needs.ts'
+import { installPodDependencies } from './needs.ts'
 
 const limitMs = 240_000
 /** One spare machine in addition to the three that run nodes. */
@@ -21,7 +21,7 @@ export const machineLost: Scenario = {
   name: 'machine-lost',
   about: 'a machine loses its power; its node goes on elsewhere, with its volume',
   plane,
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run(stage) {
     const storage = { className: 'attached' }
     const installation = await Installation.begin(stage, [await currentImage()], { storage })
@@ -47,7 +47,7 @@ export const diskLost: Scenario = {
   name: 'disk-lost',
   about: 'a machine is lost with the disk in it; its node begins again on an empty one',
   plane,
-  prepare: () => provideMachines(),
+  prepare: () => installPodDependencies(),
   async run(stage) {
     const installation = await Installation.begin(stage, [await currentImage()])
     const { pod, kubelet } = await victim(installation, 0)

@@ -9,20 +9,20 @@ import type { DisruptionScenario } from './shaking.ts'
 import { switchToImage } from './upgrade.ts'
 
 /** Chart values that let pods share a machine, because there are only three. */
-export const sharedMachines = {
+export const sharedMachineHelmValues = {
   spread: { machines: 'preferred' },
   resources: { requests: { cpu: '100m', memory: '512Mi' } },
 }
 
-export const scaling: DisruptionScenario = {
+export const scalingScenario: DisruptionScenario = {
   name: 'scaling',
   about: '1 → 3 → 5 → 3 → 5 nodes, then two pods are dropped without a removal: no produce fails',
   // Shorten the controlled shutdown. Otherwise a pod that is removed while it still holds replicas would delay its exit for five minutes.
-  values: { ...sharedMachines, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
+  values: { ...sharedMachineHelmValues, nodes: 1, config: { 'chronik.stop.wait.ms': 5_000 } },
   async round(installation, number) {
-    if (number === 0) for (const nodes of [3, 5]) await grow(installation, nodes)
-    await shrink(installation, 3)
-    await grow(installation, 5)
+    if (number === 0) for (const nodes of [3, 5]) await scaleUp(installation, nodes)
+    await scaleDown(installation, 3)
+    await scaleUp(installation, 5)
     await installation.shake('two pods dropped and brought back', () => dropPods(installation))
   },
 }
@@ -31,18 +31,18 @@ export const scalingAfterUpgrade: readonly DisruptionScenario[] = [1, 3, 5].map(
   name: `upgrade-and-scale-${nodes}`,
   about: `version 0.2.0, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
   images: [release02Image, currentImage],
-  values: { ...sharedMachines, nodes },
+  values: { ...sharedMachineHelmValues, nodes },
   async round(installation, number) {
     if (number === 0) {
       await switchToImage(installation, currentImage)
       await installation.chronik('cluster upgrade')
     }
-    if ((await installation.pods()).length > 3) await shrink(installation, 3)
-    await grow(installation, (await installation.pods()).length + 2)
+    if ((await installation.pods()).length > 3) await scaleDown(installation, 3)
+    await scaleUp(installation, (await installation.pods()).length + 2)
   },
 }))
 
-export function grow(installation: Installation, nodes: number): Promise<void> {
+export function scaleUp(installation: Installation, nodes: number): Promise<void> {
   return scale(installation, nodes, async () => {
     await installation.change({ nodes })
     await installation.chronik(`topic alter ${topic} --replication-factor 3`)
@@ -51,10 +51,10 @@ export function grow(installation: Installation, nodes: number): Promise<void> {
   })
 }
 
-export function shrink(installation: Installation, nodes: number): Promise<void> {
+export function scaleDown(installation: Installation, nodes: number): Promise<void> {
   return scale(installation, nodes, async () => {
     await assert.rejects(installation.tell({ nodes }), /still a member/)
-    const byPod = Map.groupBy(await members(installation), ({ pod }) => pod)
+    const byPod = Map.groupBy(await listClusterMembers(installation), ({ pod }) => pod)
     for (const { metadata } of (await installation.pods()).slice(nodes)) {
       const [first, ...shards] = byPod.get(metadata.name) ?? []
       const scope = shards.length > 0 ? ' --machine' : ''
@@ -66,7 +66,7 @@ export function shrink(installation: Installation, nodes: number): Promise<void>
   })
 }
 
-export async function members(installation: Installation) {
+export async function listClusterMembers(installation: Installation) {
   const { nodes } = JSON.parse(await installation.chronik('cluster status --json')) as ClusterStatus
   return nodes.map((node) => ({ ...node, pod: node.raft?.split('.')[0] }))
 }
@@ -82,7 +82,7 @@ async function scale(installation: Installation, nodes: number, steps: () => Pro
   await installation.shake(`${before.length} → ${nodes} pods`, steps)
   const after = await containers()
   assert.deepEqual(after.slice(0, before.length), before.slice(0, nodes), 'a pod was restarted')
-  const found = await members(installation)
+  const found = await listClusterMembers(installation)
   assert.deepEqual(new Set(found.map(({ pod }) => pod)), new Set(after.map(({ name }) => name)))
   assert.deepEqual(
     found.filter(({ replicas }) => replicas === 0),
@@ -92,7 +92,7 @@ async function scale(installation: Installation, nodes: number, steps: () => Pro
 
 /** Scales the StatefulSet down without draining the nodes first, as can happen under Argo CD. */
 async function dropPods(installation: Installation): Promise<void> {
-  const ids = async () => (await members(installation)).map(({ nodeId }) => nodeId)
+  const ids = async () => (await listClusterMembers(installation)).map(({ nodeId }) => nodeId)
   const before = await ids()
   await installation.kubectl(['scale', `statefulset/${release}`, '--replicas=3'])
   await untilPods(installation, 3)

@@ -5,14 +5,14 @@ import { get } from 'node:https'
 import { whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
-import { releasedChart } from '../../helm/released-chart.ts'
-import { imageStore } from '../kubelet/image-store.ts'
+import { extractReleasedChart } from '../../helm/released-chart.ts'
+import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { kubeNamespace } from './client-pod.ts'
 import { latestReleaseImage, repository, currentImage, currentImageTag } from './images.ts'
-import { provideMachines } from './needs.ts'
+import { installPodDependencies } from './needs.ts'
 
 const release = 'chronik'
 const images = [latestReleaseImage, currentImage]
@@ -22,10 +22,10 @@ export const securedUpgrade: Scenario = {
   name: 'secured-upgrade',
   about: `a secured cluster of ${LATEST_RELEASE.version} is upgraded, which closes /metrics, and rolled back`,
   plane: { kubelets: true },
-  prepare: async () => whyReleasesMissing() ?? provideMachines(images),
+  prepare: async () => whyReleasesMissing() ?? installPodDependencies(images),
   async run({ plane, say }) {
     const archives = await Promise.all(images.map(async (image) => (await image()).archive))
-    const store = await imageStore(archives)
+    const store = await buildImageStore(archives)
     const kubelets = await Promise.all(plane.machines.map((one) => Kubelet.start(plane, one, store)))
     const chronik = (command: string, input = '') =>
       plane.kubectl(['exec', '-i', `${release}-0`, '--', 'chronik', ...command.split(' ')], input)
@@ -34,7 +34,7 @@ export const securedUpgrade: Scenario = {
       return plane.helm(['upgrade', '--install', release, from, '--set', values, ...WAIT])
     }
 
-    await install(releasedChart(plane.directory, LATEST_RELEASE), LATEST_RELEASE.version)
+    await install(extractReleasedChart(plane.directory, LATEST_RELEASE), LATEST_RELEASE.version)
     await chronik('topic create orders --partitions 1')
     await chronik('produce orders', 'before\n')
     assert.equal((await scrape(plane)).status, 200)

@@ -2,8 +2,8 @@
 
 import type { Scenario } from '../scenario.ts'
 import { currentImage, type PodImage } from './images.ts'
-import { Installation, type Values } from './installation.ts'
-import { provideMachines } from './needs.ts'
+import { Installation, type HelmValues } from './installation.ts'
+import { installPodDependencies } from './needs.ts'
 
 export interface DisruptionScenario {
   readonly name: string
@@ -11,20 +11,20 @@ export interface DisruptionScenario {
   readonly about: string
   /** The available images, of which the first is installed. The default is only the current build's. */
   readonly images?: readonly [() => Promise<PodImage>, ...(() => Promise<PodImage>)[]]
-  readonly values?: Values
+  readonly values?: HelmValues
   /** Upper limits for measured times, by metric name. They assume an otherwise idle host. */
   readonly msAtMost?: Readonly<Record<string, number>>
   /** Applies the disruption once, and waits until the cluster is healthy again. `number` is the zero-based round number. */
   round(installation: Installation, number: number): Promise<void>
 }
 
-export function scenarioOf(shaking: DisruptionScenario): Scenario {
+export function toKubeScenario(shaking: DisruptionScenario): Scenario {
   const { name, about, images = [currentImage], values, msAtMost = {} } = shaking
   return {
     name,
     about,
     plane: { kubelets: true },
-    prepare: () => provideMachines(images),
+    prepare: () => installPodDependencies(images),
     async run(stage) {
       const [first, ...others] = images
       const all = [await first(), ...(await Promise.all(others.map((image) => image())))] as const

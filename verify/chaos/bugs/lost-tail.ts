@@ -7,7 +7,7 @@ import { readFrameAt } from '../../../src/storage/journal/journal-reader.ts'
 
 const FRAMES = 5
 
-export function loseTail(data: string): void {
+export function zeroJournalTail(data: string): void {
   const journal = path.join(data, 'journal')
   if (!existsSync(journal)) return
   const magic = Buffer.alloc(4)

@@ -12,7 +12,7 @@ import { pathToFileURL } from 'node:url'
 import { commandLine } from '../../../harness/command-line.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { parseChaosOptions } from '../../../src/chaos/parse-options.ts'
-import type { Findings, LiveView } from '../../../src/chaos/report-data.ts'
+import type { ChaosFindings, LiveView } from '../../../src/chaos/report-data.ts'
 import { ChaosRun } from '../../../src/chaos/run.ts'
 import { RunCancellation } from '../../../src/chaos/cancellation.ts'
 import { plantedBugs, type PlantedBug } from './planted.ts'
@@ -34,7 +34,7 @@ async function hunt(bug: PlantedBug): Promise<string[]> {
   return []
 }
 
-async function withBug(bug: string, scenario: string, seed: number): Promise<Findings> {
+async function withBug(bug: string, scenario: string, seed: number): Promise<ChaosFindings> {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-bugs-'))
   const usual = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '2' }
   const port = values.port === undefined ? {} : { port: values.port }
@@ -49,7 +49,7 @@ async function withBug(bug: string, scenario: string, seed: number): Promise<Fin
   }
 }
 
-function namesIn({ anomalies, end }: Findings): string[] {
+function namesIn({ anomalies, end }: ChaosFindings): string[] {
   const names = new Set<string>(anomalies.map(({ name }) => name))
   if (end.how === 'not-recovered') names.add(`not-recovered: ${end.text}`)
   return [...names]

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { runOk } from '../../../src/chaos/processes/process.ts'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { scenarios } from '../../../src/chaos/scenarios.ts'
 import { BUGS } from '../../sim/profiles.ts'
 import { plantedBugs } from './planted.ts'
@@ -20,5 +20,5 @@ test('every bug can be planted', async () => {
   // Plant the bugs in a child process, because their patches can't be undone.
   const planted = JSON.stringify(import.meta.resolve('./planted.ts'))
   const program = `for (const { plant } of (await import(${planted})).plantedBugs) await plant?.('no-data')`
-  await runOk(process.execPath, ['--input-type=module', '--eval', program], { timeoutMs: 240_000 })
+  await runOrThrow(process.execPath, ['--input-type=module', '--eval', program], { timeoutMs: 240_000 })
 })

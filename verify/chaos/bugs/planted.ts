@@ -5,8 +5,8 @@ import { ProducerTracker } from '../../../src/partition/producers/producer-track
 import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
 import { REPLICATION_BUGS } from '../../sim/features/replication/bugs/all.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
-import { replace, replaceGetter } from '../../sim/world/replace.ts'
-import { loseTail } from './lost-tail.ts'
+import { replaceMethod, replaceGetter } from '../../sim/world/replace.ts'
+import { zeroJournalTail } from './lost-tail.ts'
 import { abortSomeCommits, hideAbortedTransactions } from './transaction-bugs.ts'
 
 export interface PlantedBug {
@@ -29,7 +29,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'tail-lost',
     what: 'what was synced last is gone when the node starts again',
     scenario: 'simultaneous',
-    plant: (data) => loseTail(data),
+    plant: (data) => zeroJournalTail(data),
   },
   {
     name: 'served-to-the-end',
@@ -70,5 +70,5 @@ function takeInAnyOrder(): void {
   replaceGetter(ProducerTracker.prototype, 'isLoaded', (_self, original) => {
     return original() && chance.below(4) > 0
   })
-  replace(SequenceValidator.prototype, 'check', () => ({ kind: 'next' as const }))
+  replaceMethod(SequenceValidator.prototype, 'check', () => ({ kind: 'next' as const }))
 }

@@ -2,7 +2,7 @@
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { nextAcknowledgement, type Bench } from '../bench.ts'
+import { nextAcknowledgement, type FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
@@ -13,7 +13,7 @@ const TIMEOUT_MS = 120_000
 const OUTAGE_MS = 2_000
 const RETURN_MS_MAX = 60_000
 
-export const majorityAtOnce: Scenario = {
+export const killMajorityScenario: Scenario = {
   name: 'two-at-once',
   what: 'kill a majority of the nodes at once, and restart them later; repeated as often as --repeat says',
   holds: 'nothing is acknowledged until a majority is back; then clients resume without a restart',
@@ -21,7 +21,7 @@ export const majorityAtOnce: Scenario = {
   run: (bench) => underLoad(bench, killMajority),
 }
 
-export const allAtOnce: Scenario = {
+export const killAllNodesScenario: Scenario = {
   name: 'all-at-once',
   what: 'kill all nodes at once and restart them immediately; repeated as often as --repeat says',
   holds: 'nothing is acknowledged until a majority is back; then clients resume without a restart',
@@ -29,9 +29,9 @@ export const allAtOnce: Scenario = {
   run: (bench) => underLoad(bench, killAll),
 }
 
-type Round = (bench: Bench, driver: LoadDriver) => Promise<void>
+type Round = (bench: FailureTestBench, driver: LoadDriver) => Promise<void>
 
-async function underLoad(bench: Bench, round: Round): Promise<void> {
+async function underLoad(bench: FailureTestBench, round: Round): Promise<void> {
   await bench.open({ partitions: 3, replicationFactor: bench.options.nodes })
   const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
   await driver.send(30, driver.rate)
@@ -44,7 +44,7 @@ async function underLoad(bench: Bench, round: Round): Promise<void> {
   bench.requireAcknowledged('under load', driver.deliveries)
 }
 
-async function killMajority(bench: Bench, driver: LoadDriver): Promise<void> {
+async function killMajority(bench: FailureTestBench, driver: LoadDriver): Promise<void> {
   const { cluster } = bench
   const many = Math.floor(cluster.ids.length / 2) + 1
   const victims = cluster.ids.toSorted(() => Math.random() - 0.5).slice(0, many)
@@ -56,12 +56,12 @@ async function killMajority(bench: Bench, driver: LoadDriver): Promise<void> {
   await startAgain(bench, driver, victims)
 }
 
-async function killAll(bench: Bench, driver: LoadDriver): Promise<void> {
+async function killAll(bench: FailureTestBench, driver: LoadDriver): Promise<void> {
   await Promise.all(bench.cluster.ids.map((id) => bench.cluster.kill(id)))
   await startAgain(bench, driver, bench.cluster.ids)
 }
 
-async function startAgain(bench: Bench, driver: LoadDriver, ids: readonly number[]): Promise<void> {
+async function startAgain(bench: FailureTestBench, driver: LoadDriver, ids: readonly number[]): Promise<void> {
   const startedMs = nowMs()
   const starting = ids.map((id) => bench.cluster.start(id))
   const whole = bench.whole(RETURN_MS_MAX, ids)

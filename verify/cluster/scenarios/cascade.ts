@@ -2,11 +2,11 @@
 // record must be acknowledged. Without one, every record must fail in time with a clear error. No acknowledged record may be lost.
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
-import { TOPIC, type Bench } from '../bench.ts'
+import { TOPIC, type FailureTestBench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { SingleNodeClient } from '../../../src/chaos/clients/direct.ts'
-import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import type { ProduceAttempt, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import { table } from '../../../harness/load/figures.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -20,7 +20,7 @@ const BROKER_TIMEOUT_MS = 30_000
 
 type Row = readonly (string | number)[]
 
-export const cascade: Scenario = {
+export const cascadingFailureScenario: Scenario = {
   name: 'cascade',
   what: 'kill the nodes one by one, then restart them all (seven phases in total)',
   holds:
@@ -41,13 +41,13 @@ export const cascade: Scenario = {
 
 const HEAD = ['phase', 'sent', 'acknowledged', 'failed', 'slowest ack, ms', 'slowest failure, ms']
 
-async function oneRound(bench: Bench, driver: LoadDriver): Promise<Row[]> {
+async function oneRound(bench: FailureTestBench, driver: LoadDriver): Promise<Row[]> {
   const { cluster } = bench
   const all = cluster.ids.length
   const rows: Row[] = []
   const row = (what: string, ...cells: Row) => rows.push([`${rows.length + 1}. ${what}`, ...cells])
   row(`${all}/${all} nodes run`)
-  const produce = async (what: string, sending: Promise<readonly Delivery[]>) => {
+  const produce = async (what: string, sending: Promise<readonly ProduceAttempt[]>) => {
     row(what, ...judge(bench, what, cluster.up.length, await sending))
   }
   await produce(`${all}/${all}: baseline`, driver.send(PER_PHASE, RATE))
@@ -79,12 +79,13 @@ function isMajority(up: number, all: number): boolean {
 }
 
 /** Returns the table row of a phase, and reports any violations as problems. */
-function judge(bench: Bench, what: string, up: number, deliveries: readonly Delivery[]): Row {
+function judge(bench: FailureTestBench, what: string, up: number, deliveries: readonly ProduceAttempt[]): Row {
   const all = bench.cluster.ids.length
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
   const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
-  const took = ({ sentMs, settledMs = Infinity }: Delivery) => settledMs - sentMs
-  const slowest = (list: readonly Delivery[]) => (list.length === 0 ? '' : Math.round(Math.max(...list.map(took))))
+  const took = ({ sentMs, settledMs = Infinity }: ProduceAttempt) => settledMs - sentMs
+  const slowest = (list: readonly ProduceAttempt[]) =>
+    list.length === 0 ? '' : Math.round(Math.max(...list.map(took)))
   if (isMajority(up, all)) bench.requireAcknowledged(what, deliveries)
   else {
     const first = acknowledged[0]
@@ -96,7 +97,7 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
     if (late !== undefined) bench.problem(`${what}: failed late: ${describeDelivery(late)}`)
     const silent = failed.find(({ text }) => text === '')
     if (silent !== undefined) bench.problem(`${what}: failed without a reason: ${describeDelivery(silent)}`)
-    const alike = (delivery: Delivery) => delivery.text.replaceAll(/\d+/g, '…')
+    const alike = (delivery: ProduceAttempt) => delivery.text.replaceAll(/\d+/g, '…')
     for (const list of Map.groupBy(failed, alike).values()) {
       bench.say(`${what}: ${list.length} × ${list[0]?.text}`)
     }
@@ -108,7 +109,7 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
  * Connects to the nodes that will survive. The returned function, called when the majority is lost, sends each of them a record for
  * every partition with a long timeout, and checks that every request fails fast.
  */
-async function waitingRequests(bench: Bench, killed: number): Promise<() => Promise<void>> {
+async function waitingRequests(bench: FailureTestBench, killed: number): Promise<() => Promise<void>> {
   const left = bench.cluster.up.filter((id) => id !== killed)
   const direct = await Promise.all(
     left.map((id) => {

@@ -2,7 +2,7 @@
 // while clients still reach it. A new leader must be elected, and the old one must neither acknowledge writes nor serve stale reads.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { nextAcknowledgement, TOPIC, type Bench } from '../bench.ts'
+import { nextAcknowledgement, TOPIC, type FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { SingleNodeClient, type SingleNodeResult } from '../../../src/chaos/clients/direct.ts'
 import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
@@ -18,12 +18,12 @@ const BROKER_TIMEOUT_MS = 5_000
 
 interface Fault {
   readonly name: string
-  begin(bench: Bench, leader: number): void
-  end(bench: Bench, leader: number): void
+  begin(bench: FailureTestBench, leader: number): void
+  end(bench: FailureTestBench, leader: number): void
 }
 
-const others = (bench: Bench, leader: number) => bench.cluster.ids.filter((id) => id !== leader)
-const heal = (bench: Bench) => bench.cluster.links?.heal()
+const others = (bench: FailureTestBench, leader: number) => bench.cluster.ids.filter((id) => id !== leader)
+const heal = (bench: FailureTestBench) => bench.cluster.links?.heal()
 
 const paused: Fault = {
   name: 'paused',
@@ -66,7 +66,7 @@ export const networkPartition: Scenario = {
   run: (bench) => underLoad(bench, cuts),
 }
 
-async function underLoad(bench: Bench, faults: readonly Fault[]): Promise<void> {
+async function underLoad(bench: FailureTestBench, faults: readonly Fault[]): Promise<void> {
   await bench.open({ partitions: 3, replicationFactor: bench.options.nodes })
   const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
   await driver.send(30, driver.rate)
@@ -81,7 +81,7 @@ async function underLoad(bench: Bench, faults: readonly Fault[]): Promise<void> 
   bench.requireAcknowledged('under load', driver.deliveries)
 }
 
-async function once(bench: Bench, driver: LoadDriver, fault: Fault): Promise<void> {
+async function once(bench: FailureTestBench, driver: LoadDriver, fault: Fault): Promise<void> {
   const { cluster, figures } = bench
   const old = bench.monitor.leader(PARTITION)
   const at = { host: '127.0.0.1', port: cluster.kafkaPort(old) }
@@ -136,7 +136,7 @@ function highestAcknowledged(driver: LoadDriver): number {
 
 /** Checks the old leader's responses. If it did acknowledge a record, the history check requires that record to survive. */
 function judgeOld(
-  bench: Bench,
+  bench: FailureTestBench,
   old: number,
   fault: Fault,
   { known, healedMs }: { readonly known: number; readonly healedMs: number },

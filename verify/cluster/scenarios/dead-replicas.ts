@@ -4,9 +4,9 @@
 
 import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { type Bench } from '../bench.ts'
+import { type FailureTestBench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
-import type { Delivery } from '../../../src/chaos/clients/driver.ts'
+import type { ProduceAttempt } from '../../../src/chaos/clients/driver.ts'
 import { table } from '../../../harness/load/figures.ts'
 import type { Scenario } from '../scenario.ts'
 
@@ -17,7 +17,7 @@ const PER_PARTITION = 4
 /** librdkafka's `reconnect.backoff.max.ms`, which is longer than the timeout of a record. */
 const RECONNECT_MS_MAX = 10_000
 
-export const loneReplica: Scenario = {
+export const singleReplicaDownScenario: Scenario = {
   name: 'lone-replica',
   what: 'kill one node, with replication factor 1',
   holds:
@@ -41,7 +41,7 @@ export const deadReplicas: Scenario = {
   },
 }
 
-async function refuse(bench: Bench, dead: number): Promise<void> {
+async function refuse(bench: FailureTestBench, dead: number): Promise<void> {
   const { cluster, monitor, partitions } = bench
   const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
   const count = PER_PARTITION * partitions.length
@@ -76,9 +76,9 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
 }
 
 function judge(
-  bench: Bench,
+  bench: FailureTestBench,
   { works, isHidden }: { readonly works: boolean; readonly isHidden: boolean },
-  deliveries: readonly Delivery[],
+  deliveries: readonly ProduceAttempt[],
 ): number[] {
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
   const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')

@@ -4,9 +4,9 @@
 import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
-import { scrape } from '../../../src/chaos/scrape.ts'
-import { FullCluster, REMEDIES } from '../../../src/server/testing/full-cluster.ts'
-import type { Bench } from '../bench.ts'
+import { scrapeNodeMetrics } from '../../../src/chaos/scrape.ts'
+import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/full-cluster.ts'
+import type { FailureTestBench } from '../bench.ts'
 import type { Scenario } from '../scenario.ts'
 
 const MIB = 1024 * 1024
@@ -29,7 +29,7 @@ export const fullDisks: Scenario = {
       const resize = async (): Promise<void> => {
         for (const disk of bench.disks.values()) await disk.resize(sizeMib)
       }
-      const operator = new FullCluster({
+      const operator = new DiskFullDrill({
         client,
         recordBytes: 100_000,
         segmentBytes: 8 * MIB,
@@ -58,12 +58,12 @@ export const fullDisks: Scenario = {
 }
 
 async function applyEach(
-  bench: Bench,
-  operator: FullCluster,
+  bench: FailureTestBench,
+  operator: DiskFullDrill,
   { restarts, sizeMib }: { readonly restarts: boolean; readonly sizeMib: () => number },
 ): Promise<void> {
   const { cluster } = bench
-  for (const remedy of REMEDIES) {
+  for (const remedy of DISK_FULL_REMEDIES) {
     await operator.fill()
     const freeMib = cluster.ids.map((id) => {
       const { bavail, bsize } = statfsSync(cluster.dataOf(id))
@@ -83,11 +83,11 @@ async function applyEach(
   }
 }
 
-const damagedFolders = ({ cluster }: Bench): string[] =>
+const damagedFolders = ({ cluster }: FailureTestBench): string[] =>
   cluster.ids.map((id) => path.join(cluster.dataOf(id), 'damaged.1'))
 
-async function isFull({ cluster }: Bench): Promise<boolean> {
-  const samples = await scrape(cluster.http)
+async function isFull({ cluster }: FailureTestBench): Promise<boolean> {
+  const samples = await scrapeNodeMetrics(cluster.http)
   const full = samples.filter(({ values }) => values['chronik_storage_full'] === 1)
   return full.length * 2 > cluster.ids.length
 }

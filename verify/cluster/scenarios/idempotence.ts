@@ -6,10 +6,10 @@ import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { scrape } from '../../../src/chaos/scrape.ts'
+import { scrapeNodeMetrics } from '../../../src/chaos/scrape.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
-import type { Bench } from '../bench.ts'
+import type { FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
 import { clusterCommand, CURRENT_EXECUTABLE } from '../restarting.ts'
@@ -79,7 +79,7 @@ export const idempotence: Scenario = {
   },
 }
 
-async function drainAndBack({ cluster, figures }: Bench, id: number): Promise<void> {
+async function drainAndBack({ cluster, figures }: FailureTestBench, id: number): Promise<void> {
   for (const [what, ...words] of [['drained'], ['back', '--undo']] as const) {
     const startedMs = nowMs()
     await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'drain', String(id), ...words)
@@ -87,7 +87,7 @@ async function drainAndBack({ cluster, figures }: Bench, id: number): Promise<vo
   }
 }
 
-async function killLeader(bench: Bench, partition: number): Promise<void> {
+async function killLeader(bench: FailureTestBench, partition: number): Promise<void> {
   const { cluster, monitor } = bench
   await bench.whole()
   const killed = monitor.leader(partition)
@@ -98,7 +98,7 @@ async function killLeader(bench: Bench, partition: number): Promise<void> {
   bench.figures.add('whole after a kill', (await bench.whole()) - startedMs)
 }
 
-async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]): Promise<void> {
+async function fillDisks(bench: FailureTestBench, large: Producer, ids: readonly number[]): Promise<void> {
   const disks = ids.flatMap((id) => bench.disks.get(id) ?? [])
   for (const disk of disks) disk.fill()
   // Send a record too large for the preallocated journal, so that the node notices the full disk.
@@ -113,22 +113,23 @@ async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]):
 }
 
 /** Waits until each of these nodes reports that its disk is full. */
-async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<void> {
+async function untilFull({ cluster }: FailureTestBench, ids: readonly number[]): Promise<void> {
   const addresses = new Map([...cluster.http].filter(([id]) => ids.includes(id)))
   const areFull = async () =>
-    (await scrape(addresses)).filter(({ values }) => values['chronik_storage_full'] === 1).length === ids.length
+    (await scrapeNodeMetrics(addresses)).filter(({ values }) => values['chronik_storage_full'] === 1).length ===
+    ids.length
   await waitFor(`nodes ${ids.join(', ')} to notice their full disks`, TIMEOUT_MS, areFull, ASK_EVERY_MS)
 }
 
 /** Checks that the producer kept one id and epoch. A change would mean that it got an out-of-order error or gave up on a batch. */
-function requireOneIdentity(bench: Bench, producer: string): void {
+function requireOneIdentity(bench: FailureTestBench, producer: string): void {
   const taken = [...(bench.watch.identities.get(producer) ?? [])]
   if (taken.length !== 1) {
     bench.problem(`${producer} took ${taken.length} producer ids and epochs: ${taken.join(', ')}`)
   }
 }
 
-function requireOrder(bench: Bench): void {
+function requireOrder(bench: FailureTestBench): void {
   const { refusals, depths, outOfOrder } = bench.watch
   const sorted = [...depths].toSorted(([a], [b]) => a - b)
   const share = sorted.map(([depth, times]) => `${depth}: ${times}`).join(', ')

@@ -2,7 +2,7 @@
 // it, no produce may fail, and the killed node must leave the ISR and rejoin it.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { nextAcknowledgement, type Bench } from '../bench.ts'
+import { nextAcknowledgement, type FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import { waitUntilSettled } from '../../../src/chaos/processes/settled.ts'
@@ -32,7 +32,7 @@ export const leaderKill: Scenario = {
   },
 }
 
-async function killOnce(bench: Bench, driver: LoadDriver): Promise<void> {
+async function killOnce(bench: FailureTestBench, driver: LoadDriver): Promise<void> {
   const { cluster, monitor, figures } = bench
   const killed = monitor.leader(PARTITION)
   const killedMs = nowMs()

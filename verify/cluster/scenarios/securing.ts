@@ -3,17 +3,17 @@
 
 import path from 'node:path'
 import { randomText } from '../../../src/env/node/random-text.ts'
-import { run, runOk } from '../../../src/chaos/processes/process.ts'
+import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { ADMIN_USER, CONFIG_FILE, nodeFiles, SECRET_FILE } from '../../../src/cli/secure/node-config.ts'
 import { SecureDirectory } from '../../../src/cli/secure/secure-directory.ts'
-import { type Bench, TOPIC } from '../bench.ts'
+import { type FailureTestBench, TOPIC } from '../bench.ts'
 import { CURRENT_EXECUTABLE, restart } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 60_000
 const USER = 'load'
 
-export const securing: Scenario = {
+export const enableSecurityScenario: Scenario = {
   name: 'securing',
   what:
     'enable security on an unsecured cluster as documented, with rolling restarts under load; ' +
@@ -51,13 +51,13 @@ interface Files {
   readonly closed: (id: number) => readonly string[]
 }
 
-const securedAddress = ({ cluster }: Bench, id: number) => ({ host: '127.0.0.1', port: cluster.tapPort(id) })
+const securedAddress = ({ cluster }: FailureTestBench, id: number) => ({ host: '127.0.0.1', port: cluster.tapPort(id) })
 
-const securedBootstrap = (bench: Bench): string =>
+const securedBootstrap = (bench: FailureTestBench): string =>
   bench.cluster.ids.map((id) => `127.0.0.1:${bench.cluster.tapPort(id)}`).join(',')
 
 /** Creates the same files as `chronik secure init`. */
-async function makeFiles(bench: Bench): Promise<Files> {
+async function makeFiles(bench: FailureTestBench): Promise<Files> {
   const { cluster, options } = bench
   const made = await SecureDirectory.open(path.join(options.directory, 'secure'))
   const shared = { secret: randomText(), adminPassword: randomText(), httpToken: randomText() }
@@ -99,7 +99,7 @@ async function makeFiles(bench: Bench): Promise<Files> {
 }
 
 async function restartAll(
-  { cluster }: Bench,
+  { cluster }: FailureTestBench,
   flags: (id: number) => readonly string[],
   access?: { readonly commandConfig: string },
 ): Promise<void> {
@@ -110,21 +110,21 @@ async function restartAll(
 }
 
 async function addUser(
-  bench: Bench,
+  bench: FailureTestBench,
   { directory, admin }: Files,
 ): Promise<{ readonly bootstrap: string; readonly files: string }> {
   const rights = ['--allow', 'write', '--topic', TOPIC, '--client-files', directory]
-  await runOk(CURRENT_EXECUTABLE, ['user', 'add', USER, ...rights, '--command-config', admin])
+  await runOrThrow(CURRENT_EXECUTABLE, ['user', 'add', USER, ...rights, '--command-config', admin])
   return { bootstrap: securedBootstrap(bench), files: path.join(directory, USER) }
 }
 
 /** Checks that an unauthenticated client no longer has any access. */
-async function requireClosed(bench: Bench, { admin }: Files): Promise<void> {
+async function requireClosed(bench: FailureTestBench, { admin }: Files): Promise<void> {
   const list = ['topic', 'list', '--bootstrap']
   const stranger = await run(CURRENT_EXECUTABLE, [...list, bench.cluster.bootstrap()])
   if (stranger.stdout.toString().includes(TOPIC)) {
     bench.problem(`without a login the topic is still seen: ${stranger.stdout.toString()}`)
   }
-  const known = await runOk(CURRENT_EXECUTABLE, [...list, securedBootstrap(bench), '--command-config', admin])
+  const known = await runOrThrow(CURRENT_EXECUTABLE, [...list, securedBootstrap(bench), '--command-config', admin])
   if (!known.stdout.toString().includes(TOPIC)) bench.problem('the administrator sees no topic')
 }

@@ -4,8 +4,8 @@
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
-import { nextAcknowledgement, type Bench } from '../bench.ts'
+import type { ProduceAttempt, LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import { nextAcknowledgement, type FailureTestBench } from '../bench.ts'
 import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 120_000
@@ -42,7 +42,7 @@ export const controlledShutdown: Scenario = {
     }
     await load.stop()
     // Excuse kcat's failures during a total outage, because kcat exits when no node is reachable.
-    const isExcused = ({ settledMs = Infinity }: Delivery): boolean =>
+    const isExcused = ({ settledMs = Infinity }: ProduceAttempt): boolean =>
       bench.client === 'kcat' && outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
     bench.requireAcknowledged(
       'under load',
@@ -51,7 +51,7 @@ export const controlledShutdown: Scenario = {
   },
 }
 
-async function stopAndStart(bench: Bench, id: number, what: string): Promise<void> {
+async function stopAndStart(bench: FailureTestBench, id: number, what: string): Promise<void> {
   const { cluster, figures } = bench
   const toldMs = nowMs()
   await cluster.stop(id)
@@ -64,7 +64,7 @@ async function stopAndStart(bench: Bench, id: number, what: string): Promise<voi
 }
 
 /** Waits until the node is in sync, as an orchestrator's readiness probe sees it. */
-async function inSync({ cluster }: Bench, id: number): Promise<void> {
+async function inSync({ cluster }: FailureTestBench, id: number): Promise<void> {
   const url = `http://127.0.0.1:${cluster.httpPort(id)}/readyz?in-sync`
   await waitFor(`${url} says yes`, BACK_MS_MAX, async () => {
     // The request fails until the node listens.
@@ -73,13 +73,13 @@ async function inSync({ cluster }: Bench, id: number): Promise<void> {
   })
 }
 
-function figureOfWaits({ figures }: Bench, { deliveries }: LoadDriver, sinceMs: number): void {
-  const answeredMs = ({ sentMs, settledMs = nowMs() }: Delivery): number => settledMs - sentMs
+function figureOfWaits({ figures }: FailureTestBench, { deliveries }: LoadDriver, sinceMs: number): void {
+  const answeredMs = ({ sentMs, settledMs = nowMs() }: ProduceAttempt): number => settledMs - sentMs
   const waits = deliveries.filter(({ sentMs }) => sentMs >= sinceMs).map(answeredMs)
   figures.add('longest wait for an acknowledgement, not all stopped', Math.max(...waits))
 }
 
-async function stopAll(bench: Bench, driver: LoadDriver): Promise<void> {
+async function stopAll(bench: FailureTestBench, driver: LoadDriver): Promise<void> {
   const { cluster, figures, partitions } = bench
   const toldMs = nowMs()
   await Promise.all(cluster.ids.map((id) => cluster.stop(id)))

@@ -5,12 +5,12 @@
 
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
-import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
-import { releasedBuild, whyReleasesMissing } from '../../../harness/released/checkout.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
+import { buildRelease, whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
-import type { Bench } from '../bench.ts'
+import type { FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
-import type { Delivery, LoadDriver } from '../../../src/chaos/clients/driver.ts'
+import type { ProduceAttempt, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import type { Group } from '../../../harness/load/group.ts'
 import { clusterCommand, CURRENT_EXECUTABLE, restart, type BuildChange } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
@@ -32,7 +32,7 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
   missing: whyReleasesMissing,
   async run(bench) {
     const { cluster, options } = bench
-    const released = path.join(releasedBuild(release), 'bin/chronik')
+    const released = path.join(buildRelease(release), 'bin/chronik')
     for (const id of cluster.ids) cluster.install(id, [released])
     await bench.open({ partitions: 6, replicationFactor: 3 })
     const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
@@ -52,7 +52,7 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
       await changing.add({ from: released, to: CURRENT_EXECUTABLE })
     }
     try {
-      if (release.level < KNOWN_LEVELS.max) await finalize(bench, released, upgraded)
+      if (release.level < SUPPORTED_FEATURE_LEVELS.max) await finalize(bench, released, upgraded)
     } finally {
       await upgraded.close()
     }
@@ -67,13 +67,13 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
 })
 
 export const upgrade = upgradeFrom('upgrade', LATEST_RELEASE)
-export const upgradeFromSecond = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
-export const upgradeFromFirst = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
+export const upgradeFromRelease02 = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
+export const upgradeFromRelease01 = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
 
 const ROUNDS_EACH = [1, 2, 3]
 
 /** Finalizes the upgrade, which rules out a rollback. A transaction stays open while a node restarts. */
-async function finalize(bench: Bench, released: string, clients: UpgradedClients): Promise<void> {
+async function finalize(bench: FailureTestBench, released: string, clients: UpgradedClients): Promise<void> {
   const { cluster } = bench
   const [id = 1] = cluster.ids
   await clients.beforeFinalizing()
@@ -85,7 +85,7 @@ async function finalize(bench: Bench, released: string, clients: UpgradedClients
 }
 
 /** Checks that the released build refuses the node's data directory, and that the current build still starts on it. */
-async function tryRollback(bench: Bench, id: number, released: string): Promise<void> {
+async function tryRollback(bench: FailureTestBench, id: number, released: string): Promise<void> {
   const { cluster } = bench
   await clusterCommand(cluster, id, CURRENT_EXECUTABLE, 'drain', String(id))
   await cluster.stop(id)
@@ -112,11 +112,11 @@ interface Clients {
 /** Rolling restarts of one kind, and the errors that clients saw during them. Each round restarts every node once. */
 class Rounds {
   readonly #name: string
-  readonly #bench: Bench
+  readonly #bench: FailureTestBench
   readonly #clients: Clients
   readonly #spans: (readonly [fromMs: number, toMs: number])[] = []
 
-  constructor(name: string, bench: Bench, clients: Clients) {
+  constructor(name: string, bench: FailureTestBench, clients: Clients) {
     this.#name = name
     this.#bench = bench
     this.#clients = clients
@@ -159,7 +159,7 @@ class Rounds {
 
   /** Waits until every record that is in flight now has a result. */
   async #settled(): Promise<void> {
-    const isOpen = ({ settledMs }: Delivery): boolean => settledMs === undefined
+    const isOpen = ({ settledMs }: ProduceAttempt): boolean => settledMs === undefined
     const open = this.#clients.driver.deliveries.filter(isOpen)
     await waitFor('answers to what was under way', TIMEOUT_MS, () => (open.some(isOpen) ? undefined : true))
   }

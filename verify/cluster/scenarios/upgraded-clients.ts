@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import kafkajs from 'kafkajs'
 import { waitFor } from '../../../harness/wait.ts'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
@@ -13,25 +13,25 @@ import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
 import {
   initTransactionalProducer,
-  transact,
+  runScriptedTransaction,
   consumeFromShareGroup,
 } from '../../../src/server/testing/transaction-script.ts'
 import type { Release } from '../../../harness/released/releases.ts'
-import type { Bench } from '../bench.ts'
+import type { FailureTestBench } from '../bench.ts'
 
 const TOPIC = 'transfers'
 const TIMEOUT_MS = 60_000
 
 export class UpgradedClients {
-  readonly #bench: Bench
+  readonly #bench: FailureTestBench
   readonly #hadTransactions: boolean
   readonly #own: Cluster
   readonly #kafkajs: kafkajs.Producer
   readonly #committed: string[] = []
 
   /** Creates the clients. The nodes must still be running the released build. */
-  constructor(bench: Bench, release: Release) {
-    this.#hadTransactions = release.level >= Level.TRANSACTIONS
+  constructor(bench: FailureTestBench, release: Release) {
+    this.#hadTransactions = release.level >= FeatureLevel.TRANSACTIONS
     this.#bench = bench
     this.#own = new Cluster(bench.env, { bootstrap: [...bench.cluster.kafka.values()] })
     const kafka = new kafkajs.Kafka({
@@ -49,8 +49,8 @@ export class UpgradedClients {
     await createTopic(this.#own, { name: TOPIC, partitions: 1, replicationFactor: 3 })
     if (!this.#hadTransactions) return
     const producer = await initTransactionalProducer(this.#own, 'version-2')
-    await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
-    await transact(producer, { topic: TOPIC, values: ['released'], end: 'commit' })
+    await runScriptedTransaction(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
+    await runScriptedTransaction(producer, { topic: TOPIC, values: ['released'], end: 'commit' })
     producer.close()
     this.#committed.push('released')
   }
@@ -74,8 +74,8 @@ export class UpgradedClients {
   async afterFinalizing(): Promise<() => Promise<void>> {
     for (const protocol of [1, 2] as const) {
       const producer = await initTransactionalProducer(this.#own, `version-${protocol}`, { protocol })
-      await transact(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
-      await transact(producer, { topic: TOPIC, values: [`version ${protocol}`], end: 'commit' })
+      await runScriptedTransaction(producer, { topic: TOPIC, values: ['aborted'], end: 'abort' })
+      await runScriptedTransaction(producer, { topic: TOPIC, values: [`version ${protocol}`], end: 'commit' })
       producer.close()
       this.#committed.push(`version ${protocol}`)
     }
@@ -89,7 +89,7 @@ export class UpgradedClients {
     }
     this.#committed.push('kafkajs')
     const producer = await initTransactionalProducer(this.#own, 'open')
-    await transact(producer, { topic: TOPIC, values: ['open'], end: 'open' })
+    await runScriptedTransaction(producer, { topic: TOPIC, values: ['open'], end: 'open' })
     return async () => {
       await producer.commit()
       producer.close()

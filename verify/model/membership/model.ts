@@ -1,13 +1,18 @@
 // Membership.tla as a model for TLC.
 
-import type { Check, Model } from '../model.ts'
-import { describeStep, setOf } from './steps.ts'
-import { largeMembershipBounds, type MembershipBounds, membershipVariants, soundMembershipBounds } from './variants.ts'
+import type { TlcCheck, Model } from '../model.ts'
+import { describeStep, formatTlaSet } from './steps.ts'
+import {
+  largeMembershipBounds,
+  type MembershipBounds,
+  membershipVariants,
+  defaultMembershipBounds,
+} from './variants.ts'
 
 export const membershipModel: Model = {
   name: 'membership',
   sound: (large) =>
-    (large ? largeMembershipBounds : soundMembershipBounds).map((bounds) =>
+    (large ? largeMembershipBounds : defaultMembershipBounds).map((bounds) =>
       check('sound', bounds, 'OneLeaderPerEpoch NoCommitLost Electable'),
     ),
   variants: membershipVariants.map(({ name, breaks, violates, bounds }) => {
@@ -16,7 +21,7 @@ export const membershipModel: Model = {
   describeTrace: (states) => states.slice(1).map(describeStep),
 }
 
-function check(rules: string, bounds: MembershipBounds, invariants: string): Check {
+function check(rules: string, bounds: MembershipBounds, invariants: string): TlcCheck {
   const { nodes, initial, targetSizes, script = [] } = bounds
   const flag = (value = false): string => (value ? 'TRUE' : 'FALSE')
   return {
@@ -32,8 +37,8 @@ Symmetry == Permutations(Initial) \\cup Permutations(Nodes \\ Initial)
 `,
     configuration: `CONSTANTS
 ${nodes.replace(/\w/g, '  $& = $&\n')}
-  Nodes = ${setOf(nodes)}
-  Initial = ${setOf(initial)}
+  Nodes = ${formatTlaSet(nodes)}
+  Initial = ${formatTlaSet(initial)}
   Targets <- Sets
   None = None
   MaxEpoch = ${bounds.epochs}

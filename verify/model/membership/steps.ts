@@ -4,14 +4,14 @@
 /** A step as TLA+ text. */
 export type Step = string
 
-export const setOf = (nodes: string): string => `{${nodes.split('').join(', ')}}`
+export const formatTlaSet = (nodes: string): string => `{${nodes.split('').join(', ')}}`
 
 export const step = (action: string, ...args: (string | number)[]): Step => `<<"${action}", ${args.join(', ')}>>`
 
 /** `'abc'` is a set of voters, and `'abc>abd'` is a joint configuration. */
 function pairOf(configuration: string): string[] {
   const [old = '', next = old] = configuration.split('>')
-  return [setOf(old), setOf(next)]
+  return [formatTlaSet(old), formatTlaSet(next)]
 }
 
 /** Returns the steps in which each of `nodes` stores the log of `epoch` up to `record`. Record 0 is the start of the epoch. */

@@ -37,7 +37,7 @@ const joint = [...voteAndWinSteps('a', 1, 'b', 'abc>abd'), ...storeSteps('acd', 
 /** Extends the `joint` script, so that epoch 2 is committed without node c. */
 const removed = [...joint, ...voteAndWinSteps('a', 2, 'cd', 'abd'), ...storeSteps('ad', 2)]
 
-export const soundMembershipBounds: readonly MembershipBounds[] = [
+export const defaultMembershipBounds: readonly MembershipBounds[] = [
   { ...four, epochs: 3 },
   { ...four, epochs: 3, resets: true, deletes: true },
   { nodes: 'abc', initial: 'a', targetSizes: [1, 2, 3], epochs: 3, resets: true, deletes: true },

@@ -1,13 +1,13 @@
 // Replication.tla as a model for TLC.
 
-import type { Check, Model } from '../model.ts'
+import type { TlcCheck, Model } from '../model.ts'
 import { describeTrace } from './trace.ts'
-import { type Bounds, randomDepthMax, largeScopes, soundScopes, type Step, variants } from './variants.ts'
+import { type Bounds, randomDepthMax, largeSearchScopes, defaultSearchScopes, type Step, variants } from './variants.ts'
 
 export const replicationModel: Model = {
   name: 'replication',
   sound: (large) =>
-    (large ? largeScopes : soundScopes).map(({ bounds, random }) => ({
+    (large ? largeSearchScopes : defaultSearchScopes).map(({ bounds, random }) => ({
       ...check('sound', bounds, []),
       random: random === undefined ? undefined : { behaviours: random, depth: randomDepthMax },
     })),
@@ -20,7 +20,7 @@ export const replicationModel: Model = {
   describeTrace,
 }
 
-function check(rules: string, bounds: Bounds, script: readonly Step[]): Check {
+function check(rules: string, bounds: Bounds, script: readonly Step[]): TlcCheck {
   return {
     within: describeBounds(bounds),
     library: import.meta.dirname,

@@ -31,7 +31,7 @@ export interface Variant {
 const small: Bounds = { voters: 3, epochs: 2, records: 1, unsynced: 2, damages: 0, slowFollowers: false }
 
 /** Bounds within which the sound rules are checked. */
-export interface Scope {
+export interface SearchScope {
   readonly bounds: Bounds
   /** If set, TLC samples this many random behaviours of up to `randomDepthMax` steps, with a fixed seed, instead of searching all. */
   readonly random?: number
@@ -40,7 +40,7 @@ export interface Scope {
 export const randomDepthMax = 50
 
 /** The bounds that every run checks. */
-export const soundScopes: readonly Scope[] = [
+export const defaultSearchScopes: readonly SearchScope[] = [
   { bounds: { ...small, epochs: 3 } },
   { bounds: { ...small, slowFollowers: true } },
   { bounds: { ...small, unsynced: 1, damages: 1 } },
@@ -50,7 +50,7 @@ export const soundScopes: readonly Scope[] = [
 ]
 
 /** The larger bounds that are checked only with `--large`. */
-export const largeScopes: readonly Scope[] = [
+export const largeSearchScopes: readonly SearchScope[] = [
   { bounds: { ...small, epochs: 4, unsynced: 1 } },
   { bounds: { ...small, epochs: 3, records: 2 } },
   { bounds: { ...small, epochs: 3, slowFollowers: true } },

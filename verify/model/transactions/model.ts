@@ -1,23 +1,23 @@
 // Transactions.tla as a model for TLC: its configuration, and its behaviours in words.
 
-import type { Check, Model } from '../model.ts'
+import type { TlcCheck, Model } from '../model.ts'
 import {
   largeTransactionBounds,
-  soundTransactionBounds,
+  defaultTransactionBounds,
   type TransactionBounds,
   transactionVariants,
 } from './variants.ts'
 
 export const transactionsModel: Model = {
   name: 'transactions',
-  sound: (large) => (large ? largeTransactionBounds : soundTransactionBounds).map((bounds) => check('sound', bounds)),
+  sound: (large) => (large ? largeTransactionBounds : defaultTransactionBounds).map((bounds) => check('sound', bounds)),
   variants: transactionVariants.map(({ name, breaks, bounds }) => {
     return { ...check(name, bounds), name, breaks }
   }),
   describeTrace: (states) => states.slice(1).map(describeStep),
 }
 
-function check(rules: string, bounds: TransactionBounds): Check {
+function check(rules: string, bounds: TransactionBounds): TlcCheck {
   const { versions, transactions, failovers, offsets, orphans } = bounds
   return {
     within: [

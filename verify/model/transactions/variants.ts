@@ -22,7 +22,7 @@ const v1: TransactionBounds = { versions: [1], transactions: 2, failovers: 0, of
 const v2: TransactionBounds = { ...v1, versions: [2] }
 const both: TransactionBounds = { ...v1, versions: [1, 2] }
 
-export const soundTransactionBounds: readonly TransactionBounds[] = [
+export const defaultTransactionBounds: readonly TransactionBounds[] = [
   { ...both, failovers: 1 },
   { ...v1, orphans: true },
   { ...both, transactions: 1, failovers: 1, offsets: true, orphans: true },

@@ -7,10 +7,10 @@ import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
 import type { RaftGroup } from '../../../src/replication/group/group.ts'
 import { ReplicaRepairer } from '../../../src/replication/loss/healing.ts'
-import { LeaderTransfers, type TransferNode } from '../../../src/replication/leader/leader-transfers.ts'
+import { LeaderTransfers, type LeaderTransferContext } from '../../../src/replication/leader/leader-transfers.ts'
 import { LossAcceptance } from '../../../src/replication/loss/loss-acceptance.ts'
 import type { CallMethod } from '../../../src/peers/methods.ts'
-import { QuorumDescriptions } from '../../../src/replication/leader/quorum.ts'
+import { QuorumDescriber } from '../../../src/replication/leader/quorum.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 
 export interface Conversation {
@@ -48,7 +48,7 @@ function hurried(): Timers {
 }
 
 /** A node that leads no partition. Node 3 is the leader. */
-const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLeaderEligible'] } => ({
+const follower = (): Omit<LeaderTransferContext, 'calls'> & { isFit: LeaderTransferContext['isLeaderEligible'] } => ({
   nodeId: one,
   clock: new FakeClock({ nowMs: 1_001_000 }),
   timers: hurried(),
@@ -91,7 +91,7 @@ const quorums: Conversation = {
   name: 'how far voters are',
   methods: ['QUORUM'],
   ask: async (calls) => {
-    const asking = new QuorumDescriptions({ ...follower(), calls })
+    const asking = new QuorumDescriber({ ...follower(), calls })
     return [await asking.describe(asLogId('here')), await asking.describe(asLogId('elsewhere'))]
   },
   serve: (calls, hear) => {
@@ -111,7 +111,7 @@ const quorums: Conversation = {
       hear(id)
       return id === 'here' ? led : undefined
     }
-    void new QuorumDescriptions({ ...follower(), nodeId: two, calls, get })
+    void new QuorumDescriber({ ...follower(), nodeId: two, calls, get })
   },
   heard: ['here', 'elsewhere'],
   learned: [

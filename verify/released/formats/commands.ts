@@ -10,16 +10,16 @@ import {
   encodeCall,
 } from '../../../src/controller/call-codec.ts'
 import type { ArgsOf, CommandName, ResultOf } from '../../../src/controller/command-table.ts'
-import { DONE, failed } from '../../../src/controller/commands.ts'
+import { COMMAND_OK, commandError } from '../../../src/controller/commands.ts'
 import { type Format, format } from './format.ts'
 
 const TOPIC = 'kX3tPq9WQ0mZr5uYf2bN1A'
 const LARGE = 2 ** 40 + 77
-const refused = failed('INVALID_CONFIG', 'Es geht nicht.')
+const refused = commandError('INVALID_CONFIG', 'Es geht nicht.')
 const validateOnly = { validateOnly: true }
 const altered = { ...refused, resourceType: 2, resourceName: 't' }
 const created = {
-  ...DONE,
+  ...COMMAND_OK,
   name: 't',
   topicId: TOPIC,
   numPartitions: 2,
@@ -54,7 +54,7 @@ export const commands = {
   deleteTopics: [
     [[{ name: 't' }, { id: TOPIC }]],
     [
-      { ...DONE, name: 't', topicId: TOPIC },
+      { ...COMMAND_OK, name: 't', topicId: TOPIC },
       { ...refused, name: null, topicId: TOPIC },
     ],
   ],
@@ -79,7 +79,7 @@ export const commands = {
     ],
     [altered],
   ],
-  allocateProducerIds: [[], { ...DONE, first: LARGE, count: 1000 }],
+  allocateProducerIds: [[], { ...COMMAND_OK, first: LARGE, count: 1000 }],
   registerBroker: [
     [
       {
@@ -91,10 +91,10 @@ export const commands = {
         listeners: [{ name: 'LAN', host: 'a', port: 9092, securityProtocol: 'PLAINTEXT' }],
       },
     ],
-    DONE,
+    COMMAND_OK,
   ],
   setDraining: [[asNodeId(2), true], refused],
-  catchUp: [[], DONE],
+  catchUp: [[], COMMAND_OK],
 } satisfies { readonly [Name in CommandName]?: Exchange<Name> }
 
 const call = format<CommandCall>({

@@ -4,19 +4,19 @@ import { asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Env } from '../../../src/env/env.ts'
 import { fillerBatch } from '../../../src/records/filler.ts'
 import { readWholeFile, writeFileAtomically } from '../../../src/storage/files.ts'
-import { formatEmpty } from '../../../src/storage/directory/format.ts'
+import { createEmptyDataLayout } from '../../../src/storage/directory/format.ts'
 import { IDENTITY_FILE } from '../../../src/storage/directory/identity.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
-import { REPLACED_FILE, ReplacedDirectories } from '../../../src/storage/directory/replaced-directories.ts'
+import { REPLACED_DIRECTORIES_FILE, ReplacedDirectories } from '../../../src/storage/directory/replaced-directories.ts'
 import type { SegmentInfo, StoredLog } from '../../../src/storage/store.ts'
 import {
-  resetAsSuspect,
-  markDirectorySuspect,
-  isSuspect,
-  SUSPECT_FILE,
+  resetDamagedDirectory,
+  writeDataLossMarker,
+  hasDataLossMarker,
+  DATA_LOSS_MARKER_FILE,
 } from '../../../src/storage/recovery/suspicion.ts'
 import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
-import { append, DIRECTORY, position, StoreTestMachine } from '../../../src/storage/testing/world.ts'
+import { appendTestBatch, DIRECTORY, position, StoreTestMachine } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'
 
 /** Runs `work`, and returns the content of the file that it wrote. */
@@ -52,7 +52,7 @@ const identity = format<string>({
     ),
   read: (bytes) =>
     withFile(IDENTITY_FILE, bytes, async (env) => {
-      await formatEmpty(env.disk, DIRECTORY)
+      await createEmptyDataLayout(env.disk, DIRECTORY)
       return (await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })).directoryId
     }),
 })
@@ -61,26 +61,30 @@ const replaced = format<readonly string[]>({
   name: 'replaced directories',
   values: [['F5cW+1.q0Xe', 'x+12.y']],
   write: (ids) =>
-    fileOf(REPLACED_FILE, async (world) => {
+    fileOf(REPLACED_DIRECTORIES_FILE, async (world) => {
       const known = await world.do(ReplacedDirectories.open(world.env.disk, DIRECTORY))
       await world.do(known.accept(ids))
     }),
   read: (bytes) =>
-    withFile(REPLACED_FILE, bytes, async ({ disk }) => (await ReplacedDirectories.open(disk, DIRECTORY)).all),
+    withFile(
+      REPLACED_DIRECTORIES_FILE,
+      bytes,
+      async ({ disk }) => (await ReplacedDirectories.open(disk, DIRECTORY)).all,
+    ),
 })
 
 const suspect = format<'begun' | 'setting-aside'>({
   name: 'mark of a directory that forgot something',
   values: ['begun', 'setting-aside'],
   write: (stage) =>
-    fileOf(SUSPECT_FILE, async (world) => {
-      if (stage === 'begun') return world.do(markDirectorySuspect(world.env, DIRECTORY))
+    fileOf(DATA_LOSS_MARKER_FILE, async (world) => {
+      if (stage === 'begun') return world.do(writeDataLossMarker(world.env, DIRECTORY))
       // Block the renames that would move the data aside, so that only the marker file is written.
-      world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(SUSPECT_FILE)
-      void resetAsSuspect(world.env, DIRECTORY, 'some damage')
+      world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(DATA_LOSS_MARKER_FILE)
+      void resetDamagedDirectory(world.env, DIRECTORY, 'some damage')
       return world.pass(1_000)
     }),
-  read: (bytes) => withFile(SUSPECT_FILE, bytes, (env) => isSuspect(env, DIRECTORY)),
+  read: (bytes) => withFile(DATA_LOSS_MARKER_FILE, bytes, (env) => hasDataLossMarker(env, DIRECTORY)),
   means: () => true,
 })
 
@@ -99,12 +103,12 @@ export async function fillDirectory(env: Env): Promise<void> {
   }
   const log = make('a')
   for (const bytes of [9_000, 9_000, 9_000, 100, 200]) {
-    append(log, bytes)
+    appendTestBatch(log, bytes)
     await store.flush()
   }
   log.truncate(position(1, 4))
   log.startEpoch(position(EPOCH, 4).epoch)
-  append(log, 300)
+  appendTestBatch(log, 300)
   log.saveHardState({ term: EPOCH, votedFor: asNodeId(2), suspect: true })
   log.advanceLogStart(asOffset(1))
   await store.flush()

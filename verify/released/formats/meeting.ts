@@ -5,13 +5,17 @@ import { createLogger } from '../../../src/env/node/logger.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import { Formation, type FormationOptions } from '../../../src/peers/formation.ts'
 import {
-  decodeStatus,
-  encodeStatus,
+  decodeFormationStatus,
+  encodeFormationStatus,
   type FormationStatus,
-  STATUS_VERSION,
+  FORMATION_STATUS_VERSION,
 } from '../../../src/peers/formation-status.ts'
 import { AcceptorHandshake, DiallerHandshake } from '../../../src/peers/transport/handshake.ts'
-import { decodeMessage, encodeMessage, type HandshakeMessage } from '../../../src/peers/transport/handshake-messages.ts'
+import {
+  decodeHandshakeMessage,
+  encodeHandshakeMessage,
+  type HandshakeMessage,
+} from '../../../src/peers/transport/handshake-messages.ts'
 import type { PeerAddress } from '../../../src/peers/transport/transport.ts'
 import { type Format, format } from './format.ts'
 
@@ -40,9 +44,9 @@ const handshakeMessages: {
 const handshakeMessage = format<HandshakeMessage>({
   name: 'handshake message',
   values: Object.values(handshakeMessages).flat(),
-  write: encodeMessage,
+  write: encodeHandshakeMessage,
   read: (bytes) => {
-    const decoded = decodeMessage(bytes)
+    const decoded = decodeHandshakeMessage(bytes)
     return decoded.kind === 'message' ? decoded.message : decoded
   },
 })
@@ -98,7 +102,7 @@ const proofs = (['with a secret', 'without'] as const).flatMap((secret) => {
 })
 
 const emptyStatus: FormationStatus = {
-  version: STATUS_VERSION,
+  version: FORMATION_STATUS_VERSION,
   peers: '1@a:1,2@b:2',
   lost: false,
   formed: null,
@@ -114,8 +118,8 @@ const formation = format<FormationStatus>({
     { ...emptyStatus, lost: true, replaced: ['F5cW+1.q0Xe', 'x+2.y'], asks: 'F5cW+2.9aLm' },
     { ...emptyStatus, whole: true, formed: { clusterId: 'kX3tPq9WQ0mZr5uYf2bN1A', voters: [[1, 'F5cW']] } },
   ],
-  write: encodeStatus,
-  read: decodeStatus,
+  write: encodeFormationStatus,
+  read: decodeFormationStatus,
 })
 
 /** The peer list must be formatted identically in all builds, because nodes compare it as a string when they form a cluster. */
@@ -142,7 +146,7 @@ const peers = format<readonly PeerAddress[]>({
     void node.run()
     return said[0]!
   },
-  read: (bytes) => decodeStatus(bytes).peers,
+  read: (bytes) => decodeFormationStatus(bytes).peers,
   means: () => '1@Node-a:1,2147483647@::1:9192',
 })
 

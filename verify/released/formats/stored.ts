@@ -19,7 +19,7 @@ import {
 } from '../../../src/storage/journal/journal-frame.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal/journal-record.ts'
 import { NodeState } from '../../../src/storage/journal/node-state.ts'
-import type { JournalLocation, Piece } from '../../../src/storage/cache/piece.ts'
+import type { JournalLocation, TailAppend } from '../../../src/storage/cache/piece.ts'
 import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'
@@ -190,7 +190,7 @@ function stateAfter(records: readonly JournalRecord[]): NodeState {
   return state
 }
 
-function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalLocation } }): unknown {
+function viewOfPiece(piece: TailAppend & { readonly blob?: { readonly place: JournalLocation } }): unknown {
   const { base, end, bytes, maxTimestampMs, sequence, position, blobBytes, blobCrc } = piece
   const place = piece.blob?.place ?? { sequence, position, bytes: blobBytes, crc: blobCrc }
   return { base, end, bytes, maxTimestampMs, place }

@@ -10,7 +10,7 @@ import {
   encodeCall,
 } from '../../../src/controller/call-codec.ts'
 import { type CommandName, COMMANDS } from '../../../src/controller/command-table.ts'
-import { DONE, failed } from '../../../src/controller/commands.ts'
+import { COMMAND_OK, commandError } from '../../../src/controller/commands.ts'
 import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
 import type { json } from '../../../src/protocol/json.ts'
 import { commands as firstCommands, type Exchange } from '../formats/commands.ts'
@@ -21,7 +21,7 @@ type LaterCommand = Exclude<CommandName, keyof typeof firstCommands>
 const LARGE = 2 ** 40 + 77
 const [nodeId, log, epoch] = [asNodeId(4), asLogId('t-0'), asLeaderEpoch(3)]
 const offset = asOffset(LARGE)
-const results = [DONE, failed('INVALID_REQUEST', 'refused')]
+const results = [COMMAND_OK, commandError('INVALID_REQUEST', 'refused')]
 const validateOnly = { validateOnly: true }
 const rule = {
   resourceType: 2,
@@ -67,8 +67,8 @@ const memberChanges: { readonly [Kind in MemberChange['kind']]: MemberChange & {
 }
 
 const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[] } = {
-  updateFeatures: [[[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], DONE]],
-  changeMember: Object.values(memberChanges).map((change) => [[change], { ...DONE, nodeId }]),
+  updateFeatures: [[[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], COMMAND_OK]],
+  changeMember: Object.values(memberChanges).map((change) => [[change], { ...COMMAND_OK, nodeId }]),
   alterUsers: [
     [
       [
@@ -78,17 +78,17 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
         ],
         { firstOnly: true },
       ],
-      [{ ...DONE, user: 'alice' }],
+      [{ ...COMMAND_OK, user: 'alice' }],
     ],
   ],
   createAccessRules: [[[[rule]], results]],
-  deleteAccessRules: [[[[{ ...rule, host: null }]], [{ ...DONE, rules: [rule] }]]],
-  createToken: [[[{ ...parties, lifetimeMs: LARGE }], { ...DONE, token }]],
+  deleteAccessRules: [[[[{ ...rule, host: null }]], [{ ...COMMAND_OK, rules: [rule] }]]],
+  createToken: [[[{ ...parties, lifetimeMs: LARGE }], { ...COMMAND_OK, token }]],
   changeToken: (['renew', 'expire'] as const).map((change) => [
     [{ id: 'k', by: alice, change, afterMs: -1 }],
-    { ...DONE, token },
+    { ...COMMAND_OK, token },
   ]),
-  dropExpiredTokens: [[[], DONE]],
+  dropExpiredTokens: [[[], COMMAND_OK]],
   alterClientQuotas: [
     [
       [
@@ -129,7 +129,7 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
       results,
     ],
   ],
-  changeBucketLease: [[[{ replaces: 'a', generation: 2, id: 'b' }], DONE]],
+  changeBucketLease: [[[{ replaces: 'a', generation: 2, id: 'b' }], COMMAND_OK]],
   alterLinks: [
     [
       [

@@ -10,7 +10,11 @@ import {
   type MemberRequest,
   type MemberResponse,
 } from '../../../src/peers/membership/member-messages.ts'
-import { decodeMessage, encodeMessage, type HandshakeMessage } from '../../../src/peers/transport/handshake-messages.ts'
+import {
+  decodeHandshakeMessage,
+  encodeHandshakeMessage,
+  type HandshakeMessage,
+} from '../../../src/peers/transport/handshake-messages.ts'
 import { roundTrip, type Sample } from './sample.ts'
 
 type ByKind<Message extends { readonly kind: string }> = {
@@ -33,7 +37,7 @@ const handshake: ByKind<HandshakeMessage> = {
 }
 
 function decoded(bytes: Uint8Array): HandshakeMessage | undefined {
-  const result = decodeMessage(bytes)
+  const result = decodeHandshakeMessage(bytes)
   return result.kind === 'message' ? result.message : undefined
 }
 
@@ -51,7 +55,7 @@ function variantsOf(message: HandshakeMessage): HandshakeMessage[] {
   if (message.kind !== 'hello' && message.kind !== 'refused') return [message]
   const variants = new Map<string, HandshakeMessage>()
   for (let number = 0; number < 256; number++) {
-    const bytes = encodeMessage(message)
+    const bytes = encodeHandshakeMessage(message)
     const crcAt = bytes.length - CRC_BYTES
     bytes[BODY_AT] = number
     new DataView(bytes.buffer, bytes.byteOffset).setUint32(crcAt, crc32c(bytes.subarray(0, crcAt)))
@@ -115,7 +119,7 @@ const joinHello: HandshakeMessage = {
 
 const handshakeSample = (name: string, message: HandshakeMessage): readonly [string, Sample] => [
   name,
-  () => [roundTrip(message, encodeMessage, decoded)],
+  () => [roundTrip(message, encodeHandshakeMessage, decoded)],
 ]
 
 export const handshakeSamples: readonly (readonly [name: string, Sample])[] = [

@@ -4,24 +4,29 @@ import assert from 'node:assert/strict'
 import { SkippedOffsets, type SkippedOffsetsOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
-import { Level, LEVEL_FEATURE } from '../../../src/base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../src/base/format-level.ts'
 import type { RpcDefinition } from '../../../src/peers/define-rpc.ts'
 import { CallMethod } from '../../../src/peers/methods.ts'
 import type { CallHandler, RpcTransport } from '../../../src/peers/rpc.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
-import { BUILD_RPC } from '../../../src/peers/peer-levels.ts'
-import { STOPPING_RPC } from '../../../src/peers/stop-order.ts'
+import { BUILD_INFO_RPC } from '../../../src/peers/peer-levels.ts'
+import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
-import { CATCH_UPS_RPC } from '../../../src/replication/catch-up/catch-ups.ts'
+import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/catch-ups.ts'
 import { VERIFY_REMOTE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
 import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
 import { SHARE_PARTITION_RPC } from '../../../src/share/leader-rpc.ts'
 import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from '../../../src/share/state/state-commands.ts'
-import { INQUIRY_RPC, JOIN_RPC, MARKER_RPC, ORPHAN_CHECK_RPC } from '../../../src/transactions/rpc/messages.ts'
+import {
+  TRANSACTION_LOOKUP_RPC,
+  ADD_PARTITION_TO_TXN_RPC,
+  MARKER_RPC,
+  ORPHAN_CHECK_RPC,
+} from '../../../src/transactions/rpc/messages.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
 import { runConversation } from '../talk.ts'
@@ -63,7 +68,9 @@ const skippedOffsets: Sample = async () => {
     timers,
     calls,
     host: { leaderOf: () => leader },
-    controller: { image: { features: new Map([[LEVEL_FEATURE, Level.LINK]]), topics: new Map([['t', { id: 'id' }]]) } },
+    controller: {
+      image: { features: new Map([[CHRONIK_FEATURE_NAME, FeatureLevel.LINK]]), topics: new Map([['t', { id: 'id' }]]) },
+    },
     partitions: { getById: () => undefined },
     positions: () => [position, { ...position, partition: 1, readCommitted: false }],
   } as unknown as SkippedOffsetsOptions)
@@ -163,15 +170,15 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
   ['rpc DISK_USAGE', diskUsage],
   // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
-  exchange(BUILD_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
-  exchange(STOPPING_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),
+  exchange(BUILD_INFO_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
+  exchange(SHUTDOWN_ORDER_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),
   exchange(
-    JOIN_RPC.rpc,
+    ADD_PARTITION_TO_TXN_RPC.rpc,
     { items: [{ transactionalId: 't', ...transaction, topicId, verifyOnly: true }] },
     { items: [{ errorCode: 90, position }] },
   ),
   exchange(
-    INQUIRY_RPC.rpc,
+    TRANSACTION_LOOKUP_RPC.rpc,
     { items: [{ shards: [6], abort: true, transactions: [transaction] }] },
     { items: [{ errorCode: 16, verdicts: [105] }] },
   ),
@@ -207,7 +214,9 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
       appliedTo: 4,
     },
   ),
-  exchange(CATCH_UPS_RPC, null, [{ log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }]),
+  exchange(LEARNER_PROGRESS_RPC, null, [
+    { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 },
+  ]),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
   exchange(VERIFY_REMOTE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]

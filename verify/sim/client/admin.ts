@@ -5,8 +5,8 @@ import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremen
 import { TIMELINE_MS } from '../cluster/aimed-plan.ts'
 import type { Client } from './client.ts'
 
-export const TOPIC_RESOURCE = 2
-export const GROUP_RESOURCE = 32
+export const TOPIC_RESOURCE_TYPE = 2
+export const GROUP_RESOURCE_TYPE = 32
 
 /** Adds partitions to the topic after a random delay, which falls either during the fault phase or after it. */
 export async function addPartitionsLater(client: Client, name: string, count: number): Promise<void> {

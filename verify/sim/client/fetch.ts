@@ -23,7 +23,7 @@ export interface Batch {
   readonly entries: readonly Entry[]
 }
 
-export interface Fetched {
+export interface FetchResult {
   readonly batches: readonly Batch[]
   /** The records from the fetch offset on. With read_committed, those of aborted transactions are filtered out. */
   readonly entries: readonly Entry[]
@@ -78,7 +78,7 @@ export async function fetchOnce(
   client: Client,
   place: SimTopicPartition,
   { from, isolation, maxBytes = 1 << 20, maxWaitMs = 0 }: FetchOptions,
-): Promise<Fetched | 'trimmed' | undefined> {
+): Promise<FetchResult | 'trimmed' | undefined> {
   const partitions = [{ partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes }]
   const { outcome, isRetriable, response } = await client.call(fetch, {
     to: place,

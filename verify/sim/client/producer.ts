@@ -28,7 +28,7 @@ export interface ProducerOptions {
  * `failed`: the transaction certainly did not end as asked. `unknown`: the producer was fenced, but an earlier attempt may have
  * succeeded.
  */
-export type EndResult = 'done' | 'failed' | 'unknown'
+export type EndTxnResult = 'done' | 'failed' | 'unknown'
 
 const FENCED: ReadonlySet<Outcome> = new Set(['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH'])
 const ABORTABLE: ReadonlySet<Outcome> = new Set(['TRANSACTION_ABORTABLE', 'INVALID_TXN_STATE'])
@@ -113,7 +113,7 @@ export class TransactionalProducer {
     return outcome === 'NONE'
   }
 
-  async end(committed: boolean): Promise<EndResult> {
+  async end(committed: boolean): Promise<EndTxnResult> {
     const { transactionalId, version } = this.#options
     if (version === 1 && this.#added.size === 0) {
       this.needsEpoch = true
@@ -172,7 +172,7 @@ export class TransactionalProducer {
     const client = this.#client
     const { transactionalId, version } = this.#options
     const producer = { ...this.#identity, baseSequence: batch.baseSequence }
-    const records = builderOf(client, batch.writes).build({ producer, transactional: true })
+    const records = createBatchBuilder(client, batch.writes).build({ producer, transactional: true })
     for (;;) {
       const { outcome, isRetriable, response } = await client.call(produce, {
         to: place,
@@ -221,7 +221,7 @@ function expectRefusal(api: string, outcome: Outcome): void {
 }
 
 /** Builds a batch of the writes. The values are padded, so that segments fill up within one run. */
-export function builderOf({ chance, env, world }: Client, writes: readonly Write[]): BatchBuilder {
+export function createBatchBuilder({ chance, env, world }: Client, writes: readonly Write[]): BatchBuilder {
   const prefix = Buffer.alloc(world.schemaId === undefined ? 0 : SCHEMA_PREFIX_BYTES)
   if (world.schemaId !== undefined) prefix.writeInt32BE(world.schemaId, 1)
   const builder = new BatchBuilder()

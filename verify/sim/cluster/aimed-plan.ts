@@ -2,12 +2,12 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
-import { planTiering, TIER_PACE } from './bucket.ts'
-import type { Build, BuildCount } from './builds.ts'
+import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
+import type { Build, BuildMix } from './builds.ts'
 import {
-  type AimedFault,
+  type TargetedFault,
   type PlanConditions,
-  hasFeatures,
+  supportsMembershipLevel,
   makePlan,
   type Plan,
   type AnyFaultName,
@@ -18,7 +18,7 @@ import {
 export const TIMELINE_MS = 3_000
 
 /** The coverage counters that must be nonzero after many seeds with aimed (client-triggered) faults. */
-export const AIMED_COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tiered segments']
+export const TARGETED_FAULT_COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tiered segments']
 
 const OF_ONE_NODE = ['kill', 'power-cut', 'cut-at-step', 'disk-stall', 'disk-full', 'reset', 'rolling-restart'] as const
 const OF_A_CLUSTER = [
@@ -28,7 +28,7 @@ const OF_A_CLUSTER = [
 const UNAIMED = ['partition', 'kill-all', 'cut-all', 'rolling-restart', 'kill-in-catch-up'] as const
 const AIMED_FROM = 3_000
 
-export function makeAimedPlan(
+export function makeTargetedFaultPlan(
   chance: Prng,
   wanted: PlanOverrides,
   conditions: PlanConditions,
@@ -54,7 +54,7 @@ export function makeAimedPlan(
     ...planFaults(chance.split('faults'), nodes, moments, conditions.faults),
     builds,
     release,
-    upgrade: upgradeTimeOf(release),
+    upgrade: upgradePhaseFor(release),
     needsLatestLevel: true,
     upgradeDelayMs: builds && chance.pick([0, 300]),
     durationMs: TIMELINE_MS,
@@ -72,18 +72,18 @@ export function makeAimedPlan(
       writebackBytes: 2048,
       idleWritebackMs: chance.pick([100, 300]),
     },
-    tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: TIER_PACE } } : undefined,
+    tiering: isTiered ? { ...tiering, bounds: { ...tiering.bounds, pace: SLOW_TIERING_INTERVALS } } : undefined,
     commonConfigs,
     delayedShare: chance.pick([0, 0.02, 0.06]),
   }
 }
 
-export function upgradeTimeOf(release: Release | undefined): Plan['upgrade'] {
-  return release && (hasFeatures(release) ? 'after faults' : 'before faults')
+export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
+  return release && (supportsMembershipLevel(release) ? 'after faults' : 'before faults')
 }
 
 /** Chooses the released version to run alongside the current build. Throws for 0.1.0, which lacks configs that these plans set. */
-export function planRelease(chance: Prng, builds: BuildCount | undefined): Release {
+export function planRelease(chance: Prng, builds: BuildMix | undefined): Release {
   const releases: readonly Release[] = [RELEASE_0_2, LATEST_RELEASE]
   const wanted = findRelease(builds ?? '')
   if (wanted === undefined) return chance.split('release').pick(releases)
@@ -92,7 +92,7 @@ export function planRelease(chance: Prng, builds: BuildCount | undefined): Relea
   throw new Error(`this mode runs beside ${versions}, not ${wanted.version}`)
 }
 
-function planBuilds(chance: Prng, nodes: number, wanted: BuildCount | undefined): Build[] | undefined {
+function planBuilds(chance: Prng, nodes: number, wanted: BuildMix | undefined): Build[] | undefined {
   const isMixed = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (nodes === 1 || !isMixed) return undefined
   const released = chance.between(1, nodes)
@@ -107,7 +107,7 @@ function planFaults(
   moments: readonly string[],
   only: readonly AnyFaultName[] | undefined,
 ): Pick<Plan, 'faults' | 'aimed'> {
-  const names: readonly AimedFault['name'][] =
+  const names: readonly TargetedFault['name'][] =
     only ?? (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
   const atMs = (): number => chance.between(150, TIMELINE_MS - 400)
   const aimed = Array.from({ length: chance.between(2, 5) }, (_, i) => ({

@@ -19,7 +19,7 @@ const KIB = 1024
  * Slower tiering intervals than `planTiering` chooses, for seeds that would otherwise spend most of their CPU time on object store
  * requests.
  */
-export const TIER_PACE: TierIntervals = {
+export const SLOW_TIERING_INTERVALS: TierIntervals = {
   lookMs: 500,
   restMs: 1_000,
   outageMs: 1_000,

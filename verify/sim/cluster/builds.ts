@@ -9,7 +9,7 @@ import type { Release, ReleasedVersion } from '../../../harness/released/release
 
 export type Build = 'today' | 'released'
 /** How many builds a seed's nodes run. A version means two: the current build and that release. */
-export type BuildCount = 'one' | 'two' | ReleasedVersion
+export type BuildMix = 'one' | 'two' | ReleasedVersion
 
 /** The interface that the simulation needs from a node of any build. */
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &

@@ -5,9 +5,9 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import { FaultInjector } from '../faults/injector.ts'
-import { ShutdownWatch } from '../invariants/controlled-shutdown.ts'
-import { DowngradeWatch } from '../invariants/downgrade.ts'
-import { TierWatch } from '../invariants/tiered-storage.ts'
+import { ShutdownInvariantChecker } from '../invariants/controlled-shutdown.ts'
+import { DowngradeChecker } from '../invariants/downgrade.ts'
+import { TieringInvariantChecker } from '../invariants/tiered-storage.ts'
 import { watchUnknownFrames } from '../invariants/unknown-frames.ts'
 import type { Problem } from '../world/problems.ts'
 import type { World } from '../world/world.ts'
@@ -21,8 +21,8 @@ export class MainCluster implements ClusterHandle {
   /** All nodes, including spares and retired ones. The index is the node id minus 1. */
   readonly machines: readonly SimNode[]
   readonly faults: FaultInjector
-  readonly tiers: TierWatch | undefined
-  readonly downgrades: DowngradeWatch
+  readonly tiers: TieringInvariantChecker | undefined
+  readonly downgrades: DowngradeChecker
   /** Wrappers around each node's environment, innermost first. */
   readonly wraps: EnvWrap[] = []
   readonly #world: World
@@ -32,9 +32,9 @@ export class MainCluster implements ClusterHandle {
     const report = (problem: Problem): void => world.report(problem)
     const store = plan.tiering && world.store
     this.#world = world
-    this.downgrades = new DowngradeWatch(simulation, () => this.machines, plan.release?.level ?? Infinity)
-    this.tiers = store && new TierWatch(store, invariants, report)
-    const shutdowns = new ShutdownWatch({
+    this.downgrades = new DowngradeChecker(simulation, () => this.machines, plan.release?.level ?? Infinity)
+    this.tiers = store && new TieringInvariantChecker(store, invariants, report)
+    const shutdowns = new ShutdownInvariantChecker({
       nodes: plan.nodes,
       waitMs: plan.stopWaitMs,
       report,

@@ -2,7 +2,7 @@
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
 import type { LossAdmin } from '../../../src/admin/loss-admin.ts'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { STOP_MS_MAX } from '../../../src/cli/start/stopping.ts'
 import type { Encryption } from '../../../src/peers/transport/encryption.ts'
 import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
@@ -15,13 +15,13 @@ import type { ChronikOptions } from '../../../src/server/options.ts'
 import { FIRST_RELEASE } from '../../../harness/released/releases.ts'
 import type { Build, ServerBuild, ServerBuilds, RunningNode } from './builds.ts'
 import { bucketConfig } from './bucket.ts'
-import type { ShutdownWatch } from '../invariants/controlled-shutdown.ts'
+import type { ShutdownInvariantChecker } from '../invariants/controlled-shutdown.ts'
 import type { RaftInvariants } from '../invariants/raft.ts'
 import { damageSimJournal, directoryIdOn } from '../faults/journal-damage.ts'
-import { hasFeatures, type Plan } from './plan.ts'
-import { textOf, type Problem } from '../world/problems.ts'
-import type { TierWatch } from '../invariants/tiered-storage.ts'
-import type { DowngradeWatch } from '../invariants/downgrade.ts'
+import { supportsMembershipLevel, type Plan } from './plan.ts'
+import { formatErrorStack, type Problem } from '../world/problems.ts'
+import type { TieringInvariantChecker } from '../invariants/tiered-storage.ts'
+import type { DowngradeChecker } from '../invariants/downgrade.ts'
 
 export const NODE_PORT = 9092
 const RAFT_PORT = 9192
@@ -52,11 +52,11 @@ export interface SimNodeOptions {
   readonly simulation: Simulation
   readonly plan: Plan
   readonly products: ServerBuilds
-  readonly downgrades: DowngradeWatch
+  readonly downgrades: DowngradeChecker
   readonly wrap: EnvWrap
   readonly invariants: RaftInvariants
-  readonly tiers: TierWatch | undefined
-  readonly shutdowns: ShutdownWatch
+  readonly tiers: TieringInvariantChecker | undefined
+  readonly shutdowns: ShutdownInvariantChecker
   readonly report: (problem: Problem) => void
 }
 
@@ -66,12 +66,12 @@ export class SimNode {
   readonly #simulation: Simulation
   readonly #plan: Plan
   readonly #products: ServerBuilds
-  readonly #downgrades: DowngradeWatch
+  readonly #downgrades: DowngradeChecker
   readonly #wrap: EnvWrap
   readonly #report: (problem: Problem) => void
   readonly #invariants: RaftInvariants
-  readonly #tiers: TierWatch | undefined
-  readonly #shutdowns: ShutdownWatch
+  readonly #tiers: TieringInvariantChecker | undefined
+  readonly #shutdowns: ShutdownInvariantChecker
   #chronik: RunningNode | undefined
   #restartAtMs: number | undefined = 0
   /** The active disk faults. While there is one, the node is allowed to fail on its own. */
@@ -145,7 +145,7 @@ export class SimNode {
 
   /** The active feature level as this node knows it. Version 0.1.0 does not report one. */
   get level(): number {
-    return this.#chronik?.admin.view().level?.inForce ?? Level.FIRST
+    return this.#chronik?.admin.view().level?.inForce ?? FeatureLevel.FIRST
   }
 
   /** The node's interface for accepting data loss, or undefined while it is down. */
@@ -279,7 +279,7 @@ export class SimNode {
       ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
       ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
       ...this.#plan.commonConfigs,
-      ...(this.#begun === 'today' || hasFeatures(this.#plan.release) ? this.#plan.configs : {}),
+      ...(this.#begun === 'today' || supportsMembershipLevel(this.#plan.release) ? this.#plan.configs : {}),
     }
   }
 
@@ -386,7 +386,7 @@ export class SimNode {
       return this.retire()
     }
     const isRefused = this.wiped || this.isUnmounted
-    if (this.diskFaults.size === 0 && !isRefused) this.#failed(`${what} failed: ${textOf(error)}`)
+    if (this.diskFaults.size === 0 && !isRefused) this.#failed(`${what} failed: ${formatErrorStack(error)}`)
     this.kill(this.wiped ? 2_000 : undefined)
   }
 

@@ -2,14 +2,14 @@
 // others.
 
 import type { Encryption } from '../../../src/peers/transport/encryption.ts'
-import { Level } from '../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../src/base/format-level.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
 import { CODECS } from '../../../src/records/codecs.ts'
 import type { StoreOptions } from '../../../src/storage/options.ts'
 import { planTiering, type TieringPlan } from './bucket.ts'
 import { findRelease, type Release, RELEASES } from '../../../harness/released/releases.ts'
-import type { Build, BuildCount } from './builds.ts'
+import type { Build, BuildMix } from './builds.ts'
 import { CLUSTER_FAULTS, type ClusterFaultName, type DamageFaultName } from '../faults/cluster-faults.ts'
 import type { ImitatedClient } from '../features/replication/clients/pipeline.ts'
 import { planStoreFaults, type StoreFaultName } from '../faults/store-faults.ts'
@@ -60,7 +60,7 @@ const ALL_FAULTS: readonly AnyFaultName[] = [...SINGLE_NODE_FAULTS, ...CLUSTER_F
 /** Settings that the user asked for, which override the seed's random choices. */
 export interface PlanOverrides {
   readonly nodes?: number | undefined
-  readonly builds?: BuildCount | undefined
+  readonly builds?: BuildMix | undefined
 }
 
 /** Conditions to force in a seed's plan, because a planted bug appears only under them. */
@@ -95,7 +95,7 @@ export interface PlannedFault {
 }
 
 /** A fault that waits, from `atMs` on, for a client to reach `moment`, and then hits the node that the client is talking to. */
-export interface AimedFault {
+export interface TargetedFault {
   readonly index: number
   /** `drain` gracefully transfers the node's leaderships to other nodes. */
   readonly name: AnyFaultName | 'drain'
@@ -148,7 +148,7 @@ export interface Plan {
   /** The duration of the phase in which faults are injected while clients run. */
   readonly durationMs: number
   readonly faults: readonly PlannedFault[]
-  readonly aimed: readonly AimedFault[]
+  readonly aimed: readonly TargetedFault[]
   /** The share of requests that are held back and arrive after their sender has given up. */
   readonly delayedShare: number
   /** The only node that may lose data permanently. If set, every topic has replicas on other nodes. */
@@ -178,7 +178,7 @@ export interface Plan {
   readonly lastLoss: boolean
   /** Broker configs for all nodes. Version 0.2.0 must support each of them. */
   readonly commonConfigs: Readonly<Record<string, string>>
-  /** The features' broker configs, for the builds that have those features (`hasFeatures`). */
+  /** The features' broker configs, for the builds that have those features (`supportsMembershipLevel`). */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -269,11 +269,11 @@ export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
   return { ...plan, configs: { ...plan.configs, ...configs } }
 }
 
-/** Captured at load time, because a planted bug modifies `Level.MEMBERSHIP`. */
-const FEATURES_LEVEL = Level.MEMBERSHIP
+/** Captured at load time, because a planted bug modifies `FeatureLevel.MEMBERSHIP`. */
+const FEATURES_LEVEL = FeatureLevel.MEMBERSHIP
 
 /** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
-export function hasFeatures(release: Release | undefined): boolean {
+export function supportsMembershipLevel(release: Release | undefined): boolean {
   return release !== undefined && release.level >= FEATURES_LEVEL
 }
 
@@ -317,7 +317,7 @@ function planDamages(
  * Draws each node's initial build. A cluster of two builds is formed by released nodes only (as before an upgrade), by a mix, or
  * rarely by current nodes only.
  */
-function planBuilds(chance: Prng, nodes: number, wanted?: BuildCount): Build[] | undefined {
+function planBuilds(chance: Prng, nodes: number, wanted?: BuildMix): Build[] | undefined {
   const drawn = chance.chance(1 / 3) ? 'two' : 'one'
   if (nodes === 1 || (wanted ?? drawn) === 'one') return undefined
   const released = chance.pick([0.5, 1])

@@ -5,26 +5,26 @@ import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
-import { textOf } from '../world/problems.ts'
+import { formatErrorStack } from '../world/problems.ts'
 import type { World } from '../world/world.ts'
 import type { RunningNode } from './builds.ts'
 import type { ClusterHandle } from './handle.ts'
 
-export const SUPERVISE_MS = 100
+export const RESTART_CHECK_INTERVAL_MS = 100
 
-export interface SideClusterOptions extends Pick<SimClusterOptions, 'hostPrefix' | 'nodes' | 'config' | 'bounds'> {
+export interface SecondaryClusterOptions extends Pick<SimClusterOptions, 'hostPrefix' | 'nodes' | 'config' | 'bounds'> {
   /** Whether its nodes are allowed to exit or refuse to start. */
   readonly mayRefuse?: boolean
 }
 
-export class SideCluster implements ClusterHandle {
+export class SecondaryCluster implements ClusterHandle {
   readonly ids: readonly number[]
   readonly #world: World
   readonly #nodes: SimCluster
   readonly #mayRefuse: boolean
   readonly #restartAtMs = new Map<number, number>()
 
-  constructor(world: World, { mayRefuse = false, ...options }: SideClusterOptions) {
+  constructor(world: World, { mayRefuse = false, ...options }: SecondaryClusterOptions) {
     this.#world = world
     this.#nodes = SimCluster.off({ ...options, simulation: world.simulation })
     this.#mayRefuse = mayRefuse
@@ -58,7 +58,7 @@ export class SideCluster implements ClusterHandle {
     this.#restartAtMs.set(id, this.#world.nowMs + downMs)
   }
 
-  /** Starts each stopped node whose restart is due. The cluster's owner calls this every `SUPERVISE_MS`. */
+  /** Starts each stopped node whose restart is due. The cluster's owner calls this every `RESTART_CHECK_INTERVAL_MS`. */
   supervise(): void {
     for (const id of this.ids) {
       const host = this.host(id)
@@ -66,7 +66,7 @@ export class SideCluster implements ClusterHandle {
       if (host.alive || this.#world.nowMs < (this.#restartAtMs.get(id) ?? 0)) continue
       this.#world.starts += 1
       this.#nodes.kill(id)
-      this.#nodes.begin(id).catch((error: unknown) => this.#failed(id, `start failed: ${textOf(error)}`))
+      this.#nodes.begin(id).catch((error: unknown) => this.#failed(id, `start failed: ${formatErrorStack(error)}`))
     }
   }
 

@@ -6,7 +6,7 @@ import { CLUSTER_FAULT_ACTIONS, DAMAGE_FAULT_ACTIONS, type DamageFaultName } fro
 import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { FaultName, PlannedFault, AnyFaultName } from '../cluster/plan.ts'
-import { healStore, STORE_FAULT_ACTIONS } from './store-faults.ts'
+import { clearStoreFaults, STORE_FAULT_ACTIONS } from './store-faults.ts'
 import { STOP_FAULT_ACTIONS } from './shutdown-faults.ts'
 import { BUILD_FAULT_ACTIONS } from './upgrades.ts'
 
@@ -47,7 +47,7 @@ export class FaultInjector {
       simulation.after(atMs, () => {
         const chance = this.#chance.split(`fault ${index}`)
         const picked = chance.split('node').pick(this.#targets.nodes)
-        const node = isDamage(name) ? this.#victim(victim) : picked
+        const node = isDamageFault(name) ? this.#victim(victim) : picked
         this.#strike(name, { ...this.#targets, node, later: this.#later }, chance)
       })
     }
@@ -95,7 +95,7 @@ export class FaultInjector {
       simulation.after(1_000, () => node.diskFaults.clear())
     }
     simulation.network.heal()
-    if (store !== undefined) healStore(store)
+    if (store !== undefined) clearStoreFaults(store)
   }
 }
 
@@ -133,7 +133,7 @@ const STRIKES: Readonly<Record<AnyFaultName, FaultAction>> = {
   ...STOP_FAULT_ACTIONS,
 }
 
-export const isDamage = (name: AnyFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_FAULT_ACTIONS, name)
+export const isDamageFault = (name: AnyFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_FAULT_ACTIONS, name)
 
 /** The page cache survives the kill, and is then lost to a power cut, either at once or during recovery. */
 function killThenCut({ node }: FaultTargets, chance: Prng): void {

@@ -76,7 +76,7 @@ const WELL: Faults = {
   ...NO_S3_ANOMALIES,
 }
 
-export const healStore = (store: SimS3): void => void Object.assign(store.faults, WELL)
+export const clearStoreFaults = (store: SimS3): void => void Object.assign(store.faults, WELL)
 
 function lasting(faultsOf: (chance: Prng) => Partial<Faults>): FaultAction {
   return ({ simulation, store }: FaultTargets, chance) => {

@@ -2,7 +2,7 @@
 // from the data that the other has written.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
-import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Build } from '../cluster/builds.ts'
 import { shuffled } from './cluster-faults.ts'
@@ -78,7 +78,7 @@ export async function requireLatestLevel(world: World): Promise<void> {
   const operated = { simulation, nodes, leaders: () => [], later }
   // Ignore retired nodes, because a node that is being removed may be switched off during the wait.
   const levels = (): number[] => nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
-  const isLatest = (): boolean => levels().every((level) => level === KNOWN_LEVELS.max)
+  const isLatest = (): boolean => levels().every((level) => level === SUPPORTED_FEATURE_LEVELS.max)
   const rise = async (): Promise<void> => {
     const untilMs = simulation.nowMs + Math.max(0, upgradeDelayMs) + RISEN_MS_MAX
     while (!isLatest() && simulation.nowMs < untilMs) {
@@ -88,7 +88,7 @@ export async function requireLatestLevel(world: World): Promise<void> {
   }
   await simulation.settle(rise())
   if (isLatest()) return
-  const text = `at levels ${levels().join(', ')}, although all nodes know ${KNOWN_LEVELS.max}`
+  const text = `at levels ${levels().join(', ')}, although all nodes know ${SUPPORTED_FEATURE_LEVELS.max}`
   world.report({ name: 'not-upgraded', where: 'the cluster', text })
 }
 

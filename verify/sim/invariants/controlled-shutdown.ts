@@ -2,7 +2,7 @@
 
 import type { Problem } from '../world/problems.ts'
 
-export interface ShutdownWatchOptions {
+export interface ShutdownInvariantCheckerOptions {
   readonly nodes: number
   /** How long a stopping node may wait. With 0 it stops at once. */
   readonly waitMs: number
@@ -10,15 +10,15 @@ export interface ShutdownWatchOptions {
   readonly report: (problem: Problem) => void
 }
 
-export class ShutdownWatch {
+export class ShutdownInvariantChecker {
   readonly waitMs: number
-  readonly #options: ShutdownWatchOptions
+  readonly #options: ShutdownInvariantCheckerOptions
   /** The time of the stop request, for each node that has not restarted since. */
   readonly #told = new Map<number, number>()
   /** The nodes that have decided that they may stop. */
   readonly #gone = new Set<number>()
 
-  constructor(options: ShutdownWatchOptions) {
+  constructor(options: ShutdownInvariantCheckerOptions) {
     this.waitMs = options.waitMs
     this.#options = options
   }

@@ -9,7 +9,7 @@ const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|has
 /** How long the other nodes may take to notice that a node runs a different build. */
 const NOTICED_MS_MAX = 3_000
 
-export class DowngradeWatch {
+export class DowngradeChecker {
   readonly #simulation: Simulation
   readonly #nodes: () => readonly SimNode[]
   /** The highest feature level that the released build supports. */

@@ -13,7 +13,7 @@ import type { Problem, ProblemName } from '../world/problems.ts'
 export type Message = GroupMessage['message']
 
 /** Additional invariants that observe the same replica steps and messages. */
-export interface ReplicaWatch {
+export interface ReplicaStepObserver {
   stepped(node: number, group: ObservedGroup): void
   sent?(node: number, group: ObservedGroup, to: number, message: Message): void
 }
@@ -50,7 +50,7 @@ export const EMPTY_LOG_POSITION: Position = { epoch: -1, offset: 0 } as unknown 
 export class RaftInvariants {
   readonly #report: (problem: Problem) => void
   readonly #groups = new Map<LogId, GroupFacts>()
-  readonly watches: ReplicaWatch[] = []
+  readonly watches: ReplicaStepObserver[] = []
   /** The newest metadata that any node of today's build has applied. */
   image: MetadataImage | undefined
 

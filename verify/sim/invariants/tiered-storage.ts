@@ -9,7 +9,7 @@ import { PROBE_FOLDER } from '../../../src/objects/checked-store.ts'
 import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { baseOffsetAt, batchPositionsIn, lastOffsetAt, leaderEpochAt } from '../../../src/records/batch-header.ts'
 import { LEASE_FOLDER } from '../../../src/tiering/fence/lease-markers.ts'
-import { decodeManifest, decodePage } from '../../../src/tiering/manifest-codec.ts'
+import { decodeManifest, decodeManifestPage } from '../../../src/tiering/manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../../../src/tiering/manifest.ts'
 import { isManifest, tieredPartitionOf } from '../../../src/tiering/object-names.ts'
 import type { RaftInvariants } from './raft.ts'
@@ -24,7 +24,7 @@ interface InForce {
 
 type Alive = (node: number, start: number) => boolean
 
-export class TierWatch {
+export class TieringInvariantChecker {
   /** Whether other clusters or a backup share the bucket. If so, objects outside this cluster's folder do not count as orphans. */
   isShared = false
   readonly #store: SimS3
@@ -93,7 +93,7 @@ export class TierWatch {
     for (const { name, from } of manifest.pages) {
       const page = this.#object(name)
       if (page === undefined) this.#lacks(log, state, name)
-      else segments.push(...decodePage(page, name).filter((segment) => segment.from >= from))
+      else segments.push(...decodeManifestPage(page, name).filter((segment) => segment.from >= from))
       lists.push(name)
     }
     segments.push(...manifest.segments)

@@ -32,14 +32,14 @@ export async function runBatch(
     for (const [name, count] of Object.entries(reached)) coverage[name] = (coverage[name] ?? 0) + count
     const again = twice ? await pool.run(task) : summary
     const differs = again.traceHash !== summary.traceHash
-    if (differs) say(`seed ${task.seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
-    if (summary.problems.length > 0) report(task, summary, 4)
+    if (differs) printLine(`seed ${task.seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
+    if (summary.problems.length > 0) printSeedResult(task, summary, 4)
     if (differs || summary.problems.length > 0) failed += 1
   }
   await Promise.all(tasks.map((task, i) => pool.slot(() => one(task, i % TWICE_EVERY === 0))))
   pool.close()
   const seconds = (Date.now() - startedMs) / 1000
-  say(
+  printLine(
     `${ran} seeds (${last?.mode}), ${failed} failed; ${operations} operations, ${acknowledged} records acknowledged, ` +
       `${faults} faults; ${(virtualMs / 1000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s ` +
       `(${((ran * 60) / seconds).toFixed(0)} seeds a minute, ${(virtualMs / 1000 / seconds).toFixed(1)} virtual seconds a second)`,
@@ -49,26 +49,26 @@ export async function runBatch(
   // Only an unmodified profile is expected to reach every counter.
   const isProfile = last?.nodes === undefined && last?.features === undefined
   const isVacuous = ran >= COVERING_SEEDS && isProfile && unreached.length > 0
-  if (isVacuous) say(`never reached in ${ran} seeds: ${unreached.join(', ')}`)
+  if (isVacuous) printLine(`never reached in ${ran} seeds: ${unreached.join(', ')}`)
   return failed === 0 && !isVacuous
 }
 
 export function reportCoverage(coverage: Coverage): void {
   const counts = Object.entries(coverage).map(([name, count]) => `${count} ${name}`)
-  if (counts.length > 0) say(`coverage: ${counts.join(', ')}`)
+  if (counts.length > 0) printLine(`coverage: ${counts.join(', ')}`)
 }
 
-export function report(task: SeedTask, summary: Summary, problemsMax: number): void {
+export function printSeedResult(task: SeedTask, summary: Summary, problemsMax: number): void {
   const { problems, operations, acknowledged, faults, starts, traceHash } = summary
   const what = `${operations} operations, ${acknowledged} records acknowledged, ${faults} faults`
-  say(`seed ${task.seed} (${task.mode}): ${what}, ${starts} starts, trace ${traceHash}`)
-  for (const { name, where, text } of problems.slice(0, problemsMax)) say(`  ${name}: ${where}: ${text}`)
+  printLine(`seed ${task.seed} (${task.mode}): ${what}, ${starts} starts, trace ${traceHash}`)
+  for (const { name, where, text } of problems.slice(0, problemsMax)) printLine(`  ${name}: ${where}: ${text}`)
   if (problems.length === 0) return
-  if (problems.length > problemsMax) say(`  … and ${problems.length - problemsMax} more`)
-  say(`  again: ${commandFor(task)}    (commit ${commit()})`)
+  if (problems.length > problemsMax) printLine(`  … and ${problems.length - problemsMax} more`)
+  printLine(`  again: ${commandFor(task)}    (commit ${commit()})`)
 }
 
-export function say(line: string): void {
+export function printLine(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 

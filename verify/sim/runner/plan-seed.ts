@@ -1,7 +1,7 @@
 // Decides, before anything runs, which features a seed has and what happens to its main cluster.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { AIMED_COUNTERS, makeAimedPlan } from '../cluster/aimed-plan.ts'
+import { TARGETED_FAULT_COUNTERS, makeTargetedFaultPlan } from '../cluster/aimed-plan.ts'
 import { makePlan, type Plan, withConfigs } from '../cluster/plan.ts'
 import { FEATURES, type Profile, PROFILES } from '../profiles.ts'
 import type { Feature, SeedConstraints, SeedSpec } from '../world/feature.ts'
@@ -23,7 +23,7 @@ export function featuresOf({ mode, features }: Selection): readonly Feature[] {
 }
 
 /** Whether nodes of a released build may run in seeds of this selection. */
-export function mixesBuilds(selection: Selection): boolean {
+export function allowsMixedVersions(selection: Selection): boolean {
   const isAimed = faultsOf(selection) === 'aimed'
   return featuresOf(selection).every(({ releases }) => releases === 'all' || (releases === 'recent' && isAimed))
 }
@@ -39,7 +39,7 @@ export function planSeed(chance: Prng, options: SeedOptions): SeedPlan {
   const isProfile = options.features === undefined
   const features = (isProfile ? profile.choose?.(seed, bug) : undefined) ?? featuresOf(options)
   const faults = faultsOf(options)
-  const builds = !mixesBuilds(options) ? 'one' : bug === undefined ? options.builds : (bug.builds ?? 'one')
+  const builds = !allowsMixedVersions(options) ? 'one' : bug === undefined ? options.builds : (bug.builds ?? 'one')
   const needs: SeedConstraints = Object.assign(
     {},
     profile.needs?.(seed),
@@ -48,13 +48,16 @@ export function planSeed(chance: Prng, options: SeedOptions): SeedPlan {
   )
   const spec = { seed, nodes, builds, needs }
   const focus = isProfile && profile.focus !== undefined ? [profile.focus] : features
-  const counters = [...focus.flatMap((one) => one.counters ?? []), ...(faults === 'aimed' ? AIMED_COUNTERS : [])]
+  const counters = [
+    ...focus.flatMap((one) => one.counters ?? []),
+    ...(faults === 'aimed' ? TARGETED_FAULT_COUNTERS : []),
+  ]
   if (faults === 'own') return { spec, features, counters, plan: withoutCluster(chance) }
 
   const wanted = features.reduce((all, one) => ({ ...all, ...one.wants?.(spec) }), { nodes, builds })
   const moments = needs.moments ?? focus.flatMap((one) => one.moments ?? [])
   let plan =
-    faults === 'aimed' ? makeAimedPlan(chance, wanted, needs, moments) : makePlan(chance, faults, wanted, needs)
+    faults === 'aimed' ? makeTargetedFaultPlan(chance, wanted, needs, moments) : makePlan(chance, faults, wanted, needs)
   for (const feature of features) plan = withConfigs(plan, feature.configs?.(spec) ?? {})
   for (const feature of features) plan = feature.plan?.(plan, chance, spec) ?? plan
   return { spec, plan, features, counters }

@@ -4,13 +4,13 @@
 import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { OutgoingInstalls } from '../../../src/replication/catch-up/outgoing-installs.ts'
+import { SnapshotSender } from '../../../src/replication/catch-up/outgoing-installs.ts'
 import { type Client, unlessTransient } from '../client/client.ts'
 import { loadServerBuilds } from '../cluster/builds.ts'
 import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'
 import type { FeatureRun } from '../world/feature.ts'
-import { textOf } from '../world/problems.ts'
-import { replace } from '../world/replace.ts'
+import { formatErrorStack } from '../world/problems.ts'
+import { replaceMethod } from '../world/replace.ts'
 import { World } from '../world/world.ts'
 import { planSeed } from './plan-seed.ts'
 import type { SeedOptions, SeedResult } from './summary.ts'
@@ -33,7 +33,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
     if (bug?.plant !== undefined) world.instrument(bug.plant(bugChance))
     // Report any error from the run as a finding. Errors in planting the bug were thrown earlier and do not count.
     await play(world, runs).catch((error: unknown) => {
-      world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
+      world.report({ name: 'node-failed', where: 'the simulation', text: formatErrorStack(error) })
     })
   } finally {
     world.restore()
@@ -114,7 +114,7 @@ async function create(client: Client, topic: NewTopic): Promise<void> {
 }
 
 function countInstalls(world: World): () => void {
-  return replace(OutgoingInstalls.prototype, 'find', (_self, original, args) => {
+  return replaceMethod(SnapshotSender.prototype, 'find', (_self, original, args) => {
     world.count('installs')
     return original(...args)
   })

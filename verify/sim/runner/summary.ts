@@ -1,6 +1,6 @@
 // The options and the result of a seed, and its summary, which is small enough to send between processes.
 
-import type { BuildCount } from '../cluster/builds.ts'
+import type { BuildMix } from '../cluster/builds.ts'
 import type { ProfileName } from '../profiles.ts'
 import type { Bug } from '../world/bug.ts'
 import type { Problem } from '../world/problems.ts'
@@ -18,7 +18,7 @@ export interface SeedTask {
   /** Overrides the cluster size that the seed draws. */
   readonly nodes?: number | undefined
   /** Overrides the builds that the seed draws. A planted bug chooses its own. */
-  readonly builds?: BuildCount | undefined
+  readonly builds?: BuildMix | undefined
   readonly bug?: string | undefined
 }
 

@@ -7,7 +7,7 @@ import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES } from '../profiles.ts'
 import { RECORDED_FINDINGS } from '../recorded-findings.ts'
 import { featuresOf, planSeed } from '../runner/plan-seed.ts'
-import { replace, replaceGetter } from './replace.ts'
+import { replaceMethod, replaceGetter } from './replace.ts'
 import { World } from './world.ts'
 
 test('every planted bug finds the methods that it replaces', () => {
@@ -41,6 +41,6 @@ test("recorded findings name bugs of their profile's features, and those of comb
 
 test('replacing a method or getter that does not exist throws', () => {
   const stale = {} as { method(): void; getter: number }
-  assert.throws(() => replace(stale, 'method', () => {}), /no method/)
+  assert.throws(() => replaceMethod(stale, 'method', () => {}), /no method/)
   assert.throws(() => replaceGetter(stale, 'getter', () => 0), /no getter/)
 })

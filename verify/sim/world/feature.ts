@@ -2,7 +2,7 @@
 
 import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import type { BuildCount } from '../cluster/builds.ts'
+import type { BuildMix } from '../cluster/builds.ts'
 import type { PlanConditions, Plan, PlanOverrides } from '../cluster/plan.ts'
 import type { LinkConditions } from '../features/link/plan.ts'
 import type { MembershipConditions } from '../features/membership/plan.ts'
@@ -17,7 +17,7 @@ export type SeedConstraints = PlanConditions & LinkConditions & MembershipCondit
 export interface SeedSpec {
   readonly seed: number
   readonly nodes: number | undefined
-  readonly builds: BuildCount | undefined
+  readonly builds: BuildMix | undefined
   readonly needs: SeedConstraints
 }
 
@@ -71,7 +71,9 @@ export interface FeatureRun {
 }
 
 export interface FeatureTopic extends NewTopic {
-  /** Set if all of the topic's values are built by `builderOf`, so that the registry feature may enable schema id validation on it. */
+  /**
+   * Set if all of the topic's values are built by `createBatchBuilder`, so that the registry feature may enable schema id validation on it.
+   */
   readonly hasSchema?: true
 }
 

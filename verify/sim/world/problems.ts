@@ -94,7 +94,7 @@ export interface Problem {
   readonly text: string
 }
 
-export function textOf(error: unknown): string {
+export function formatErrorStack(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   // Drop the event loop's frames, which differ from run to run.
   const stack = (error.stack ?? '').split('\n').filter((line) => !line.includes('node:internal'))

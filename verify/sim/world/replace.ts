@@ -5,7 +5,7 @@ type Args<T, K extends keyof T> = Parameters<Method<T, K>>
 type Result<T, K extends keyof T> = ReturnType<Method<T, K>>
 
 /** Replaces a method with `body`, which may call the original. Returns a function that restores it. */
-export function replace<T extends object, K extends keyof T & string>(
+export function replaceMethod<T extends object, K extends keyof T & string>(
   prototype: T,
   name: K,
   body: (self: T, original: (...args: Args<T, K>) => Result<T, K>, args: Args<T, K>) => Result<T, K>,
@@ -20,7 +20,7 @@ export function replace<T extends object, K extends keyof T & string>(
   return () => Object.defineProperty(prototype, name, before)
 }
 
-/** Like `replace`, for a getter. */
+/** Like `replaceMethod`, for a getter. */
 export function replaceGetter<T extends object, K extends keyof T & string>(
   prototype: T,
   name: K,

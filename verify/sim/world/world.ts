@@ -5,10 +5,10 @@ import { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { Client } from '../client/client.ts'
 import type { ServerBuilds } from '../cluster/builds.ts'
 import { MainCluster } from '../cluster/main-cluster.ts'
-import type { AimedFault, Plan } from '../cluster/plan.ts'
+import type { TargetedFault, Plan } from '../cluster/plan.ts'
 import { RaftInvariants } from '../invariants/raft.ts'
 import type { FeatureGroup, FeatureTopic, SeedSpec } from './feature.ts'
-import { type Problem, textOf } from './problems.ts'
+import { type Problem, formatErrorStack } from './problems.ts'
 
 /** The default time limit of a stage (`World.stage`), in simulated milliseconds. */
 export const STAGE_MS_MAX = 20_000
@@ -66,7 +66,7 @@ export class World {
   readonly #undo: (() => void)[] = []
   #store: SimS3 | undefined
   #courier: Client | undefined
-  #armed: AimedFault[] = []
+  #armed: TargetedFault[] = []
   #serial = 0
 
   constructor({ simulation, spec, plan, products, without }: WorldOptions) {
@@ -162,7 +162,7 @@ export class World {
     }
     return new Promise((resolve) => {
       void main(client)
-        .catch((error: unknown) => this.report({ name: 'client-failed', where: name, text: textOf(error) }))
+        .catch((error: unknown) => this.report({ name: 'client-failed', where: name, text: formatErrorStack(error) }))
         .then(() => {
           this.exposed.delete(name)
           host.kill()

@@ -10,15 +10,15 @@ import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../secur
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
 import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-summaries.ts'
-import { offsetRowsOf, queueTotals } from '../group-offsets.ts'
+import { offsetRowsOf, shareGroupTotals } from '../group-offsets.ts'
 import type { Handlers, ApiContext } from '../context.ts'
 import { sumOfKnown, fetchUncommittedTotals } from '../lag.ts'
 import {
   allPartitions,
-  checkPartitions,
+  requirePartitionsExist,
   fetchPartitionExtents,
-  noLeader,
-  offsetsAt,
+  noLeaderError,
+  fetchOffsetsAtTime,
   retryUntilAllReported,
   retryUntilComplete,
 } from '../leaders.ts'
@@ -65,7 +65,7 @@ export const groupHandlers: Handlers<Operations> = {
     }
     const { topic, dryRun } = body
     const partitions = partitionsOf(body)
-    checkPartitions(here, topic, partitions ?? [])
+    requirePartitionsExist(here, topic, partitions ?? [])
     const wanted =
       partitions === undefined
         ? allPartitions(here, topic)
@@ -149,7 +149,7 @@ async function detailOf(here: ApiContext, id: string, may: IsAuthorized): Promis
     coordinator: coordinator.nodeId ?? null,
     lag: sumOfKnown(started.map(({ lag }) => lag)),
     ...uncommitted(omitted),
-    queue: group.type === 'share' ? queueTotals(started) : null,
+    queue: group.type === 'share' ? shareGroupTotals(started) : null,
     memberList: group.members.map((member) => {
       const partitions = visible(member.assignment)
       const target = visible(member.targetAssignment ?? partitions)
@@ -188,7 +188,7 @@ async function targetsOf(
   const [extents, atTime] = await retryUntilAllReported(here, partitions.length, () =>
     Promise.all([
       fetchPartitionExtents(here, partitions),
-      timeMs === undefined ? undefined : offsetsAt(here, partitions, timeMs),
+      timeMs === undefined ? undefined : fetchOffsetsAtTime(here, partitions, timeMs),
     ]),
   )
   const listed = typeof to === 'object' && 'offsets' in to ? to.offsets : []
@@ -197,7 +197,7 @@ async function targetsOf(
     const extent = extents.get(clientPartitionKey(at))
     const found = atTime?.get(clientPartitionKey(at))
     if (extent === undefined || (atTime !== undefined && found === undefined)) {
-      throw noLeader(at)
+      throw noLeaderError(at)
     }
     const { logStart, end } = extent
     if (to === 'earliest') return { ...at, offset: logStart }

@@ -8,18 +8,18 @@ import { type Handlers, type ApiContext, withScanSlot } from '../context.ts'
 import { extendRangesToCount } from '../latest-ranges.ts'
 import {
   allPartitions,
-  checkPartitions,
+  requirePartitionsExist,
   type PartitionExtent,
   fetchPartitionExtents,
-  noLeader,
-  offsetsAt,
+  noLeaderError,
+  fetchOffsetsAtTime,
   retryUntilAllReported,
 } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
 import { RECORDS_DEFAULT, type recordOperations } from '../operations/records.ts'
 import { headersFrom, recordJson } from '../record-json.ts'
-import { BrowserDecoding } from '../record-decoding.ts'
-import { encodedRecord } from '../record-encoding.ts'
+import { RecordBrowserDecoder } from '../record-decoding.ts'
+import { encodeProduceRecord } from '../record-encoding.ts'
 import { RecordFilter } from '../record-filter.ts'
 import { parseOffsets, offsetsText, olderOffsets, type ReadRange } from '../record-pages.ts'
 import { scanRecords } from '../record-scan.ts'
@@ -38,7 +38,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
     const decoding =
       decodes && here.registry !== undefined && requester !== undefined
-        ? new BrowserDecoding(here, here.registry, { topic, requester, formats, useRegistry })
+        ? new RecordBrowserDecoder(here, here.registry, { topic, requester, formats, useRegistry })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const { ranges, result, decoded } = await withScanSlot(here, async () => {
@@ -74,8 +74,8 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     if (topic === LINK_LEDGER_TOPIC) {
       throw new ApiError('BAD_REQUEST', `only a cluster link writes to ${topic}`)
     }
-    checkPartitions(here, topic, partition === undefined ? [] : [partition])
-    const { warnings, ...content } = await encodedRecord(here, requester, {
+    requirePartitionsExist(here, topic, partition === undefined ? [] : [partition])
+    const { warnings, ...content } = await encodeProduceRecord(here, requester, {
       topic,
       body,
       headers: headersFrom(headers, base64),
@@ -125,7 +125,7 @@ function selectedPartitions(
 ): readonly TopicPartition[] {
   if (!('offsets' in start) && query.partition === undefined) return allPartitions(here, topic)
   const indexes = 'offsets' in start ? [...start.offsets.keys()] : [query.partition ?? 0]
-  checkPartitions(here, topic, indexes)
+  requirePartitionsExist(here, topic, indexes)
   return indexes.map((partition) => ({ topic, partition }))
 }
 
@@ -139,8 +139,8 @@ async function rangesOf(
   const [extents, begins, ends] = await retryUntilAllReported(here, partitions.length, () =>
     Promise.all([
       fetchPartitionExtents(here, partitions, query.isolation),
-      start.kind === 'time' ? offsetsAt(here, partitions, start.timeMs, query.isolation) : undefined,
-      untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs, query.isolation),
+      start.kind === 'time' ? fetchOffsetsAtTime(here, partitions, start.timeMs, query.isolation) : undefined,
+      untilMs === undefined ? undefined : fetchOffsetsAtTime(here, partitions, untilMs, query.isolation),
     ]),
   )
   const ranges: ReadRange[] = []
@@ -149,7 +149,7 @@ async function rangesOf(
     const extent = extents.get(key)
     const begin = begins === undefined ? 0 : begins.get(key)
     const end = ends === undefined ? -1 : ends.get(key)
-    if (extent === undefined || begin === undefined || end === undefined) throw noLeader(at)
+    if (extent === undefined || begin === undefined || end === undefined) throw noLeaderError(at)
     const before = start.kind === 'latest' ? start.offsets?.get(at.partition) : undefined
     const to = Math.min(end < 0 ? extent.end : end, before ?? Infinity)
     ranges.push({

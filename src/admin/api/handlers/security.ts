@@ -9,11 +9,11 @@ import {
   aclOperationName,
   PatternType,
   Permission,
-  resourceName,
+  aclResourceTypeName,
   ACL_OPERATIONS,
   ACL_WILDCARD,
 } from '../../../security/acl-binding.ts'
-import { ANY_ACL } from '../../../security/acl-index.ts'
+import { MATCH_ALL_ACL_FILTER } from '../../../security/acl-index.ts'
 import type { QuotaEntity } from '../../../security/client-quota.ts'
 import { AclResource } from '../../../security/acl-operations.ts'
 import { normalizeAclHost } from '../../../security/acl-host.ts'
@@ -53,7 +53,7 @@ export const securityHandlers: Handlers<Operations> = {
     await removeUser(here.kafka.cluster, name)
   },
 
-  acls: async (_input, { kafka }) => ({ acls: (await findAcls(kafka.cluster, ANY_ACL)).map(aclJson) }),
+  acls: async (_input, { kafka }) => ({ acls: (await findAcls(kafka.cluster, MATCH_ALL_ACL_FILTER)).map(aclJson) }),
 
   createAcl: async ({ body }, { kafka }) => {
     const binding = bindingOf(body.acl)
@@ -108,7 +108,7 @@ function aclJson(binding: AclBinding): AclJson {
     host: binding.host,
     permission: binding.permission === Permission.allow ? 'allow' : 'deny',
     operation: aclOperationName(binding.operation) as AclJson['operation'],
-    resource: resourceName(binding.resourceType) as AclJson['resource'],
+    resource: aclResourceTypeName(binding.resourceType) as AclJson['resource'],
     name: binding.resourceName,
     prefix: binding.patternType === PatternType.prefixed,
   }

@@ -1,6 +1,6 @@
 // Topic handlers. Reads combine local metadata with data from partition leaders; changes go through the Kafka protocol.
 
-import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount } from '../../../client/admin/topics.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
@@ -13,10 +13,10 @@ import {
   allPartitions,
   type ByPartition,
   fetchPartitionSizes,
-  checkPartitions,
+  requirePartitionsExist,
   type PartitionExtent,
   fetchPartitionExtents,
-  localStartsOf,
+  fetchLocalStartOffsets,
 } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import { pageOfNames } from '../pages.ts'
@@ -74,7 +74,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   addPartitions: async ({ params: { name }, body: { total } }, here, may, _visit, meter) => {
     meter.mutates(Math.max(0, total - here.admin.partitionCount(name)))
-    await growTopic(here.kafka.cluster, name, total)
+    await increasePartitionCount(here.kafka.cluster, name, total)
     await waitForLeaders(here, name)
     return detailOf(here, name, may)
   },
@@ -91,7 +91,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
   },
 
   deleteRecords: async ({ params: { name }, body: { partition, before } }, here) => {
-    checkPartitions(here, name, [partition])
+    requirePartitionsExist(here, name, [partition])
     const [done] = await deleteRecordsBefore(here.kafka.cluster, [{ topic: name, partition, offset: before }])
     if (done === undefined) throw new Error('the response lacks the requested partition')
     return { partition, logStart: done.logStart }
@@ -145,7 +145,7 @@ async function queryLeaders(here: ApiContext, topics: readonly string[]): Promis
   const [extents, bytes, localStarts] = await Promise.all([
     fetchPartitionExtents(here, partitions),
     fetchPartitionSizes(here, partitions),
-    localStartsOf(here, tiered),
+    fetchLocalStartOffsets(here, tiered),
   ])
   return { extents, bytes, localStarts }
 }

@@ -21,11 +21,11 @@ import { pageOfNames } from '../pages.ts'
 import {
   describeTransactionalIds,
   fetchBlockingProducers,
-  isHeldBack,
+  isBlockedByTransaction,
   listTransactionalIds,
-  mostHeldBack,
+  mostBlockedPartitions,
   transactionStatePartitionCount,
-  fetchStableEnds,
+  fetchPartitionStableOffsets,
 } from '../transaction-queries.ts'
 import { mayDescribeTopic, mayDescribeTransaction } from '../visible.ts'
 
@@ -55,11 +55,11 @@ export const transactionHandlers: Handlers<Operations> = {
     const partitions = found.partitions
       .filter(({ topic }) => mayDescribeTopic(may, topic))
       .toSorted(compareTopicPartitions)
-    const ends = await fetchStableEnds(here, partitions)
-    const holders = await fetchBlockingProducers(here, mostHeldBack(ends.values()))
+    const ends = await fetchPartitionStableOffsets(here, partitions)
+    const holders = await fetchBlockingProducers(here, mostBlockedPartitions(ends.values()))
     const partitionsDetail = partitions.map((at) => {
       const end = ends.get(clientPartitionKey(at))
-      const holder = end === undefined || isHeldBack(end) ? holders.get(clientPartitionKey(at)) : null
+      const holder = end === undefined || isBlockedByTransaction(end) ? holders.get(clientPartitionKey(at)) : null
       return {
         ...at,
         lastStableOffset: end?.lastStableOffset ?? null,
@@ -94,8 +94,8 @@ export const transactionHandlers: Handlers<Operations> = {
 
   topicTransactions: async ({ params: { name } }, here, may) => {
     const all = allPartitions(here, name)
-    const ends = await fetchStableEnds(here, all)
-    const held = mostHeldBack(ends.values()).toSorted(compareTopicPartitions)
+    const ends = await fetchPartitionStableOffsets(here, all)
+    const held = mostBlockedPartitions(ends.values()).toSorted(compareTopicPartitions)
     const holders = await fetchBlockingProducers(here, held)
     const producerIds = [...new Set(holders.values())].filter((id) => id !== null)
     const { found, complete } = await transactionsOf(here, producerIds)
@@ -113,7 +113,7 @@ export const transactionHandlers: Handlers<Operations> = {
     })
     return {
       partitions,
-      total: [...ends.values()].filter(isHeldBack).length - held.length + partitions.length,
+      total: [...ends.values()].filter(isBlockedByTransaction).length - held.length + partitions.length,
       complete: complete && ends.size === all.length && holders.size === held.length,
     }
   },

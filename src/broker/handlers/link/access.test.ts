@@ -32,7 +32,7 @@ test('the link APIs check their ACLs, and never touch a topic that is not linked
   const errors = async () =>
     [
       await create('own'),
-      await client.send(link.writeLinked, 0, { writes: [{ ...place, at: 0, logStart: 0, records: null }] }),
+      await client.send(link.writeLinkedApi, 0, { writes: [{ ...place, at: 0, logStart: 0, records: null }] }),
       await client.send(link.commitLinkedOffsets, 0, {
         groupId: 'g',
         isShareGroup: false,

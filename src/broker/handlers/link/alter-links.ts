@@ -9,7 +9,7 @@ import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { logChange } from '../log-change.ts'
+import { auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof alterLinksApi>
 type Response = ResponseInputOf<typeof alterLinksApi>
@@ -35,7 +35,7 @@ export function alterLinksHandler(services: Services): ApiHandler<Request, Respo
       const results = new Map(allowed.map((change, i) => [change, decided[i]!]))
       for (const [audited, kind] of AUDITED) {
         const asked = allowed.filter(({ action }) => action === audited)
-        logChange(
+        auditRequestItems(
           services,
           context,
           kind,

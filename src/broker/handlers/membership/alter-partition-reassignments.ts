@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { alterPartitionReassignments } from '../../../protocol/messages/alter-partition-reassignments.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { logChange } from '../log-change.ts'
+import { auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof alterPartitionReassignments>
 type Response = ResponseInputOf<typeof alterPartitionReassignments>
@@ -26,7 +26,7 @@ export class AlterPartitionReassignmentsHandler extends BrokerHandler<Request, R
       const change = replicas === null ? 'cancelled' : `to ${replicas.join(' ')}`
       return [`${topic}-${partition} ${change}`, results[i]!.errorCode] as const
     })
-    logChange(this.services, context, 'partitionsReassigned', audited)
+    auditRequestItems(this.services, context, 'partitionsReassigned', audited)
     let next = 0
     const responses = topics.map(({ name, partitions }) => ({
       name,

@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { unregisterBroker } from '../../../protocol/messages/unregister-broker.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { logChange } from '../log-change.ts'
+import { auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof unregisterBroker>
 type Response = ResponseInputOf<typeof unregisterBroker>
@@ -29,7 +29,7 @@ export class UnregisterBrokerHandler extends BrokerHandler<Request, Response> {
       }
     }
     const result = await controller.changeMember({ kind: 'leave', nodeId })
-    logChange(this.services, context, 'nodesRemoved', [[String(nodeId), result.errorCode]])
+    auditRequestItems(this.services, context, 'nodesRemoved', [[String(nodeId), result.errorCode]])
     return { errorCode: result.errorCode, errorMessage: result.errorMessage }
   }
 

@@ -12,10 +12,10 @@ import { allowsOnCluster, withoutDenialLogging } from '../../../security/authori
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { logChange } from '../log-change.ts'
+import { auditRequestItems } from '../log-change.ts'
 import {
-  auditedOutcome,
-  catchUpIfUnknown,
+  errorCodeForAudit,
+  refreshMetadataIfTopicUnknown,
   errorFieldsOf,
   onShareGroupCoordinator,
   shareGroupAccessError,
@@ -49,7 +49,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
         .map(({ topicName }) => topicName)
         .filter((name) => services.authorizer.allows(context, AclOperation.read, AclResource.topic, name)),
     )
-    await catchUpIfUnknown(services, [...allowed])
+    await refreshMetadataIfTopicUnknown(services, [...allowed])
     const checked = topics.map((topic) => this.#check(topic, allowed.has(topic.topicName)))
     const valid = validOffsets(checked)
     const isOfRestore = this.#isFromRestore(context, valid)
@@ -60,10 +60,10 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     const audited = valid.flatMap(({ topicId, topicName, startOffsets }) =>
       Array.from(
         startOffsets,
-        ([partition, offset]) => [`${topicName}-${partition}=${offset}`, auditedOutcome(errorOf(topicId))] as const,
+        ([partition, offset]) => [`${topicName}-${partition}=${offset}`, errorCodeForAudit(errorOf(topicId))] as const,
       ),
     )
-    logChange(services, context, 'shareOffsetsReset', audited, { group: groupId })
+    auditRequestItems(services, context, 'shareOffsetsReset', audited, { group: groupId })
     if (outcome instanceof GroupError) return { ...errorFieldsOf(outcome), responses: [] }
     const responses = checked.map(({ topicName, topicId, partitions }) => ({
       topicName,

@@ -1,9 +1,9 @@
 // How the handlers of share groups reach a group's coordinator.
 
-import { Level, LEVEL_FEATURE } from '../../../base/format-level.ts'
+import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../base/format-level.ts'
 import { levelOf } from '../../../controller/metadata/metadata-image.ts'
 import { GroupError } from '../../../groups/group-batch.ts'
-import type { GroupHost } from '../../../groups/group-host.ts'
+import type { CoordinatedGroups } from '../../../groups/group-host.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import { AclResource, type AclOperation } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
@@ -16,8 +16,8 @@ export function shareGroupAccessError(
   operation: AclOperation,
   groupId: string,
 ): GroupError | undefined {
-  if (levelOf(controller.image) < Level.SHARE_GROUPS) {
-    const message = `Share groups need ${LEVEL_FEATURE} ${Level.SHARE_GROUPS}: upgrade all nodes, and run "chronik cluster upgrade".`
+  if (levelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
+    const message = `Share groups need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SHARE_GROUPS}: upgrade all nodes, and run "chronik cluster upgrade".`
     return new GroupError(ErrorCode.UNSUPPORTED_VERSION, message)
   }
   if (authorizer.allows(context, operation, AclResource.group, groupId)) return undefined
@@ -27,14 +27,14 @@ export function shareGroupAccessError(
 export function onShareGroupCoordinator<Response>(
   { groups }: Services,
   groupId: string,
-  act: (host: GroupHost) => Promise<Response | GroupError>,
+  act: (host: CoordinatedGroups) => Promise<Response | GroupError>,
 ): Promise<Response | GroupError> {
   const { coordinatorPartition: shard, errorCode } = groups.route(groupId)
   return shard === undefined ? Promise.resolve(new GroupError(errorCode)) : act(shard.host)
 }
 
 /** Refreshes metadata to find a topic that was just created on another node. Without a controller, the names stay unknown. */
-export async function catchUpIfUnknown({ controller }: Services, names: readonly string[]): Promise<void> {
+export async function refreshMetadataIfTopicUnknown({ controller }: Services, names: readonly string[]): Promise<void> {
   if (names.some((name) => !controller.image.topics.has(name))) await controller.catchUp()
 }
 
@@ -48,7 +48,7 @@ export function errorFieldsOf(error: GroupError | undefined): {
 }
 
 /** The error code to audit. A share state change takes several steps, so it may have taken effect despite a coordinator failure. */
-export function auditedOutcome(error: GroupError | undefined): ErrorCode {
+export function errorCodeForAudit(error: GroupError | undefined): ErrorCode {
   if (error === undefined) return ErrorCode.NONE
   return error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.REQUEST_TIMED_OUT : error.errorCode
 }

@@ -9,10 +9,10 @@ import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { logChange } from '../log-change.ts'
+import { auditRequestItems } from '../log-change.ts'
 import {
-  auditedOutcome,
-  catchUpIfUnknown,
+  errorCodeForAudit,
+  refreshMetadataIfTopicUnknown,
   errorFieldsOf,
   onShareGroupCoordinator,
   shareGroupAccessError,
@@ -34,7 +34,7 @@ export class DeleteShareGroupOffsetsHandler extends BrokerHandler<Request, Respo
     const allowed = new Set(
       names.filter((name) => services.authorizer.allows(context, AclOperation.read, AclResource.topic, name)),
     )
-    await catchUpIfUnknown(services, [...allowed])
+    await refreshMetadataIfTopicUnknown(services, [...allowed])
     const { image } = services.controller
     const known = [...allowed].flatMap((topicName) => {
       const topicId = image.topics.get(topicName)?.id
@@ -42,8 +42,8 @@ export class DeleteShareGroupOffsetsHandler extends BrokerHandler<Request, Respo
     })
     const outcome = await onShareGroupCoordinator(services, groupId, (host) => deleteShareOffsets(host, groupId, known))
     const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))
-    const audited = known.map(({ topicId, topicName }) => [topicName, auditedOutcome(errorOf(topicId))] as const)
-    logChange(services, context, 'shareOffsetsDeleted', audited, { group: groupId })
+    const audited = known.map(({ topicId, topicName }) => [topicName, errorCodeForAudit(errorOf(topicId))] as const)
+    auditRequestItems(services, context, 'shareOffsetsDeleted', audited, { group: groupId })
     if (outcome instanceof GroupError) return { ...errorFieldsOf(outcome), responses: [] }
     const responses = names.map((topicName) => {
       const isAllowed = allowed.has(topicName)

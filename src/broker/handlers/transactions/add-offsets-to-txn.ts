@@ -9,7 +9,7 @@ import { packPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { fencedErrorFor, mayUseTransactionalId } from './transaction-access.ts'
+import { fencedErrorForVersion, mayUseTransactionalId } from './transaction-access.ts'
 
 type Request = RequestOf<typeof addOffsetsToTxn>
 type Response = ResponseInputOf<typeof addOffsetsToTxn>
@@ -25,7 +25,7 @@ export class AddOffsetsToTxnHandler implements ApiHandler<Request, Response> {
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const errorCode = fencedErrorFor(await this.#add(context, request), context.version, FENCED_SINCE)
+    const errorCode = fencedErrorForVersion(await this.#add(context, request), context.version, FENCED_SINCE)
     return { throttleTimeMs: 0, errorCode }
   }
 

@@ -9,7 +9,7 @@ import { packPartitions } from '../../../transactions/partition-set.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { fencedErrorFor, mayUseTransactionalId } from './transaction-access.ts'
+import { fencedErrorForVersion, mayUseTransactionalId } from './transaction-access.ts'
 
 type Request = RequestOf<typeof addPartitionsToTxn>
 type Response = ResponseInputOf<typeof addPartitionsToTxn>
@@ -127,7 +127,7 @@ function responseOf({ version }: RequestContext, asked: readonly Transaction[], 
   const known = (error: ErrorCode): ErrorCode =>
     error === ErrorCode.TRANSACTION_ABORTABLE && version < ABORTABLE_SINCE
       ? ErrorCode.INVALID_TXN_STATE
-      : fencedErrorFor(error, version, FENCED_SINCE)
+      : fencedErrorForVersion(error, version, FENCED_SINCE)
   const results = asked.map(({ transactionalId, topics }, i) => ({
     transactionalId,
     topicResults: topics.map(({ name, partitions }) => ({

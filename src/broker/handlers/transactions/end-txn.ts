@@ -6,7 +6,7 @@ import type { endTxn } from '../../../protocol/messages/end-txn.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { fencedErrorFor, mayUseTransactionalId } from './transaction-access.ts'
+import { fencedErrorForVersion, mayUseTransactionalId } from './transaction-access.ts'
 
 type Request = RequestOf<typeof endTxn>
 type Response = ResponseInputOf<typeof endTxn>
@@ -39,7 +39,7 @@ export class EndTxnHandler implements ApiHandler<Request, Response> {
     )
     if (isStale === true) return CLOSE_CONNECTION
     if (errorCode === ErrorCode.NONE) return { throttleTimeMs: 0, errorCode, ...producer }
-    return this.failed(request, fencedErrorFor(errorCode, context.version, FENCED_SINCE))
+    return this.failed(request, fencedErrorForVersion(errorCode, context.version, FENCED_SINCE))
   }
 
   failed(_request: Request, errorCode: ErrorCode): Response {

@@ -9,7 +9,7 @@ export function mayUseTransactionalId(authorizer: Authorizer, requester: Request
 }
 
 /** Maps PRODUCER_FENCED to INVALID_PRODUCER_EPOCH for API versions before `fencedSince`. */
-export function fencedErrorFor(error: ErrorCode, version: number, fencedSince: number): ErrorCode {
+export function fencedErrorForVersion(error: ErrorCode, version: number, fencedSince: number): ErrorCode {
   const isUnknown = error === ErrorCode.PRODUCER_FENCED && version < fencedSince
   return isUnknown ? ErrorCode.INVALID_PRODUCER_EPOCH : error
 }

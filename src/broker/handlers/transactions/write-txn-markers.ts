@@ -10,7 +10,7 @@ import type { ProducerInPartition } from '../../../transactions/transitions.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
-import { type AuditedItem, logChange } from '../log-change.ts'
+import { type AuditedItem, auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof writeTxnMarkers>
 type Response = ResponseInputOf<typeof writeTxnMarkers>
@@ -50,7 +50,7 @@ export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {
       ),
     )
     const audited = asked.map((open, i): AuditedItem => [auditText(open), errors[i]])
-    logChange(this.#services, context, 'transactionsAborted', audited)
+    auditRequestItems(this.#services, context, 'transactionsAborted', audited)
     let next = 0
     return responseOf(request, () => errors[next++]!)
   }

@@ -2,8 +2,8 @@
 // stay indeterminate.
 
 import { Prng } from '../../../env/sim/prng.ts'
-import type { History, CallOutcome, SeenRecord, SentRecord } from '../history.ts'
-import { Recorder, type OperationInvocation } from '../recorder.ts'
+import type { History, CallOutcome, ObservedRecord, SentRecord } from '../history.ts'
+import { HistoryRecorder, type OperationInvocation } from '../recorder.ts'
 
 interface Batch {
   readonly offset: number
@@ -13,7 +13,7 @@ interface Batch {
 interface Log {
   readonly topic: string
   readonly partition: number
-  readonly records: SeenRecord[]
+  readonly records: ObservedRecord[]
   readonly batches: Batch[]
   logStart: number
 }
@@ -31,15 +31,15 @@ interface Reader {
   readonly next: Map<Log, number>
 }
 
-export interface ModelOptions {
+export interface HistoryGeneratorOptions {
   readonly steps: number
   readonly partitions: number
 }
 
-/** A model of a correct cluster and its clients. `Model.history` generates a history. */
-export class Model {
+/** A model of a correct cluster and its clients. `HistoryGenerator.history` generates a history. */
+export class HistoryGenerator {
   readonly #chance: Prng
-  readonly #recorder: Recorder
+  readonly #recorder: HistoryRecorder
   readonly #logs: Log[]
   readonly #producers: Producer[]
   readonly #readers: Reader[]
@@ -50,9 +50,9 @@ export class Model {
   /** One callback per pending operation, which records its response. */
   readonly #open: (() => void)[] = []
 
-  constructor(seed: number, { partitions }: ModelOptions) {
+  constructor(seed: number, { partitions }: HistoryGeneratorOptions) {
     this.#chance = new Prng(`model ${seed}`)
-    this.#recorder = new Recorder(() => this.#step)
+    this.#recorder = new HistoryRecorder(() => this.#step)
     this.#logs = Array.from({ length: partitions }, (_, partition) => ({
       topic: 'orders#1',
       partition,
@@ -72,8 +72,8 @@ export class Model {
     ]
   }
 
-  static history(seed: number, options: ModelOptions = { steps: 150, partitions: 2 }): History {
-    return new Model(seed, options).#run(options.steps)
+  static history(seed: number, options: HistoryGeneratorOptions = { steps: 150, partitions: 2 }): History {
+    return new HistoryGenerator(seed, options).#run(options.steps)
   }
 
   #run(steps: number): History {
@@ -163,7 +163,7 @@ export class Model {
 
   #poll(reader: Reader): void {
     const begun = this.#recorder.begin(reader.name)
-    const records: SeenRecord[] = []
+    const records: ObservedRecord[] = []
     for (const log of this.#logs) {
       const next = reader.next.get(log)
       if (next === undefined && reader.group === undefined) continue

@@ -2,7 +2,7 @@
 
 import type { Prng } from '../../../env/sim/prng.ts'
 import type { AnomalyName } from '../anomaly.ts'
-import type { FinalRead, History, HistoryOperation, Poll, Produce, SeenRecord } from '../history.ts'
+import type { FinalRead, History, HistoryOperation, Poll, Produce, ObservedRecord } from '../history.ts'
 
 /** Returns the history with an error planted, or undefined if the history has no suitable operation. */
 export type AnomalyInjector = (history: History, chance: Prng) => History | undefined
@@ -23,7 +23,7 @@ function produces(history: History): Produce[] {
   return history.filter((op) => op.kind === 'produce')
 }
 
-function same(a: SeenRecord, b: { readonly topic: string; readonly partition: number }): boolean {
+function same(a: ObservedRecord, b: { readonly topic: string; readonly partition: number }): boolean {
   return a.topic === b.topic && a.partition === b.partition
 }
 
@@ -31,8 +31,8 @@ function same(a: SeenRecord, b: { readonly topic: string; readonly partition: nu
 function acknowledged(
   history: History,
   chance: Prng,
-  accept: (op: Produce, read: SeenRecord, final: FinalRead) => boolean = () => true,
-): { readonly op: Produce; readonly read: SeenRecord; readonly final: FinalRead } | undefined {
+  accept: (op: Produce, read: ObservedRecord, final: FinalRead) => boolean = () => true,
+): { readonly op: Produce; readonly read: ObservedRecord; readonly final: FinalRead } | undefined {
   const sent = new Map(
     produces(history).flatMap((op) =>
       op.records
@@ -58,13 +58,13 @@ function unread(history: History, value: string): History {
   )
 }
 
-function singlePolls(history: History): { op: Poll; records: SeenRecord[] }[] {
+function singlePolls(history: History): { op: Poll; records: ObservedRecord[] }[] {
   return history
     .filter((op) => op.kind === 'poll')
     .flatMap((op) => [...Map.groupBy(op.records, (r) => r.partition).values()].map((records) => ({ op, records })))
 }
 
-function withRecords(op: Poll, out: readonly SeenRecord[], into: readonly SeenRecord[]): Poll {
+function withRecords(op: Poll, out: readonly ObservedRecord[], into: readonly ObservedRecord[]): Poll {
   return { ...op, records: [...op.records.filter((r) => !out.includes(r)), ...into] }
 }
 
@@ -312,7 +312,7 @@ export const anomalyInjectors: Readonly<Partial<Record<AnomalyName, AnomalyInjec
 }
 
 /** True if the record is in the final read. Only then does the checker report dropping the record from a poll as a skip. */
-function canMiss(history: History, read: SeenRecord | undefined): boolean {
+function canMiss(history: History, read: ObservedRecord | undefined): boolean {
   return (
     read !== undefined &&
     finals(history).some((final) => same(read, final) && final.records.some((r) => r.offset === read.offset))

@@ -2,21 +2,21 @@
 
 import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId, asOffset, type LogId } from '../../../base/brand.ts'
-import { KNOWN_LEVELS, type FeatureLevelRange } from '../../../base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../../base/format-level.ts'
 import type { Voter } from '../../../base/voter.ts'
 import { ReplicatedLogDouble } from '../../../replicated-log/testing/double.ts'
 import type { CommandResult } from '../../commands.ts'
 import { Controller } from '../../controller.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
 import { fakeEnvOf } from '../../testing/controller-double.ts'
-import { groupOf } from '../groups.ts'
+import { raftMembershipOf } from '../groups.ts'
 import { nodeIdsOf } from '../membership.ts'
 import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../../env/testing/fake-logger.ts'
 
 export const voterOn = (id: number): Voter => ({ nodeId: asNodeId(id), directoryId: `d${id}` })
 
-export class MovingCluster {
+export class ReassignmentTestCluster {
   readonly down = new Set<number>()
   readonly #time = new FakeClock()
   readonly #ports = { ...fakeEnvOf(this.#time), log: new FakeLogger() }
@@ -35,9 +35,9 @@ export class MovingCluster {
   static async open(
     nodes: number,
     configs: Readonly<Record<string, string>> = {},
-    levels = KNOWN_LEVELS,
-  ): Promise<MovingCluster> {
-    const cluster = new MovingCluster(configs, levels)
+    levels = SUPPORTED_FEATURE_LEVELS,
+  ): Promise<ReassignmentTestCluster> {
+    const cluster = new ReassignmentTestCluster(configs, levels)
     await cluster.restart()
     for (let id = 1; id <= nodes; id++) await cluster.add(id)
     return cluster
@@ -100,7 +100,7 @@ export class MovingCluster {
 
   /** The voters of the group's current step, ascending, or undefined without a step. */
   stepOf(id: LogId): number[] | undefined {
-    const step = groupOf(this.image, id)?.reassignment?.step
+    const step = raftMembershipOf(this.image, id)?.reassignment?.step
     return step && nodeIdsOf(step.voters).toSorted((a, b) => a - b)
   }
 
@@ -109,7 +109,7 @@ export class MovingCluster {
     logId: LogId,
     said: { voters?: readonly number[]; stepId?: number; epoch?: number } = {},
   ): Promise<void> {
-    const step = groupOf(this.image, logId)?.reassignment?.step
+    const step = raftMembershipOf(this.image, logId)?.reassignment?.step
     const report = {
       logId,
       epoch: asLeaderEpoch(said.epoch ?? ++this.#epoch),

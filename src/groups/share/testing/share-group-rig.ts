@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type {
-  ObservedSharePartition,
+  SharePartitionWithCreateTime,
   ShareStatePort,
   ShareStateResult,
   ShareTopicPartition,
 } from '../../../protocol/share-state-port.ts'
 import { GroupError } from '../../group-batch.ts'
-import type { GroupHost } from '../../group-host.ts'
+import type { CoordinatedGroups } from '../../group-host.ts'
 import { GroupRig, type GroupRigOptions } from '../../testing/group-rig.ts'
 import { type DescribedShareGroup, describeShareGroup } from '../describe.ts'
 import { heartbeatShareGroup, type ShareHeartbeatResponse } from '../heartbeat.ts'
@@ -61,7 +61,7 @@ export class ShareStateDouble implements ShareStatePort {
       })),
     )
 
-  async #change<Partition extends ObservedSharePartition>(
+  async #change<Partition extends SharePartitionWithCreateTime>(
     stateEpoch: number,
     partitions: readonly Partition[],
     apply: (partition: Partition) => void,
@@ -160,7 +160,7 @@ export class ShareGroupRig {
     return Array.from({ length }, (_, partition) => this.port.states.get(keyOf({ topicId, partition }))?.startOffset)
   }
 
-  async #settle<Result>(act: (host: GroupHost) => Promise<Result>): Promise<Result> {
+  async #settle<Result>(act: (host: CoordinatedGroups) => Promise<Result>): Promise<Result> {
     await this.rig.time.settle()
     const { coordinatorPartition: offsetsPartition } = this.rig.coordinator.route('g')
     assert.ok(offsetsPartition !== undefined)

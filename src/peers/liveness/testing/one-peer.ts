@@ -10,7 +10,7 @@ export const SELF = asNodeId(1)
 export const PEER = { nodeId: asNodeId(2), bootId: 'theirs' }
 export const GROUP = asLogId('orders-0')
 
-export class OnePeer {
+export class ScriptedPeerHarness {
   readonly sim = new Simulation(1)
   readonly sent: Heartbeat[] = []
   readonly epochs = new Map<LogId, LeaderEpoch>([[GROUP, asLeaderEpoch(3)]])
@@ -51,8 +51,8 @@ export class OnePeer {
   }
 
   /** Creates a node whose peer is connected and has replied. */
-  static up(): OnePeer {
-    const node = new OnePeer()
+  static up(): ScriptedPeerHarness {
+    const node = new ScriptedPeerHarness()
     node.liveness.transportUp(PEER)
     node.tell()
     assert.deepEqual(node.takeEvents(), ['up'])

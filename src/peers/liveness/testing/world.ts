@@ -12,7 +12,7 @@ import { Liveness } from '../liveness.ts'
 export const GROUP = asLogId('orders-0')
 
 /** A one-way link between two nodes. */
-export interface Link {
+export interface SimulatedLink {
   delayMsMin: number
   delayMsMax: number
   /** The probability that a frame is dropped. */
@@ -42,7 +42,7 @@ export class LivenessTestCluster {
   readonly sim: Simulation
   readonly options: LivenessTestClusterOptions
   readonly nodes: readonly TestNode[]
-  readonly #links = new Map<string, Link>()
+  readonly #links = new Map<string, SimulatedLink>()
   /** A counter per pair of nodes, which is incremented on each connect and disconnect. It is odd while they are connected. */
   readonly #connections = new Map<string, number>()
 
@@ -59,7 +59,7 @@ export class LivenessTestCluster {
     return node
   }
 
-  link(from: number, to: number): Link {
+  link(from: number, to: number): SimulatedLink {
     const key = `${from}>${to}`
     let link = this.#links.get(key)
     if (link === undefined) {
@@ -80,7 +80,7 @@ export class LivenessTestCluster {
     return link
   }
 
-  get links(): Link[] {
+  get links(): SimulatedLink[] {
     return this.nodes.flatMap((a) => this.nodes.filter((b) => a !== b).map((b) => this.link(a.id, b.id)))
   }
 
@@ -317,7 +317,7 @@ export async function startLivenessCluster(options: LivenessTestClusterOptions =
 }
 
 /** Sets the group's epoch on every node, and makes node 1 its leader. */
-export function lead(world: LivenessTestCluster, at: number, one: LogId = GROUP): void {
+export function makeFirstNodeLeader(world: LivenessTestCluster, at: number, one: LogId = GROUP): void {
   for (const node of world.nodes) node.setEpoch(one, asLeaderEpoch(at))
   world.node(1).liveness.claim(one, asLeaderEpoch(at))
 }

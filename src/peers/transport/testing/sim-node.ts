@@ -10,7 +10,7 @@ import { Transport, type Lane, type NodeIdentity, type TransportOptions } from '
 export const RAFT_PORT = 9192
 export const SECRET: Uint8Array = new TextEncoder().encode('of the simulated cluster')
 
-export interface Received {
+export interface ReceivedFrame {
   readonly from: NodeIdentity
   readonly lane: Lane
   readonly bytes: Uint8Array
@@ -24,7 +24,7 @@ export class SimNode {
   /** The handler calls in order, as strings such as `up 2 <boot id>`, `down 2 <boot id>` and `room 2 <lane>`. */
   readonly heard: string[] = []
   readonly reasons: string[] = []
-  readonly received: Received[] = []
+  readonly received: ReceivedFrame[] = []
   readonly #simulation: Simulation
   readonly #peers: readonly number[]
   #transport: Transport | undefined

@@ -3,7 +3,7 @@
 import { ConsumerGroup } from '../../../../src/groups/consumer/consumer-group.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace, replaceGetter } from '../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
 
@@ -11,20 +11,20 @@ export const CONSUMER_BUGS: readonly Bug[] = [
   {
     name: 'assigned-before-revoked',
     what: 'a partition is assigned to its next owner while the last one is still revoking it',
-    plant: () => replace(ConsumerGroup.prototype, 'ownerOf', () => undefined),
+    plant: () => replaceMethod(ConsumerGroup.prototype, 'ownerOf', () => undefined),
   },
   {
     name: 'fenced-member-commits',
     what: 'a member that was removed from a consumer group can still commit offsets',
     nodes: 1,
-    plant: () => replace(ConsumerGroup.prototype, 'checkCommit', () => ErrorCode.NONE),
+    plant: () => replaceMethod(ConsumerGroup.prototype, 'checkCommit', () => ErrorCode.NONE),
   },
   {
     name: 'sessions-not-restarted',
     what: 'a new coordinator starts no timers for the members that it inherits',
     nodes: 3,
     needs: FAILOVERS,
-    plant: () => replace(ConsumerGroup.prototype, 'start', () => undefined),
+    plant: () => replaceMethod(ConsumerGroup.prototype, 'start', () => undefined),
   },
   {
     name: 'new-partitions-unassigned',

@@ -10,7 +10,7 @@ import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
 import { groupConfigs, SESSION_MS } from '../../client/group-timers.ts'
 import { GROUP, type GroupLedger, type Member, TOPIC } from './member.ts'
-import { checkFetchedOffset, checkTenures } from './ownership.ts'
+import { checkFetchedOffset, checkExclusiveOwnership } from './ownership.ts'
 import { addPartitionsLater } from '../../client/admin.ts'
 import { CONSUMER_BUGS } from './bugs.ts'
 
@@ -92,7 +92,7 @@ class ConsumerWorkload implements FeatureRun {
       )
       return { name: 'not-converged', where: GROUP, text: `${this.#partitions} partitions: ${owners.join(', ')}` }
     })
-    for (const problem of checkTenures(this.#ledger.tenures)) world.report(problem)
+    for (const problem of checkExclusiveOwnership(this.#ledger.tenures)) world.report(problem)
     if (!isConverged) return
     const fetched = world.spawn('auditor', (client) => this.#checkOffsets(client))
     await world.stage(fetched, 'OffsetFetch')

@@ -3,13 +3,13 @@
 
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import type { Client, Outcome } from '../../client/client.ts'
-import type { Commit, Tenure } from './ownership.ts'
+import type { Commit, OwnershipInterval } from './ownership.ts'
 
 export const GROUP = 'readers'
 export const TOPIC = 'tasks'
 
 export interface GroupLedger {
-  readonly tenures: Tenure[]
+  readonly tenures: OwnershipInterval[]
   readonly commits: Commit[]
 }
 
@@ -24,7 +24,7 @@ export const MEMBER_FENCED_ERRORS: ReadonlySet<Outcome> = new Set([
 
 export abstract class Member {
   readonly client: Client
-  readonly owned = new Map<number, Tenure>()
+  readonly owned = new Map<number, OwnershipInterval>()
   /** The send time of the last heartbeat if it changed nothing, and -1 otherwise. */
   settledMs = -1
   protected readonly instanceId: string | null

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkFetchedOffset, checkTenures } from './ownership.ts'
+import { checkFetchedOffset, checkExclusiveOwnership } from './ownership.ts'
 
 test('tenures conflict only while both are proven', () => {
   const tenure = (fromMs: number, provenMs: number) => ({ member: 'm', partition: 0, fromMs, provenMs })
-  assert.deepEqual(checkTenures([tenure(0, 10), tenure(11, 20), tenure(5, -1)]), [])
-  assert.deepEqual(checkTenures([tenure(0, 10), { ...tenure(5, 20), partition: 1 }]), [])
-  assert.equal(checkTenures([tenure(0, 30), tenure(1, 2), tenure(20, 40)]).length, 2)
+  assert.deepEqual(checkExclusiveOwnership([tenure(0, 10), tenure(11, 20), tenure(5, -1)]), [])
+  assert.deepEqual(checkExclusiveOwnership([tenure(0, 10), { ...tenure(5, 20), partition: 1 }]), [])
+  assert.equal(checkExclusiveOwnership([tenure(0, 30), tenure(1, 2), tenure(20, 40)]).length, 2)
 })
 
 test('a fetched offset may be any that no confirmed commit has replaced', () => {

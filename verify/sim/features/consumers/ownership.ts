@@ -1,10 +1,10 @@
 // Tracks which member owned which partition, and when. A fenced member may still believe that it is the owner, so ownership (a
-// `Tenure`) counts only from receiving the assignment until sending the last successful OffsetCommit. The coordinator accepted that
-// commit, so the partition had not been reassigned by then.
+// `OwnershipInterval`) counts only from receiving the assignment until sending the last successful OffsetCommit. The coordinator accepted
+// that commit, so the partition had not been reassigned by then.
 
 import type { Problem } from '../../world/problems.ts'
 
-export interface Tenure {
+export interface OwnershipInterval {
   readonly member: string
   readonly partition: number
   readonly fromMs: number
@@ -20,10 +20,10 @@ export interface Commit {
   confirmedMs?: number
 }
 
-export function checkTenures(tenures: readonly Tenure[]): Problem[] {
+export function checkExclusiveOwnership(tenures: readonly OwnershipInterval[]): Problem[] {
   const problems: Problem[] = []
   const proven = tenures.filter(({ provenMs }) => provenMs >= 0).toSorted((a, b) => a.fromMs - b.fromMs)
-  const longest = new Map<number, Tenure>()
+  const longest = new Map<number, OwnershipInterval>()
   for (const tenure of proven) {
     const before = longest.get(tenure.partition)
     if (before !== undefined && tenure.fromMs < before.provenMs) {
@@ -35,7 +35,7 @@ export function checkTenures(tenures: readonly Tenure[]): Problem[] {
   return problems
 }
 
-function describe({ member, fromMs, provenMs }: Tenure): string {
+function describe({ member, fromMs, provenMs }: OwnershipInterval): string {
   return `${member} from ${fromMs.toFixed(1)} to ${provenMs.toFixed(1)} ms`
 }
 

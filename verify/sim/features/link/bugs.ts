@@ -2,37 +2,38 @@
 
 import { OffsetCopier } from '../../../../src/link/copy/offset-copier.ts'
 import { WriteQueue } from '../../../../src/link/copy/write-queue.ts'
-import { Drain } from '../../../../src/link/switchover/drain.ts'
-import { SourceWatch } from '../../../../src/link/switchover/source-watch.ts'
+import { PromotionCatchUp } from '../../../../src/link/switchover/drain.ts'
+import { SourceActivityMonitor } from '../../../../src/link/switchover/source-watch.ts'
 import { LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace, replaceGetter } from '../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../world/replace.ts'
 
 export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'link-not-fenced',
     what: 'a leader takes the appends of a link after the failover',
     needs: { ending: 'failover' },
-    plant: () => replace(LinkedLog.prototype, 'isFenced', () => false),
+    plant: () => replaceMethod(LinkedLog.prototype, 'isFenced', () => false),
   },
   {
     name: 'link-leaves-transactions-open',
     what: 'a failover does not abort the transactions that are open in the copy',
     needs: { ending: 'failover' },
-    plant: () => replace(LinkedLog.prototype, 'seal', () => undefined),
+    plant: () => replaceMethod(LinkedLog.prototype, 'seal', () => undefined),
   },
   {
     name: 'link-keeps-producer-state',
     what: 'after the promotion, a batch is taken for the duplicate of a copied one',
     needs: { ending: 'failover' },
-    plant: () => replace(ProducerState.prototype, 'forgetBelow', () => undefined),
+    plant: () => replaceMethod(ProducerState.prototype, 'forgetBelow', () => undefined),
   },
   {
     name: 'link-offset-off-by-one',
     what: 'a copied group offset skips a record',
     needs: { ending: 'promote' },
-    plant: () => replace(OffsetCopier.prototype, 'clamp', (_self, clamp, [offset, copy]) => clamp(offset + 1, copy)),
+    plant: () =>
+      replaceMethod(OffsetCopier.prototype, 'clamp', (_self, clamp, [offset, copy]) => clamp(offset + 1, copy)),
   },
   {
     name: 'link-forgets-source-epoch',
@@ -54,18 +55,18 @@ export const LINK_BUGS: readonly Bug[] = [
     name: 'promote-ignores-writers',
     what: 'a topic is promoted while the source is written to',
     needs: { ending: 'promote' },
-    plant: () => replace(SourceWatch.prototype, 'compare', () => []),
+    plant: () => replaceMethod(SourceActivityMonitor.prototype, 'compare', () => []),
   },
   {
     name: 'promote-skips-last-records',
     what: 'a promotion does not wait for the ends to be equal',
     needs: { ending: 'promote' },
-    plant: () => replace(Drain.prototype, 'untilEqual', () => Promise.resolve()),
+    plant: () => replaceMethod(PromotionCatchUp.prototype, 'untilEqual', () => Promise.resolve()),
   },
   {
     name: 'promote-skips-last-offsets',
     what: 'a promotion does not copy the last group offsets',
     needs: { ending: 'promote' },
-    plant: () => replace(Drain.prototype, 'copyOffsets', () => Promise.resolve()),
+    plant: () => replaceMethod(PromotionCatchUp.prototype, 'copyOffsets', () => Promise.resolve()),
   },
 ]

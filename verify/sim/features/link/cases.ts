@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import { LinkPhase } from '../../../../src/base/topic-link.ts'
 import { addAcls } from '../../../../src/client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../../../../src/client/admin/configs.ts'
@@ -19,17 +19,27 @@ import { failover, promote } from '../../../../src/link/promotion.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
 import { LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
-import { commitLinkedOffsets, LinkAction, writeLinked } from '../../../../src/protocol/messages/link.ts'
+import { commitLinkedOffsets, LinkAction, writeLinkedApi } from '../../../../src/protocol/messages/link.ts'
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '../../../../src/records/build.ts'
 import { PatternType, Permission } from '../../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
 import { BackedUpCluster } from '../../../../src/server/testing/backed-up.ts'
-import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../../src/server/testing/linked.ts'
+import {
+  commitGroupOffset,
+  fetchGroupOffset,
+  dumpLog,
+  LinkedClusters,
+  writeBatch,
+} from '../../../../src/server/testing/linked.ts'
 import { copyBackupStore, newRestoreRun } from '../../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
-import { initTransactionalProducer, transact, valuesOf } from '../../../../src/server/testing/transaction-script.ts'
-import { replace } from '../../world/replace.ts'
+import {
+  initTransactionalProducer,
+  runScriptedTransaction,
+  consumeAllValues,
+} from '../../../../src/server/testing/transaction-script.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import './partial-failures.ts'
 
 const A = { topic: 'a', partition: 0 }
@@ -66,7 +76,11 @@ test('a copied transaction stays open, and retention waits, until the failover',
   )
   await write(6)
   await settle(
-    transact(await settle(initTransactionalProducer(from, 'w')), { topic: 'a', values: ['open'], end: 'open' }),
+    runScriptedTransaction(await settle(initTransactionalProducer(from, 'w')), {
+      topic: 'a',
+      values: ['open'],
+      end: 'open',
+    }),
   )
   await pair.linkFor(2_000)
   pair.source.kill(1)
@@ -81,7 +95,7 @@ test('a copied transaction stays open, and retention waits, until the failover',
 test('offsets that the source deleted unread are counted, and their markers are not waited for', async () => {
   const { pair, from, to, settle, write } = await started()
   const writer = await settle(initTransactionalProducer(from, 'w'))
-  await settle(transact(writer, { topic: 'a', values: ['gone'], end: 'open' }))
+  await settle(runScriptedTransaction(writer, { topic: 'a', values: ['gone'], end: 'open' }))
   await pair.linkFor(2_000)
   await settle(writer.commit())
   await write(3)
@@ -89,7 +103,7 @@ test('offsets that the source deleted unread are counted, and their markers are 
   await pair.linkFor(2_000)
   await settle(writeBatch(from, A, ['kept']))
   await pair.linkFor(2_000)
-  assert.deepEqual(await settle(valuesOf(to, 'a')), ['kept'])
+  assert.deepEqual(await settle(consumeAllValues(to, 'a')), ['kept'])
   assert.equal((await pair.stateOf('a')).partitions.get(0)?.missed, 4)
 })
 
@@ -123,18 +137,18 @@ test('a linked topic is compacted, and a lag beyond delete.retention.ms is repor
 test('the rate limit holds, and group offsets follow the copy but never rewind what was committed here', async () => {
   const { pair, from, to, settle, write, pass } = await started()
   await write(40)
-  await settle(commitAt(from, 'g', A, 38))
+  await settle(commitGroupOffset(from, 'g', A, 38))
   const { run } = pair.link({ bytesPerSecondMax: 1_000 })
   await pass(10_000)
   const { end } = await settle(dumpLog(to, A))
   assert.ok(end >= 17 && end <= 22, `${end} batches`)
-  assert.ok((await settle(committedAt(to, 'g', A)))! <= end)
+  assert.ok((await settle(fetchGroupOffset(to, 'g', A)))! <= end)
   await pass(15_000)
-  assert.equal(await settle(committedAt(to, 'g', A)), 38)
+  assert.equal(await settle(fetchGroupOffset(to, 'g', A)), 38)
   run.stop()
-  await settle(commitAt(to, 'g', A, 40))
+  await settle(commitGroupOffset(to, 'g', A, 40))
   assert.match((await settle(promote(pair.process()))).skippedGroups.get('g')!, /read further/)
-  assert.equal(await settle(committedAt(to, 'g', A)), 40)
+  assert.equal(await settle(fetchGroupOffset(to, 'g', A)), 40)
 })
 
 test("a share group's start offset is copied, and its unfinished member holds back the promotion", async () => {
@@ -161,7 +175,9 @@ test('a fenced generation writes nothing, and its link takes over when the other
   const old = { topicId, partition: 0, generation: 1 }
   const node = await settle(to.anyConnection())
   const records = buildBatch([{ key: null, value: null, timestampMs: 1 }])
-  const written = await settle(node.request(writeLinked, () => ({ writes: [{ ...old, at: 0, logStart: 0, records }] })))
+  const written = await settle(
+    node.request(writeLinkedApi, () => ({ writes: [{ ...old, at: 0, logStart: 0, records }] })),
+  )
   const offsets = [{ ...old, offset: 0, metadata: null }]
   const committed = await settle(
     node.request(commitLinkedOffsets, () => ({ groupId: 'g', isShareGroup: false, offsets })),
@@ -201,7 +217,7 @@ test('a link refuses its own cluster, and a destination below the feature level'
   const { pair, from, to, settle } = await started()
   await assert.rejects(settle(pair.link({ destination: from }).ended), /same cluster/)
   const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
-  old.levels.set(3, { min: Level.FIRST, max: Level.MEMBERSHIP })
+  old.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.MEMBERSHIP })
   await old.boot(...old.ids)
   const destination = old.client(old.simulation.host('operator').boot())
   await assert.rejects(settle(pair.link({ destination }).ended), /upgrade/)
@@ -272,12 +288,12 @@ test("destination members that block their group's offset sync hold back the pro
   const member = new GroupConsumer(to, { groupId: 'g', topics: ['own'] })
   await settle(member.poll(3_000))
   await write(2)
-  await settle(commitAt(from, 'g', A, 2))
+  await settle(commitGroupOffset(from, 'g', A, 2))
   await pair.linkFor(2_000)
   await assert.rejects(settle(promote(pair.process())), /active members/)
   await settle(member.close())
   await settle(promote(pair.process()))
-  assert.equal(await settle(committedAt(to, 'g', A)), 2)
+  assert.equal(await settle(fetchGroupOffset(to, 'g', A)), 2)
 })
 
 test('a link that takes an empty topic back reports it as caught up', async () => {
@@ -311,11 +327,11 @@ for (const kind of ['a', 'an interrupted']) {
   test(`the abort markers of ${kind} failover hide no late write`, async () => {
     const { pair, from, to, settle, write, pass } = await started()
     const writer = await settle(initTransactionalProducer(from, 'w'))
-    await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
+    await settle(runScriptedTransaction(writer, { topic: 'a', values: ['open'], end: 'open' }))
     await pair.linkFor(2_000)
     if (kind === 'an interrupted') {
       const first = pair.process()
-      const restore = replace(LinkedLog.prototype, 'seal', (_self, seal) => {
+      const restore = replaceMethod(LinkedLog.prototype, 'seal', (_self, seal) => {
         first.host.kill()
         return seal()
       })
@@ -343,7 +359,7 @@ for (const kind of ['a', 'an interrupted']) {
 test('verify finds a transaction whose marker the copy lacks', async () => {
   const { pair, from, to, settle } = await started()
   const writer = await settle(initTransactionalProducer(from, 'w'))
-  await settle(transact(writer, { topic: 'a', values: ['open'], end: 'open' }))
+  await settle(runScriptedTransaction(writer, { topic: 'a', values: ['open'], end: 'open' }))
   await pair.linkFor(2_000)
   assert.deepEqual(await differencesOf(pair), [])
   await settle(writer.commit())
@@ -353,14 +369,14 @@ test('verify finds a transaction whose marker the copy lacks', async () => {
   const records = buildBatch([{ key: null, value: null, timestampMs: 1 }])
   new DataView(records.buffer, records.byteOffset).setBigInt64(0, 1n) // base offset
   const writes = [{ topicId, generation, partition: 0, at: 1, logStart: 0, records }]
-  await settle((await settle(to.anyConnection())).request(writeLinked, () => ({ writes })))
+  await settle((await settle(to.anyConnection())).request(writeLinkedApi, () => ({ writes })))
   assert.deepEqual(await differencesOf(pair), ['the transaction at offset 0 is open only here'])
 })
 
 test('clients see leader epoch -1 in a copied offset', async () => {
   const { pair, from, to, settle, write } = await started()
   await write(1)
-  await settle(commitAt(from, 'g', A, 1))
+  await settle(commitGroupOffset(from, 'g', A, 1))
   await pair.linkFor(4_000)
   const node = await settle(to.anyConnection())
   for (const topics of [null, [{ name: 'a', partitionIndexes: [0] }]]) {
@@ -381,7 +397,7 @@ test('a group that the user may not describe is reported, and holds back only th
   }
   const { pair, from, to, settle, write, pass } = await started({}, { config })
   await write(1)
-  for (const group of ['g', 'hidden']) await settle(commitAt(from, group, A, 1))
+  for (const group of ['g', 'hidden']) await settle(commitGroupOffset(from, group, A, 1))
   const deny = {
     resourceType: AclResource.group,
     resourceName: 'hidden',
@@ -401,7 +417,7 @@ test('a group that the user may not describe is reported, and holds back only th
     ['hidden'],
   )
   assert.match(run.progress.skippedGroups.get('hidden')!, /lacks the Describe ACL/)
-  assert.equal(await settle(committedAt(to, 'g', A)), 1)
+  assert.equal(await settle(fetchGroupOffset(to, 'g', A)), 1)
   await assert.rejects(settle(promote(pair.process())), /hidden: the link's user lacks/)
   assert.equal((await settle(promote(pair.process({ copiesGroups: false })))).promoted.length, 1)
 })

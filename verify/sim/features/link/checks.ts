@@ -7,7 +7,7 @@ import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { TopicPartition } from '../../../../src/client/partition-offsets.ts'
 import { findShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
 import {
-  committedAt,
+  fetchGroupOffset,
   type DumpedRecord,
   dumpLog,
   type LogDump,
@@ -16,7 +16,7 @@ import {
 import { nameOf } from '../../client/client.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
 import type { LinkedPair } from './pair.ts'
-import { COMPACTED, PLAIN } from './plan.ts'
+import { COMPACTED_PARTITION, PLAIN_PARTITION } from './plan.ts'
 import { SHARED_PRODUCER } from './workload.ts'
 
 const isData = ({ value }: DumpedRecord): boolean => value !== 'marker'
@@ -30,7 +30,7 @@ async function placesOf({ includesTopic }: LinkedPair, client: Cluster, isSource
 
 function isCompacted({ world }: LinkedPair, { topic }: TopicPartition): boolean {
   const configs = world.topics.find(({ name }) => name === topic)?.configs
-  return topic === COMPACTED.topic || configs?.['cleanup.policy'] === 'compact'
+  return topic === COMPACTED_PARTITION.topic || configs?.['cleanup.policy'] === 'compact'
 }
 
 /** Reduces a dump to the latest value of each key, so that logs can be compared however far each has been compacted. */
@@ -45,7 +45,7 @@ async function offsetOf(
   { name, kind }: FeatureGroup,
   place: TopicPartition,
 ): Promise<number | undefined> {
-  if (kind === 'consumer') return committedAt(client, name, place)
+  if (kind === 'consumer') return fetchGroupOffset(client, name, place)
   return (await findShareOffsets(client, name)).find((one) => nameOf(one) === nameOf(place))?.startOffset ?? undefined
 }
 
@@ -58,7 +58,8 @@ export async function findDifference(pair: LinkedPair): Promise<string | undefin
     const comparable = isCompacted(pair, place) ? latestOf : (dump: LogDump) => dump
     for (const isolation of ['read_uncommitted', 'read_committed'] as const) {
       // Skip read_uncommitted for other features' compacted topics, because the two clusters remove aborted records at different times.
-      if (isolation === 'read_uncommitted' && comparable === latestOf && place.topic !== COMPACTED.topic) continue
+      if (isolation === 'read_uncommitted' && comparable === latestOf && place.topic !== COMPACTED_PARTITION.topic)
+        continue
       const original = comparable(await dumpLog(from, place, isolation))
       const copy = comparable(await dumpLog(to, place, isolation))
       world.count('records compared', copy.records.length)
@@ -71,7 +72,7 @@ export async function findDifference(pair: LinkedPair): Promise<string | undefin
       if (original !== copy) return `${nameOf(place)}: the group ${group.name} is at ${copy} instead of ${original}`
     }
   }
-  const { end, records } = await dumpLog(to, COMPACTED)
+  const { end, records } = await dumpLog(to, COMPACTED_PARTITION)
   world.count('offsets compacted', end - records.length)
   return undefined
 }
@@ -122,9 +123,10 @@ export async function checkSharedProducerId(pair: LinkedPair): Promise<void> {
   for (let attempt = 0; attempt < 2; attempt++) {
     if (pair.chance.chance(0.5)) pair.crash(pair.destination, 0)
     await pair.untilServing()
-    await dumpLog(pair.to, PLAIN)
-    await writeBatch(pair.to, PLAIN, [value], { producer: SHARED_PRODUCER })
+    await dumpLog(pair.to, PLAIN_PARTITION)
+    await writeBatch(pair.to, PLAIN_PARTITION, [value], { producer: SHARED_PRODUCER })
   }
-  const { length } = (await dumpLog(pair.to, PLAIN)).records.filter((record) => record.value === value)
-  if (length !== 1) pair.report('record-lost', nameOf(PLAIN), `an acknowledged record is stored ${length} times`)
+  const { length } = (await dumpLog(pair.to, PLAIN_PARTITION)).records.filter((record) => record.value === value)
+  if (length !== 1)
+    pair.report('record-lost', nameOf(PLAIN_PARTITION), `an acknowledged record is stored ${length} times`)
 }

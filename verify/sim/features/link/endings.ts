@@ -6,10 +6,10 @@ import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../../src/link/link-state.ts'
 import { type PromoteOptions, type PromotionResult, PromotionRefused } from '../../../../src/link/link-types.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
-import { commitAt, dumpLog } from '../../../../src/server/testing/linked.ts'
+import { commitGroupOffset, dumpLog } from '../../../../src/server/testing/linked.ts'
 import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix } from './checks.ts'
 import { nameOf } from '../../client/client.ts'
-import { GROUP, type LinkPlan, PLAIN } from './plan.ts'
+import { GROUP, type LinkPlan, PLAIN_PARTITION } from './plan.ts'
 import type { Workload } from './workload.ts'
 import { isOperationalError, type LinkedPair } from './pair.ts'
 
@@ -26,15 +26,15 @@ type Ending = (
 /** How long a promotion or failover may wait. It exceeds both the link's lease and the wait for a stale leader. */
 const SETTLE_SECONDS = 45
 
-export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
+export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> = {
   promote: (pair, workload) => ({
-    underLoad: () => expectRefusal(pair, () => workload.write(PLAIN)),
+    underLoad: () => expectRefusal(pair, () => workload.write(PLAIN_PARTITION)),
     async finish() {
       await workload.stop()
       await untilEqual(pair)
       if (pair.chance.chance(0.5)) pair.restartLink(pair.chance.pick([600, Infinity]))
-      await workload.write(PLAIN)
-      await commitAt(pair.from, GROUP, PLAIN, pair.chance.below(3))
+      await workload.write(PLAIN_PARTITION)
+      await commitGroupOffset(pair.from, GROUP, PLAIN_PARTITION, pair.chance.below(3))
       await runUntilDone(pair, promote, 40)
       // Wait before comparing, to catch any write by a link process that is still running after the promotion.
       await pair.world.sleep(1_500)
@@ -48,7 +48,8 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
     const names = new Set<string>()
     return {
       async underLoad() {
-        while (!(await describeLinks(pair.to)).some(({ name }) => name === PLAIN.topic)) await pair.world.sleep(500)
+        while (!(await describeLinks(pair.to)).some(({ name }) => name === PLAIN_PARTITION.topic))
+          await pair.world.sleep(500)
         const { promoted, alreadyPromoted, aborted } = await runUntilDone(pair, failover, 10)
         pair.world.count('transactions aborted by failover', aborted.length)
         for (const { name } of [...promoted, ...alreadyPromoted]) names.add(name)
@@ -83,8 +84,8 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
       await workload.stop()
       await untilEqual(pair)
       await replaceHistory(pair, workload, async () => {
-        await deleteTopic(pair.from, PLAIN.topic)
-        await createTopic(pair.from, { name: PLAIN.topic, partitions: 1 })
+        await deleteTopic(pair.from, PLAIN_PARTITION.topic)
+        await createTopic(pair.from, { name: PLAIN_PARTITION.topic, partitions: 1 })
         await pair.world.sleep(1_200)
       })
     },
@@ -104,8 +105,8 @@ async function untilEqual(pair: LinkedPair): Promise<void> {
 async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.resolve()): Promise<void> {
   const options = pair.process(Infinity, () => undefined)
   try {
-    await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN.topic })
-    pair.report('copy-differs', nameOf(PLAIN), 'it was promoted although the source has other records')
+    await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN_PARTITION.topic })
+    pair.report('copy-differs', nameOf(PLAIN_PARTITION), 'it was promoted although the source has other records')
   } catch (error) {
     if (!isOperationalError(error)) throw error
     if (error instanceof PromotionRefused) pair.world.count('promotions refused')
@@ -146,30 +147,30 @@ async function runUntilDone(
 /** Makes the source lose already copied records and append different ones. The link must stop and leave the destination's log unchanged. */
 async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
   const { from, to, chance } = pair
-  await workload.write(PLAIN, 2)
-  const original = await dumpLog(from, PLAIN)
-  while ((await dumpLog(to, PLAIN)).end < original.end) await pair.world.sleep(50)
+  await workload.write(PLAIN_PARTITION, 2)
+  const original = await dumpLog(from, PLAIN_PARTITION)
+  while ((await dumpLog(to, PLAIN_PARTITION)).end < original.end) await pair.world.sleep(50)
   const isLinkDown = chance.chance(0.7)
   if (isLinkDown) pair.restartLink(Infinity)
   await lose()
   // Refill the source up to its old end offset, so that the link can't detect the divergence from offsets alone.
-  const missing = original.end - (await dumpLog(from, PLAIN)).end
-  for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2]))) await workload.write(PLAIN, count)
+  const missing = original.end - (await dumpLog(from, PLAIN_PARTITION)).end
+  for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2]))) await workload.write(PLAIN_PARTITION, count)
   if (chance.chance(0.5)) await expectRefusal(pair)
   if (isLinkDown) pair.restartLink(0)
   let stopped: string | null | undefined
   for (let seconds = 0; seconds < SETTLE_SECONDS && stopped?.includes('Nothing was deleted') !== true; seconds++) {
     await pair.world.sleep(1_000)
-    stopped = (await describeLinks(to)).find(({ name }) => name === PLAIN.topic)?.partitions.get(0)?.stopped
+    stopped = (await describeLinks(to)).find(({ name }) => name === PLAIN_PARTITION.topic)?.partitions.get(0)?.stopped
   }
   pair.world.note(`stopped: ${stopped}`)
   if (typeof stopped === 'string') pair.world.count('partitions stopped')
-  else pair.report('divergence-missed', nameOf(PLAIN), 'the partition did not stop')
+  else pair.report('divergence-missed', nameOf(PLAIN_PARTITION), 'the partition did not stop')
   pair.restartLink(0)
   await pair.world.sleep(1_500)
-  const copy = await dumpLog(to, PLAIN)
+  const copy = await dumpLog(to, PLAIN_PARTITION)
   if (copy.start > 0 || !isPrefix(copy, original) || !isPrefix(original, copy)) {
-    pair.report('divergence-missed', nameOf(PLAIN), 'the copy has changed')
+    pair.report('divergence-missed', nameOf(PLAIN_PARTITION), 'the copy has changed')
   }
 }
 

@@ -3,9 +3,9 @@
 
 import { describeLinks } from '../../../../src/link/link-state.ts'
 import type { Feature } from '../../world/feature.ts'
-import { textOf } from '../../world/problems.ts'
+import { formatErrorStack } from '../../world/problems.ts'
 import { LINK_BUGS } from './bugs.ts'
-import { ENDING_RUNS } from './endings.ts'
+import { LINK_ENDING_HANDLERS } from './endings.ts'
 import { LinkedPair } from './pair.ts'
 import { planLink, planLinkOfMainCluster } from './plan.ts'
 import { Workload } from './workload.ts'
@@ -33,9 +33,9 @@ export const link: Feature = {
     const faults = world.keep(plan.faults)
     const pair = new LinkedPair(world, plan)
     const workload = new Workload(pair)
-    const ending = ENDING_RUNS[plan.ending](pair, workload)
+    const ending = LINK_ENDING_HANDLERS[plan.ending](pair, workload)
     const guarded = (work: Promise<unknown>): Promise<unknown> =>
-      work.catch((error: unknown) => pair.report('client-failed', 'the scenario', textOf(error)))
+      work.catch((error: unknown) => pair.report('client-failed', 'the scenario', formatErrorStack(error)))
     const stage = (work: () => Promise<unknown>) => () =>
       world.stage(guarded(pair.untilServing().then(work)), plan.ending, ENDING_MS_MAX)
     world.featureFaults += faults.length

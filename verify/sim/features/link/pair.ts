@@ -11,9 +11,9 @@ import { linkOptions } from '../../../../src/server/testing/linked.ts'
 import { SMALL_INTERNAL_TOPICS } from '../../../../src/server/testing/transaction-script.ts'
 import { bucketConfig } from '../../cluster/bucket.ts'
 import type { ClusterHandle } from '../../cluster/handle.ts'
-import { SideCluster, SUPERVISE_MS } from '../../cluster/side-cluster.ts'
+import { SecondaryCluster, RESTART_CHECK_INTERVAL_MS } from '../../cluster/side-cluster.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
-import { type ProblemName, textOf } from '../../world/problems.ts'
+import { type ProblemName, formatErrorStack } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import { GROUP, type LinkFault, type LinkPlan, TOPICS } from './plan.ts'
 
@@ -41,7 +41,7 @@ export class LinkedPair {
   /** Clients of the source and of the destination. */
   readonly from: Cluster
   readonly to: Cluster
-  readonly #sideClusters: SideCluster[] = []
+  readonly #sideClusters: SecondaryCluster[] = []
   #processes = 0
   #links: SimHost[] = []
   #linkDueMs = Infinity
@@ -75,11 +75,11 @@ export class LinkedPair {
   supervise(): void {
     for (const cluster of this.#sideClusters) cluster.supervise()
     if (this.#links.length === 0 && this.world.nowMs >= this.#linkDueMs) this.#startLink()
-    this.world.simulation.after(SUPERVISE_MS, () => this.supervise())
+    this.world.simulation.after(RESTART_CHECK_INTERVAL_MS, () => this.supervise())
   }
 
   untilServing(): Promise<void> {
-    return this.world.until(() => this.source.isServing && this.destination.isServing, SUPERVISE_MS)
+    return this.world.until(() => this.source.isServing && this.destination.isServing, RESTART_CHECK_INTERVAL_MS)
   }
 
   crash(cluster: ClusterHandle, downMs: number): void {
@@ -122,9 +122,9 @@ export class LinkedPair {
   }
 
   /** Adds a side cluster. It gets tiered storage if the seed has it, because copies of tiered topics are tiered too. */
-  #addCluster(hostPrefix: string, nodes: number): SideCluster {
+  #addCluster(hostPrefix: string, nodes: number): SecondaryCluster {
     const { tiering } = this.world.plan
-    const cluster = new SideCluster(this.world, {
+    const cluster = new SecondaryCluster(this.world, {
       hostPrefix,
       nodes,
       config: { ...(tiering && bucketConfig(tiering)), ...CONFIG },
@@ -140,7 +140,7 @@ export class LinkedPair {
     this.#links.push(options.host)
     new LinkRun({ ...options, bytesPerSecondMax: this.plan.bytesPerSecondMax })
       .run()
-      .catch((error: unknown) => this.report('client-failed', 'the link', textOf(error)))
+      .catch((error: unknown) => this.report('client-failed', 'the link', formatErrorStack(error)))
   }
 
   /** Pauses the link process so that another one takes over, and then resumes it as a zombie. */

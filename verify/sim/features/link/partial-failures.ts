@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Level } from '../../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import { addAcls, removeAcls } from '../../../../src/client/admin/acls.ts'
 import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import { LinkCheck } from '../../../../src/link/inspect/check.ts'
@@ -12,7 +12,7 @@ import { readLinkStates } from '../../../../src/link/link-state.ts'
 import { PromotionUnfinished } from '../../../../src/link/link-types.ts'
 import { TopicPlanner } from '../../../../src/link/metadata/topic-planner.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
-import { linkedFailure, LinkedLog } from '../../../../src/partition/linked-log.ts'
+import { failedLinkedWrite, LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { describeConfigs } from '../../../../src/protocol/messages/describe-configs.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
@@ -20,14 +20,14 @@ import { commitLinkedOffsets } from '../../../../src/protocol/messages/link.ts'
 import { type AclBinding, PatternType, Permission } from '../../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
 import {
-  commitAt,
-  committedAt,
+  commitGroupOffset,
+  fetchGroupOffset,
   LinkedClusters,
   rewriteResponses,
   writeBatch,
 } from '../../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 const A = { topic: 'a', partition: 0 }
 const B = { topic: 'b', partition: 0 }
@@ -64,9 +64,9 @@ for (const side of ['source', 'destination'] as const) {
     const { pair, from, to, settle, pass, writeMegabytes } = await started()
     const groups = Array.from({ length: 2_000 }, (_, i) => `g${i}`)
     const commitAll = (offset: number) =>
-      settle(mapConcurrently(groups, (group) => commitAt(from, group, A, offset), 100))
+      settle(mapConcurrently(groups, (group) => commitGroupOffset(from, group, A, offset), 100))
     const offsetsHere = async () =>
-      new Set(await settle(mapConcurrently(groups, (group) => committedAt(to, group, A), 100)))
+      new Set(await settle(mapConcurrently(groups, (group) => fetchGroupOffset(to, group, A), 100)))
     const patiently = <T>(work: Promise<T>): Promise<T> => pair.source.settle(work, 600_000)
     const sourceClusterId = (await settle(from.refresh([]))).clusterId!
     const distant = () => {
@@ -108,8 +108,8 @@ for (const error of ['KAFKA_STORAGE_ERROR', 'INVALID_RECORD'] as const) {
     const { pair, from, settle, pass, endHere, stopped, writeMegabytes } = await started()
     pair.link()
     await pass(3_000)
-    const restore = replace(LinkedLog.prototype, 'write', (_self, write, args) =>
-      (args[0].records?.length ?? 0) > 1_000 ? Promise.resolve(linkedFailure(ErrorCode[error])) : write(...args),
+    const restore = replaceMethod(LinkedLog.prototype, 'write', (_self, write, args) =>
+      (args[0].records?.length ?? 0) > 1_000 ? Promise.resolve(failedLinkedWrite(ErrorCode[error])) : write(...args),
     )
     t.after(restore)
     await writeMegabytes(A, 40)
@@ -128,9 +128,9 @@ test('records that wait for an unwritable partition are discarded beyond their l
   const { pair, from, settle, pass, endHere, stopped, writeMegabytes } = await started()
   pair.link({ parkedBytesMax: 500_000 })
   await pass(3_000)
-  const restore = replace(LinkedLog.prototype, 'write', (_self, write, args) =>
+  const restore = replaceMethod(LinkedLog.prototype, 'write', (_self, write, args) =>
     (args[0].records?.length ?? 0) > 1_000
-      ? Promise.resolve(linkedFailure(ErrorCode.KAFKA_STORAGE_ERROR))
+      ? Promise.resolve(failedLinkedWrite(ErrorCode.KAFKA_STORAGE_ERROR))
       : write(...args),
   )
   t.after(restore)
@@ -148,7 +148,7 @@ test('records that wait for an unwritable partition are discarded beyond their l
 test('a rejected partition, config and group are reported, and block no others', async () => {
   const { pair, from, to, settle, pass, endHere, stopped } = await started()
   await pair.source.create('c')
-  for (const group of ['g', 'stuck']) await settle(commitAt(from, group, B, 1))
+  for (const group of ['g', 'stuck']) await settle(commitGroupOffset(from, group, B, 1))
   const options = pair.process()
   const { topicId } = (await settle(from.refresh(['a']))).topics[0]!
   let isBroken = true
@@ -173,7 +173,7 @@ test('a rejected partition, config and group are reported, and block no others',
   const planner = new TopicPlanner(options)
   pair.link({ ...options, planTopics: (topics) => planner.plan(topics) })
   await pass(20_000)
-  assert.deepEqual([await endHere(B), await settle(committedAt(to, 'g', B))], [1, 1])
+  assert.deepEqual([await endHere(B), await settle(fetchGroupOffset(to, 'g', B))], [1, 1])
   assert.match((await stopped('a'))!, /^waiting: the source refuses/)
   assert.deepEqual(await pair.problems(), ['error topic c', 'error group stuck'])
   isBroken = false
@@ -215,7 +215,7 @@ test('a topic that the user may not write fails the check, and holds back neithe
 test('below the feature level that adds reports, a link copies records but stores no report', async () => {
   const { pair, settle, pass } = await started()
   const old = SimCluster.off({ simulation: pair.source.simulation, hostPrefix: 'old' })
-  old.levels.set(3, { min: Level.FIRST, max: Level.LINK })
+  old.levels.set(3, { min: FeatureLevel.FIRST, max: FeatureLevel.LINK })
   await old.boot(...old.ids)
   const destination = old.client(old.simulation.host('operator').boot())
   const { run } = pair.link({ destination })

@@ -2,12 +2,12 @@
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 
-export const PLAIN = { topic: 'plain', partition: 0 }
-export const TRIMMED = { topic: 'trimmed', partition: 0 }
-export const COMPACTED = { topic: 'compacted', partition: 0 }
+export const PLAIN_PARTITION = { topic: 'plain', partition: 0 }
+export const TRIMMED_PARTITION = { topic: 'trimmed', partition: 0 }
+export const COMPACTED_PARTITION = { topic: 'compacted', partition: 0 }
 /** A topic that is created, and gains partitions, while the link runs. */
 export const ADDED_TOPIC = 'added'
-export const TOPICS = [PLAIN.topic, TRIMMED.topic, COMPACTED.topic, ADDED_TOPIC]
+export const TOPICS = [PLAIN_PARTITION.topic, TRIMMED_PARTITION.topic, COMPACTED_PARTITION.topic, ADDED_TOPIC]
 export const GROUP = 'copiers'
 
 const TIMELINE_MS = 10_000

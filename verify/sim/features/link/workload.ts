@@ -1,15 +1,15 @@
 // The source's clients: plain and transactional producers, a group that commits and rewinds, and an operator who deletes records and
 // adds topics and partitions.
 
-import { createTopic, deleteRecordsBefore, growTopic } from '../../../../src/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, increasePartitionCount } from '../../../../src/client/admin/topics.ts'
 import { findOffsets, type TopicPartition } from '../../../../src/client/partition-offsets.ts'
 import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../../src/client/transactions/transaction-error.ts'
 import type { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
-import { commitAt, writeBatch } from '../../../../src/server/testing/linked.ts'
-import { initTransactionalProducer, transact } from '../../../../src/server/testing/transaction-script.ts'
+import { commitGroupOffset, writeBatch } from '../../../../src/server/testing/linked.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../../src/server/testing/transaction-script.ts'
 import { isOperationalError, type LinkedPair } from './pair.ts'
-import { ADDED_TOPIC, COMPACTED, GROUP, PLAIN, TRIMMED } from './plan.ts'
+import { ADDED_TOPIC, COMPACTED_PARTITION, GROUP, PLAIN_PARTITION, TRIMMED_PARTITION } from './plan.ts'
 
 /** A producer identity that is used in both clusters, to test producer id collisions. */
 export const SHARED_PRODUCER = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
@@ -18,7 +18,7 @@ const WRITERS = ['first', 'second']
 
 export class Workload {
   readonly #pair: LinkedPair
-  readonly #places: TopicPartition[] = [PLAIN, TRIMMED, COMPACTED]
+  readonly #places: TopicPartition[] = [PLAIN_PARTITION, TRIMMED_PARTITION, COMPACTED_PARTITION]
   #loops: Promise<void>[] = []
   #isStopped = false
   #serial = 0
@@ -30,10 +30,10 @@ export class Workload {
   async createTopics(): Promise<void> {
     const { from } = this.#pair
     for (const { topic: name } of this.#places) {
-      const policy = name === COMPACTED.topic ? 'compact' : 'delete'
+      const policy = name === COMPACTED_PARTITION.topic ? 'compact' : 'delete'
       await createTopic(from, { name, partitions: 1, configs: { 'cleanup.policy': policy } })
     }
-    await writeBatch(from, PLAIN, ['of the source'], { producer: SHARED_PRODUCER })
+    await writeBatch(from, PLAIN_PARTITION, ['of the source'], { producer: SHARED_PRODUCER })
   }
 
   start(): void {
@@ -41,13 +41,15 @@ export class Workload {
     this.#repeat(250, () => this.write(chance.pick(this.#places)))
     this.#repeat(700, async () => {
       const place = chance.pick(this.#places)
-      await commitAt(from, GROUP, place, await this.#nearEnd(place))
+      await commitGroupOffset(from, GROUP, place, await this.#nearEnd(place))
     })
-    this.#repeat(3_000, async () => deleteRecordsBefore(from, [{ ...TRIMMED, offset: await this.#nearEnd(TRIMMED) }]))
+    this.#repeat(3_000, async () =>
+      deleteRecordsBefore(from, [{ ...TRIMMED_PARTITION, offset: await this.#nearEnd(TRIMMED_PARTITION) }]),
+    )
     this.#repeat(9_000, async () => {
       const partition = this.#places.filter(({ topic }) => topic === ADDED_TOPIC).length
       if (partition === 0) await createTopic(from, { name: ADDED_TOPIC, partitions: 1 })
-      else await growTopic(from, ADDED_TOPIC, partition + 1)
+      else await increasePartitionCount(from, ADDED_TOPIC, partition + 1)
       this.#places.push({ topic: ADDED_TOPIC, partition })
     })
     for (const id of WRITERS) this.#transactRepeatedly(id)
@@ -74,9 +76,9 @@ export class Workload {
     this.#repeat(900, async () => {
       const current = producer ?? (await initTransactionalProducer(from, id))
       producer = undefined
-      const { topic } = chance.pick([PLAIN, TRIMMED])
+      const { topic } = chance.pick([PLAIN_PARTITION, TRIMMED_PARTITION])
       const end = chance.pick(['commit', 'abort', 'open', 'open'] as const)
-      await transact(current, { topic, values: [`${id}/${this.#serial++}`], end })
+      await runScriptedTransaction(current, { topic, values: [`${id}/${this.#serial++}`], end })
       producer = current
     })
   }

@@ -1,7 +1,7 @@
 // Planted bugs of voter changes and of joining: each breaks one rule.
 
 import { asOffset } from '../../../../src/base/brand.ts'
-import { Level } from '../../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import { VoterSet } from '../../../../src/base/voter-set.ts'
 import { ClusterNode } from '../../../../src/peers/cluster-node.ts'
 import { FoundingDelay } from '../../../../src/peers/founding-delay.ts'
@@ -15,12 +15,12 @@ import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import { MultiRaft } from '../../../../src/replication/multiraft.ts'
 import { TieredStartVerifier } from '../../../../src/replication/catch-up/remote-starts.ts'
-import { Admission } from '../../../../src/server/members/admission.ts'
+import { JoinRequestHandler } from '../../../../src/server/members/admission.ts'
 import { LocalStore } from '../../../../src/storage/local-store.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
 import type { Bug } from '../../world/bug.ts'
 import type { ProblemName } from '../../world/problems.ts'
-import { replace, replaceGetter } from '../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../world/replace.ts'
 
 export interface MembershipBug extends Bug {
   /** The problem that must be reported for this bug. */
@@ -37,11 +37,11 @@ const together =
 function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): () => void {
   let ended: VoterSet | undefined
   // Capture the voter set whose votes were just counted, because `votersOfNewEpoch` is called right afterwards.
-  const counted = replace(VoterSet.prototype, 'hasQuorum', (self, original, [test]) => {
+  const counted = replaceMethod(VoterSet.prototype, 'hasQuorum', (self, original, [test]) => {
     ended = self
     return original(test)
   })
-  const begun = replace(Roles.prototype, 'votersOfNewEpoch', (_self, original) => choose(ended!, original()))
+  const begun = replaceMethod(Roles.prototype, 'votersOfNewEpoch', (_self, original) => choose(ended!, original()))
   return together(begun, counted)
 }
 
@@ -62,7 +62,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     what: 'a majority of the outgoing set elects in a joint epoch',
     foundAs: 'no-quorum',
     plant: () =>
-      replace(VoterSet.prototype, 'hasQuorum', (self, original, [test]) =>
+      replaceMethod(VoterSet.prototype, 'hasQuorum', (self, original, [test]) =>
         self.isJoint ? new VoterSet(self.current).hasQuorum(test) : original(test),
       ),
   },
@@ -71,7 +71,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     what: 'a majority of the incoming set commits in a joint epoch',
     foundAs: 'no-quorum',
     plant: () =>
-      replace(VoterSet.prototype, 'reachedByQuorum', (self, original, args) =>
+      replaceMethod(VoterSet.prototype, 'reachedByQuorum', (self, original, args) =>
         self.isJoint ? self.final.reachedByQuorum(...args) : original(...args),
       ),
   },
@@ -80,7 +80,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     what: 'a replica campaigns although its configuration does not name it',
     foundAs: 'learner-campaigned',
     needs: { faults: ['kill-majority'] },
-    plant: () => replace(Replica.prototype, 'isVoter', () => true),
+    plant: () => replaceMethod(Replica.prototype, 'isVoter', () => true),
   },
   {
     name: 'no-joint-epoch',
@@ -99,14 +99,14 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'removed-voter-finishes',
     what: 'a leader that is not among the new voters begins their epoch',
     foundAs: 'illegal-change',
-    plant: () => replace(VoterChange.prototype, 'isInNextSet', () => true),
+    plant: () => replaceMethod(VoterChange.prototype, 'isInNextSet', () => true),
   },
   {
     name: 'learner-gets-uncommitted',
     what: 'learners are sent the whole log',
     foundAs: 'learner-ahead',
     plant: () =>
-      replace(ProgressTracker.prototype, 'sendLimit', (_self, original, [node, follower]) =>
+      replaceMethod(ProgressTracker.prototype, 'sendLimit', (_self, original, [node, follower]) =>
         original(node, Object.create(follower, { isVoter: { value: true } }) as typeof follower),
       ),
   },
@@ -115,21 +115,21 @@ const OF_VOTERS: readonly MembershipBug[] = [
     what: 'a log reset sets no floor',
     foundAs: 'floor-lost',
     needs: { faults: ['long-down'], scenario: 'replace', moments: ['final epoch committed'], compactsEagerly: true },
-    plant: () => replace(Replica.prototype, 'raiseFloor', () => {}),
+    plant: () => replaceMethod(Replica.prototype, 'raiseFloor', () => {}),
   },
   {
     name: 'healed-by-a-majority',
     what: 'a suspect is healed before every other voter has confirmed the term',
     foundAs: 'healed-too-early',
     needs: { scenario: 'damage' },
-    plant: () => replace(ProgressTracker.prototype, 'hasSeenAllVoters', () => true),
+    plant: () => replaceMethod(ProgressTracker.prototype, 'hasSeenAllVoters', () => true),
   },
   {
     name: 'log-start-counts-learners',
     what: 'a DeleteRecords is confirmed once any one follower has the log start',
     foundAs: 'no-quorum',
     plant: () =>
-      replace(Raft.prototype, 'logStartOnMajority', (self, original, [own]) => {
+      replaceMethod(Raft.prototype, 'logStartOnMajority', (self, original, [own]) => {
         const others = [...self.followers.values()].map(({ logStart }) => logStart)
         return asOffset(Math.max(original(own), Math.min(own, Math.max(0, ...others))))
       }),
@@ -143,8 +143,10 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     foundAs: 'vote-forgotten',
     plant: () =>
       together(
-        replace(LocalStore.prototype, 'drop', (_self, original, [id]) => original(id)),
-        replace(RaftLogHost.prototype, 'open', (_self, original, [{ recordedEpoch: _, ...spec }]) => original(spec)),
+        replaceMethod(LocalStore.prototype, 'drop', (_self, original, [id]) => original(id)),
+        replaceMethod(RaftLogHost.prototype, 'open', (_self, original, [{ recordedEpoch: _, ...spec }]) =>
+          original(spec),
+        ),
       ),
   },
   {
@@ -154,12 +156,12 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     plant: () => {
       const hosts = new WeakMap<object, RaftLogHost>()
       return together(
-        replace(RaftLogHost.prototype, 'open', async (self, original, [spec]) => {
+        replaceMethod(RaftLogHost.prototype, 'open', async (self, original, [spec]) => {
           const log = await original(spec)
           if (spec.id !== METADATA_LOG_ID && log.voterSet.has(self.nodeId)) hosts.set(log, self)
           return log
         }),
-        replace(RaftLog.prototype, 'onCommitted', (self, original, args) => {
+        replaceMethod(RaftLog.prototype, 'onCommitted', (self, original, args) => {
           original(...args)
           const host = hosts.get(self)
           if (host === undefined || self.voterSet.has(host.nodeId)) return
@@ -174,7 +176,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     what: "a new replica's descriptor names the new voters, not the initial ones",
     foundAs: 'wrong-voters',
     plant: () =>
-      replace(RaftLogHost.prototype, 'open', (self, original, [spec]) => {
+      replaceMethod(RaftLogHost.prototype, 'open', (self, original, [spec]) => {
         const { nodeId, directoryId } = self
         const isNew = !spec.voters.some((voter) => voter.nodeId === nodeId)
         return original(isNew ? { ...spec, voters: spec.voters.with(-1, { nodeId, directoryId }) } : spec)
@@ -186,7 +188,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     foundAs: 'vote-forgotten',
     needs: { damages: ['new-disk'], scenario: 'damage' },
     plant: () =>
-      replace(MultiRaft.prototype, 'open', async (self, original, args) => {
+      replaceMethod(MultiRaft.prototype, 'open', async (self, original, args) => {
         if (args[0].id !== METADATA_LOG_ID && self.store.suspect) await self.store.trust()
         return original(...args)
       }),
@@ -204,8 +206,8 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     needs: { tiers: true },
     plant: () =>
       together(
-        replace(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
-        replace(TieredStartVerifier.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
+        replaceMethod(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
+        replaceMethod(TieredStartVerifier.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
       ),
   },
 ]
@@ -217,9 +219,9 @@ const OF_NODES: readonly MembershipBug[] = [
     foundAs: 'below-level',
     builds: '0.2.0',
     plant: () => {
-      const { MEMBERSHIP } = Level
-      Object.assign(Level, { MEMBERSHIP: RELEASE_0_2.level })
-      return () => void Object.assign(Level, { MEMBERSHIP })
+      const { MEMBERSHIP } = FeatureLevel
+      Object.assign(FeatureLevel, { MEMBERSHIP: RELEASE_0_2.level })
+      return () => void Object.assign(FeatureLevel, { MEMBERSHIP })
     },
   },
   {
@@ -228,7 +230,7 @@ const OF_NODES: readonly MembershipBug[] = [
     foundAs: 'change-stuck',
     needs: { scenario: 'away' },
     plant: () =>
-      replace(ClusterNode.prototype, 'peerStates', (_self, original) =>
+      replaceMethod(ClusterNode.prototype, 'peerStates', (_self, original) =>
         original().map((state) => ({ ...state, mismatch: undefined })),
       ),
   },
@@ -238,7 +240,7 @@ const OF_NODES: readonly MembershipBug[] = [
     foundAs: 'change-stuck',
     needs: { damages: ['new-disk'], scenario: 'damage' },
     plant: () =>
-      replace(Admission.prototype, 'admit', async (_self, original, args) => {
+      replaceMethod(JoinRequestHandler.prototype, 'admit', async (_self, original, args) => {
         const response = await original(...args)
         return response.kind === 'admitted' ? { ...response, replaced: [] } : response
       }),
@@ -249,7 +251,7 @@ const OF_NODES: readonly MembershipBug[] = [
     foundAs: 'wrong-member',
     needs: { scenario: 'replace' },
     plant: () =>
-      replace(Admission.prototype, 'admit', (_self, original, [directoryId, request]) => {
+      replaceMethod(JoinRequestHandler.prototype, 'admit', (_self, original, [directoryId, request]) => {
         const isFounder = /^node-[123]$/.test(request.address.host)
         const address = isFounder ? { ...request.address, port: 1 } : request.address
         return original(directoryId, { ...request, address })

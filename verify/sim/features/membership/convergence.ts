@@ -7,7 +7,7 @@ import { membershipOf, nodeIdsOf } from '../../../../src/controller/reassignment
 import type { ObservedGroup } from '../../../../src/replication/observer.ts'
 import { formatPosition } from '../../invariants/raft.ts'
 import type { World } from '../../world/world.ts'
-import { isSame, type VoterSets, sorted, textOfSets } from './voter-history.ts'
+import { areVoterSetsEqual, type VoterSets, sortVoterSets, formatVoterSets } from './voter-history.ts'
 
 type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
 
@@ -17,8 +17,8 @@ export function findUnconverged(world: World): string | undefined {
   const { nodes } = world.cluster
   const down = nodes.find(({ isUp }) => !isUp)
   if (down !== undefined) return `node ${down.id} is not up`
-  const members = sorted([[...image.members.keys()]])
-  if (!isSame(members, [nodes.map(({ id }) => id)])) return `the members are ${textOfSets(members)}`
+  const members = sortVoterSets([[...image.members.keys()]])
+  if (!areVoterSetsEqual(members, [nodes.map(({ id }) => id)])) return `the members are ${formatVoterSets(members)}`
   const [moving] = image.reassignments.keys()
   if (moving !== undefined) return `${moving} is being reassigned`
   if (image.metadataGroup?.reassignment !== undefined) return 'the metadata voters are changing'
@@ -38,22 +38,23 @@ function recordedVoters(image: MetadataImage): Map<LogId, VoterSets> {
   for (const { id, partitions } of image.topics.values()) {
     for (const partition of partitions) {
       const voters = nodeIdsOf(membershipOf(partition).voters)
-      recorded.set(asLogId(`${id}-${partition.index}`), sorted([voters]))
+      recorded.set(asLogId(`${id}-${partition.index}`), sortVoterSets([voters]))
     }
   }
   const voters = image.metadataGroup?.voters
-  if (voters !== undefined) recorded.set(METADATA_LOG_ID, sorted([nodeIdsOf(voters)]))
+  if (voters !== undefined) recorded.set(METADATA_LOG_ID, sortVoterSets([nodeIdsOf(voters)]))
   return recorded
 }
 
 function unsettledGroup(replicas: Replicas, holders: VoterSets, voters: VoterSets | undefined): string | undefined {
-  const open = sorted([replicas.map(({ node }) => node)])
-  if (!isSame(open, holders)) return `it is open on ${textOfSets(open)}, not on ${textOfSets(holders)}`
+  const open = sortVoterSets([replicas.map(({ node }) => node)])
+  if (!areVoterSetsEqual(open, holders))
+    return `it is open on ${formatVoterSets(open)}, not on ${formatVoterSets(holders)}`
   const leader = replicas.find(({ group }) => group.raft.established)?.group.raft
   if (leader === undefined) return 'it has no leader'
-  const sets = sorted(leader.voters.sets)
-  if (voters !== undefined && !isSame(sets, voters)) {
-    return `its voters are ${textOfSets(sets)}, and the metadata records ${textOfSets(voters)}`
+  const sets = sortVoterSets(leader.voters.sets)
+  if (voters !== undefined && !areVoterSetsEqual(sets, voters)) {
+    return `its voters are ${formatVoterSets(sets)}, and the metadata records ${formatVoterSets(voters)}`
   }
   for (const { node, group } of replicas) {
     const { suspect, commit } = group.raft

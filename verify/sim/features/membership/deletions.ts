@@ -2,24 +2,24 @@
 // and the replica's log is not ahead of that epoch.
 
 import type { LogId } from '../../../../src/base/brand.ts'
-import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
+import { raftMembershipOf } from '../../../../src/controller/reassignment/groups.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import { formatPosition } from '../../invariants/raft.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
-import type { QuorumWatch } from './quorum-watch.ts'
+import type { QuorumInvariantChecker } from './quorum-watch.ts'
 import { isMember } from './voter-history.ts'
 import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-image.ts'
 import { tieredPartitionOf } from '../../../../src/tiering/object-names.ts'
 
 /** Starts the checks, and returns the functions that stop them. */
-export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[] {
+export function watchDeletions(world: World, watch: QuorumInvariantChecker): (() => void)[] {
   const check = (node: number, id: LogId): void => {
     const { invariants } = world
     // Skip logs whose topic was deleted or belongs to another cluster.
     if (id !== METADATA_LOG_ID && !invariants.image!.topicsById.has(tieredPartitionOf(id).topicId)) return
     const end = watch.endOf(id, node)
-    const recorded = groupOf(invariants.image!, id)?.epoch ?? -1
+    const recorded = raftMembershipOf(invariants.image!, id)?.epoch ?? -1
     const committed = [...(watch.historyOf(id)?.lineage(invariants.commitOf(id).epoch) ?? [])]
     const isProven = committed.some(
       ({ sets, start: { epoch } }) =>
@@ -32,11 +32,11 @@ export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[]
     world.report({ name: 'deleted-too-early', where: `${id} on node ${node}`, text })
   }
   return [
-    replace(RaftLogHost.prototype, 'remove', (self, original, [id, epoch]) => {
+    replaceMethod(RaftLogHost.prototype, 'remove', (self, original, [id, epoch]) => {
       check(self.nodeId, id)
       return original(id, epoch)
     }),
-    replace(RaftLogHost.prototype, 'drop', (self, original, [id]) => {
+    replaceMethod(RaftLogHost.prototype, 'drop', (self, original, [id]) => {
       check(self.nodeId, id)
       return original(id)
     }),

@@ -1,15 +1,15 @@
 // Membership changes: an operator adds and removes nodes and moves partitions, while the invariants of voter changes are checked.
 
 import { RaftGroup } from '../../../../src/replication/group/group.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { watchDeletions } from './deletions.ts'
-import { watchKeptTombstones } from './kept-tombstones.ts'
-import { killedAtCounterName, PROBE } from './new-replica-dies.ts'
+import { watchTombstoneRetention } from './kept-tombstones.ts'
+import { killedAtCounterName, PROBE_PARTITION } from './new-replica-dies.ts'
 import { Operator } from './operator.ts'
 import { MOVE_STEPS, planMembership, type Scenario, scenarioOf, planOverridesFor } from './plan.ts'
-import { QuorumWatch } from './quorum-watch.ts'
+import { QuorumInvariantChecker } from './quorum-watch.ts'
 import { SCENARIO_RUNNERS } from './scenarios.ts'
 import { checkMembers, findUnconverged } from './convergence.ts'
 import { MEMBERSHIP_BUGS } from './bugs.ts'
@@ -49,8 +49,8 @@ export const membership: Feature = {
   wants: planOverridesFor,
   plan: planMembership,
   create(world) {
-    const watch = new QuorumWatch(world)
-    world.instrument(watchLogStarts(watch), watchKeptTombstones(world), ...watchDeletions(world, watch))
+    const watch = new QuorumInvariantChecker(world)
+    world.instrument(watchLogStarts(watch), watchTombstoneRetention(world), ...watchDeletions(world, watch))
     if (world.spec.needs.scenario === undefined) for (const name of COUNTERS_OF_ALL_SCENARIOS) world.count(name, 0)
     return new MembershipWorkload(world, scenarioOf(world.spec), watch)
   },
@@ -68,8 +68,8 @@ const COUNTERS_OF_ALL_SCENARIOS = [
   ...MOVE_STEPS.map(killedAtCounterName),
 ]
 
-function watchLogStarts(watch: QuorumWatch): () => void {
-  return replace(RaftGroup.prototype, 'advanceLogStart', async (self, original, [offset]) => {
+function watchLogStarts(watch: QuorumInvariantChecker): () => void {
+  return replaceMethod(RaftGroup.prototype, 'advanceLogStart', async (self, original, [offset]) => {
     const { term } = self.raft
     const isConfirmed = await original(offset)
     if (isConfirmed) watch.logStartConfirmed(self, term, offset)
@@ -82,17 +82,17 @@ class MembershipWorkload implements FeatureRun {
   readonly #world: World
   readonly #scenario: Scenario
   readonly #operator: Operator
-  readonly #watch: QuorumWatch
+  readonly #watch: QuorumInvariantChecker
   #played: Promise<unknown> = Promise.resolve()
 
-  constructor(world: World, scenario: Scenario, watch: QuorumWatch) {
+  constructor(world: World, scenario: Scenario, watch: QuorumInvariantChecker) {
     this.#world = world
     this.#scenario = scenario
     this.#operator = new Operator(world)
     this.#watch = watch
     this.#watch.listeners.push((step, node) => world.reach(step, node))
     world.invariants.watches.push(this.#watch)
-    this.topics = scenario === 'new-replica-dies' ? [{ name: PROBE.topic, partitions: 1 }] : []
+    this.topics = scenario === 'new-replica-dies' ? [{ name: PROBE_PARTITION.topic, partitions: 1 }] : []
     world.note(`scenario: ${scenario}`)
   }
 

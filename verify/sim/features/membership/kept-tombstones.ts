@@ -3,11 +3,11 @@
 
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import type { RaftGroup } from '../../../../src/replication/group/group.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 
 /** Compares each leader's compaction bound with its learners' progress, at every step. Returns a function that stops the checks. */
-export function watchKeptTombstones(world: World): () => void {
+export function watchTombstoneRetention(world: World): () => void {
   // Keyed by directory id, because the nodes of side clusters are included and reuse the same node ids.
   const hosts = new Map<string, RaftLogHost>()
   world.invariants.watches.push({
@@ -24,7 +24,7 @@ export function watchKeptTombstones(world: World): () => void {
       }
     },
   })
-  return replace(RaftLogHost.prototype, 'open', (self, original, args) => {
+  return replaceMethod(RaftLogHost.prototype, 'open', (self, original, args) => {
     hosts.set(self.directoryId, self)
     return original(...args)
   })

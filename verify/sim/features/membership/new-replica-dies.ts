@@ -3,23 +3,23 @@
 import { asLogId } from '../../../../src/base/brand.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import type { Client, SimTopicPartition } from '../../client/client.ts'
-import { builderOf, produceBody } from '../../client/producer.ts'
+import { createBatchBuilder, produceBody } from '../../client/producer.ts'
 import type { Operator } from './operator.ts'
 import { MOVE_STEPS } from './plan.ts'
-import type { QuorumWatch } from './quorum-watch.ts'
+import type { QuorumInvariantChecker } from './quorum-watch.ts'
 
-export const PROBE: SimTopicPartition = { topic: 'probe', partition: 0 }
+export const PROBE_PARTITION: SimTopicPartition = { topic: 'probe', partition: 0 }
 const PAUSE_MS_MAX = 5_000
 /** The minimum time for which the node stays dead. It exceeds the failure detection time, so that a stall after detection is caught too. */
 const DEAD_MS_MIN = 2_000
 
 export const killedAtCounterName = (step: string): string => `new replicas killed at "${step}"`
 
-export async function killNewReplica(operator: Operator, watch: QuorumWatch): Promise<void> {
+export async function killNewReplica(operator: Operator, watch: QuorumInvariantChecker): Promise<void> {
   const { world, chance } = operator
-  const replicas = operator.targetOf(PROBE)
+  const replicas = operator.targetOf(PROBE_PARTITION)
   const node = world.cluster.nodes.find(({ id }) => !replicas.includes(id))!
-  const logId = asLogId(`${operator.image.topics.get(PROBE.topic)!.id}-${PROBE.partition}`)
+  const logId = asLogId(`${operator.image.topics.get(PROBE_PARTITION.topic)!.id}-${PROBE_PARTITION.partition}`)
   const step = chance.pick(MOVE_STEPS)
   const progress = { writtenMs: world.nowMs, diedMs: Infinity }
   const isOver = (): boolean => progress.writtenMs > progress.diedMs + DEAD_MS_MIN
@@ -31,7 +31,7 @@ export async function killNewReplica(operator: Operator, watch: QuorumWatch): Pr
   })
   await world.sleep(chance.between(100, 400))
   const target = replicas.with(chance.below(replicas.length), node.id)
-  while (!(await operator.reassign(PROBE, target))) await world.sleep(100)
+  while (!(await operator.reassign(PROBE_PARTITION, target))) await world.sleep(100)
   operator.waitsFor = `the step "${step}"`
   await reached.promise
   await world.sleep(chance.float() * chance.pick([0, 1, 4]))
@@ -52,11 +52,11 @@ export async function killNewReplica(operator: Operator, watch: QuorumWatch): Pr
 
 async function keepWriting(client: Client, progress: { writtenMs: number }, isOver: () => boolean): Promise<void> {
   while (!isOver()) {
-    const records = builderOf(client, [{ key: '', token: 'probe' }]).build()
+    const records = createBatchBuilder(client, [{ key: '', token: 'probe' }]).build()
     const { outcome } = await client.call(produce, {
-      to: PROBE,
+      to: PROBE_PARTITION,
       version: 9,
-      body: produceBody(PROBE, records),
+      body: produceBody(PROBE_PARTITION, records),
       errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
     })
     if (outcome === 'NONE') progress.writtenMs = client.world.nowMs

@@ -1,7 +1,7 @@
 // What an operator does to a cluster's members and partitions. Each command goes to a random node that is up, and may get no response.
 
 import { asNodeId } from '../../../../src/base/brand.ts'
-import { Level } from '../../../../src/base/format-level.ts'
+import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import type { CommandResult } from '../../../../src/controller/commands.ts'
 import { isLeaving } from '../../../../src/controller/members/member-image.ts'
 import { levelOf, type MetadataImage } from '../../../../src/controller/metadata/metadata-image.ts'
@@ -10,7 +10,7 @@ import {
   membershipOf,
   movingPartitions,
   nodeIdsOf,
-  targetOf,
+  targetVotersOf,
 } from '../../../../src/controller/reassignment/membership.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { errorName } from '../../../../src/protocol/error-codes.ts'
@@ -23,8 +23,8 @@ const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
 /** How long the volume stays unmounted. It is longer than a founding node waits for peers before it forms a new cluster. */
 const UNMOUNTED_MS = 3_000
-/** Captured at load time, because a planted bug modifies `Level.MEMBERSHIP`. */
-const LEVEL = Level.MEMBERSHIP
+/** Captured at load time, because a planted bug modifies `FeatureLevel.MEMBERSHIP`. */
+const LEVEL = FeatureLevel.MEMBERSHIP
 
 export class Operator {
   readonly world: World
@@ -183,7 +183,7 @@ export class Operator {
   }
 
   targetOf({ topic, partition }: SimTopicPartition): number[] {
-    return nodeIdsOf(targetOf(membershipOf(this.image.topics.get(topic)!.partitions[partition]!)))
+    return nodeIdsOf(targetVotersOf(membershipOf(this.image.topics.get(topic)!.partitions[partition]!)))
   }
 
   /** Brokers in service that are not leaving. */

@@ -1,10 +1,10 @@
 // What a seed does to the members of the main cluster: its scenario, its machines and its faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { planRelease, upgradeTimeOf } from '../../cluster/aimed-plan.ts'
-import type { BuildCount } from '../../cluster/builds.ts'
-import { hasFeatures, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
-import { isDamage } from '../../faults/injector.ts'
+import { planRelease, upgradePhaseFor } from '../../cluster/aimed-plan.ts'
+import type { BuildMix } from '../../cluster/builds.ts'
+import { supportsMembershipLevel, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
+import { isDamageFault } from '../../faults/injector.ts'
 import type { SeedSpec } from '../../world/feature.ts'
 
 /** The nodes that found the cluster, and the machines that may join it. */
@@ -82,7 +82,7 @@ export function planMembership(base: Plan, chance: Prng, spec: SeedSpec): Plan {
       leisure: compactsEagerly ? 1 : 3,
       syncSlowness: base.syncSlowness.map((drawn) => needs.syncSlowness ?? drawn),
       // Most scenarios leave partitions with a single replica, so only the scenario `damage` may destroy data.
-      faults: base.faults.filter(({ name }) => !isDamage(name)),
+      faults: base.faults.filter(({ name }) => !isDamageFault(name)),
       lastLoss: false,
     },
     {
@@ -104,15 +104,15 @@ export function planMembership(base: Plan, chance: Prng, spec: SeedSpec): Plan {
  * Some clusters are formed by version 0.2.0, and change their members after a rolling upgrade. Others change them while some founders run
  * a later release.
  */
-function planUpgrade(chance: Prng, nodes: number, wanted: BuildCount | undefined): Partial<Plan> {
+function planUpgrade(chance: Prng, nodes: number, wanted: BuildMix | undefined): Partial<Plan> {
   const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (!isUpgraded) return {}
   const release = planRelease(chance, wanted)
-  const released = hasFeatures(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
+  const released = supportsMembershipLevel(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
   return {
     builds: Array.from({ length: nodes }, (_, i) => (i < released ? 'released' : 'today')),
     release,
-    upgrade: upgradeTimeOf(release),
+    upgrade: upgradePhaseFor(release),
     upgradeDelayMs: chance.pick([0, 300]),
   }
 }

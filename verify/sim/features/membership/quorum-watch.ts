@@ -5,11 +5,18 @@ import { comparePositions, type Position } from '../../../../src/base/position.t
 import type { VoterSet } from '../../../../src/base/voter-set.ts'
 import type { ObservedGroup } from '../../../../src/replication/observer.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
-import { formatPosition, type Message, EMPTY_LOG_POSITION, type ReplicaWatch } from '../../invariants/raft.ts'
+import { formatPosition, type Message, EMPTY_LOG_POSITION, type ReplicaStepObserver } from '../../invariants/raft.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import type { MoveStep } from './plan.ts'
-import { hasQuorum, isMember, isSame, sorted, textOfSets, VoterHistory } from './voter-history.ts'
+import {
+  hasQuorum,
+  isMember,
+  areVoterSetsEqual,
+  sortVoterSets,
+  formatVoterSets,
+  VoterHistory,
+} from './voter-history.ts'
 
 /**
  * What the checker knows about one node's replica of one Raft group. The record of votes and acknowledgements survives restarts and
@@ -40,7 +47,7 @@ export type StepListener = (step: MoveStep, node: number, group: LogId) => void
 
 const isBefore = (a: Position, b: Position): boolean => comparePositions(a, b) < 0
 
-export class QuorumWatch implements ReplicaWatch {
+export class QuorumInvariantChecker implements ReplicaStepObserver {
   readonly #world: World
   readonly #groups = new Map<LogId, GroupFacts>()
   readonly listeners: StepListener[] = []
@@ -70,7 +77,7 @@ export class QuorumWatch implements ReplicaWatch {
     const has = (id: number): boolean => id === leader.node || (facts.replicas.get(id)?.logStart ?? 0) >= offset
     this.#world.count('trims after a voter change')
     if (hasQuorum(sets, has)) return
-    const text = `confirms the log start ${offset} without a quorum of ${textOfSets(sets)}`
+    const text = `confirms the log start ${offset} without a quorum of ${formatVoterSets(sets)}`
     this.#fail('no-quorum', leader, text)
   }
 
@@ -121,7 +128,7 @@ export class QuorumWatch implements ReplicaWatch {
   #factsOf(group: ObservedGroup): GroupFacts {
     let facts = this.#groups.get(group.id)
     if (facts === undefined) {
-      const history = new VoterHistory(group.id, sorted(group.raft.voters.sets))
+      const history = new VoterHistory(group.id, sortVoterSets(group.raft.voters.sets))
       facts = { history, replicas: new Map() }
       this.#groups.set(group.id, facts)
     }
@@ -159,20 +166,20 @@ export class QuorumWatch implements ReplicaWatch {
     const { history, replicas } = facts
     const { node, end: parent } = leader
     const { term, voters, end: start } = leader.group.raft
-    const [before, sets] = [history.setsOf(parent.epoch), sorted(voters.sets)]
+    const [before, sets] = [history.setsOf(parent.epoch), sortVoterSets(voters.sets)]
     const voted = (id: number): boolean => id === node || replicas.get(id)?.votes.get(term) === node
     if (this.#isRecorded(history) && !hasQuorum(before, voted)) {
-      this.#fail('no-quorum', leader, `won term ${term} without a quorum of ${textOfSets(before)}`)
+      this.#fail('no-quorum', leader, `won term ${term} without a quorum of ${formatVoterSets(before)}`)
     }
     const obstacle = this.#obstacleOf(history, leader, sets)
     if (obstacle !== undefined) {
-      const change = `from ${textOfSets(before)} to ${textOfSets(sets)}`
+      const change = `from ${formatVoterSets(before)} to ${formatVoterSets(sets)}`
       this.#fail('illegal-change', leader, `began epoch ${term}, ${change}: ${obstacle}`)
     }
     history.begin(term, { sets, parent, start })
     if (before.length > 1 && sets.length > 1) this.#world.count('repeated joint epochs')
-    if (isSame(before, sets)) return
-    this.#world.note(`${history.id}: node ${node} begins epoch ${term} with ${textOfSets(sets)}`)
+    if (areVoterSetsEqual(before, sets)) return
+    this.#world.note(`${history.id}: node ${node} begins epoch ${term} with ${formatVoterSets(sets)}`)
     this.#reach(sets.length > 1 ? 'joint epoch begun' : 'final epoch begun', leader)
   }
 
@@ -181,14 +188,14 @@ export class QuorumWatch implements ReplicaWatch {
     const before = history.setsOf(parent.epoch)
     const commit = this.#world.invariants.commitOf(history.id)
     if (!isMember(sets, node)) return 'it is no voter'
-    if (isSame(before, sets)) return undefined
+    if (areVoterSetsEqual(before, sets)) return undefined
     if (before.length === 1) {
-      if (sets.length === 1 || !isSame(before, sets.slice(0, 1))) return 'no joint epoch leads there'
+      if (sets.length === 1 || !areVoterSetsEqual(before, sets.slice(0, 1))) return 'no joint epoch leads there'
       return isBefore(commit, parent) ? `${formatPosition(parent)} is not committed` : undefined
     }
-    if (!isSame(before.slice(1), sets)) return 'only the incoming set may follow a joint epoch'
+    if (!areVoterSetsEqual(before.slice(1), sets)) return 'only the incoming set may follow a joint epoch'
     for (const epoch of history.lineage(parent.epoch)) {
-      if (!isSame(epoch.sets, before)) break
+      if (!areVoterSetsEqual(epoch.sets, before)) break
       if (!isBefore(commit, epoch.start)) return undefined
     }
     return 'the joint epoch is not committed'
@@ -196,9 +203,9 @@ export class QuorumWatch implements ReplicaWatch {
 
   #checkVoters({ history }: GroupFacts, replica: ReplicaFacts): void {
     const { end, voters } = replica.group.raft
-    const [own, wanted] = [sorted(voters.sets), history.setsOf(end.epoch)]
-    if (isSame(own, wanted)) return
-    const text = `ends at ${formatPosition(end)} with the voters ${textOfSets(own)}, not ${textOfSets(wanted)}`
+    const [own, wanted] = [sortVoterSets(voters.sets), history.setsOf(end.epoch)]
+    if (areVoterSetsEqual(own, wanted)) return
+    const text = `ends at ${formatPosition(end)} with the voters ${formatVoterSets(own)}, not ${formatVoterSets(wanted)}`
     this.#fail('wrong-voters', replica, text)
   }
 
@@ -206,7 +213,7 @@ export class QuorumWatch implements ReplicaWatch {
     const { term, end } = replica.group.raft
     const [before, sets] = [history.setsOf(replica.end.epoch), history.setsOf(end.epoch)]
     if (isMember(history.setsOf(term), replica.node)) {
-      if (isSame(before, sets) || end.epoch !== term) return
+      if (areVoterSetsEqual(before, sets) || end.epoch !== term) return
       return this.#reach(sets.length > 1 ? 'joint epoch accepted' : 'final epoch accepted', replica)
     }
     const commit = this.#world.invariants.commitOf(history.id)
@@ -225,9 +232,9 @@ export class QuorumWatch implements ReplicaWatch {
     const durableOn = (id: number): Position =>
       id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? EMPTY_LOG_POSITION)
     if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
-      this.#fail('no-quorum', leader, `commits ${formatPosition(commit)} without a quorum of ${textOfSets(sets)}`)
+      this.#fail('no-quorum', leader, `commits ${formatPosition(commit)} without a quorum of ${formatVoterSets(sets)}`)
     }
-    if (isSame(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return
+    if (areVoterSetsEqual(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return
     if (sets.length === 1) this.#world.count('voter changes')
     this.#reach(sets.length > 1 ? 'joint epoch committed' : 'final epoch committed', leader)
   }
@@ -263,7 +270,7 @@ export class QuorumWatch implements ReplicaWatch {
   #checkCandidate({ history }: GroupFacts, replica: ReplicaFacts, end: Position): void {
     const sets = history.setsOf(end.epoch)
     if (!isMember(sets, replica.node)) {
-      this.#fail('learner-campaigned', replica, `campaigns under the voters ${textOfSets(sets)}`)
+      this.#fail('learner-campaigned', replica, `campaigns under the voters ${formatVoterSets(sets)}`)
     } else if (isBefore(end, replica.held)) {
       this.#fail('floor-lost', replica, `held ${formatPosition(replica.held)}, and campaigns at ${formatPosition(end)}`)
     }
@@ -278,7 +285,7 @@ export class QuorumWatch implements ReplicaWatch {
     })
     if (facts.history.hasChanged) this.#world.count('healings after a voter change')
     if (unseen.length === 0) return
-    const text = `heals node ${suspect} under ${textOfSets(sets)} without node ${unseen.join(', ')}`
+    const text = `heals node ${suspect} under ${formatVoterSets(sets)} without node ${unseen.join(', ')}`
     this.#fail('healed-too-early', leader, text)
   }
 

@@ -4,13 +4,13 @@ import { asNodeId } from '../../../../src/base/brand.ts'
 import { killNewReplica } from './new-replica-dies.ts'
 import type { Operator } from './operator.ts'
 import type { Scenario } from './plan.ts'
-import type { QuorumWatch } from './quorum-watch.ts'
+import type { QuorumInvariantChecker } from './quorum-watch.ts'
 
 /** The minimum replication factor while damage or a permanent node loss is possible. Fewer replicas could lose data or stall forever. */
 const SAFE_FACTOR = 3
 
 export const SCENARIO_RUNNERS: Readonly<
-  Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>
+  Record<Scenario, (operator: Operator, watch: QuorumInvariantChecker) => Promise<unknown>>
 > = {
   reassign: (operator) => keepMoving(operator, 1, 150),
   grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),

@@ -7,16 +7,16 @@ import type { Position } from '../../../../src/base/position.ts'
 /** One sorted set of node ids, or the outgoing and the incoming set of a joint epoch. */
 export type VoterSets = readonly (readonly number[])[]
 
-export interface EpochFacts {
+export interface RecordedEpoch {
   readonly sets: VoterSets
   /** The end of the leader's log just before this epoch began. */
   readonly parent: Position
   readonly start: Position
 }
 
-export const textOfSets = (sets: VoterSets): string => sets.map((set) => set.join(',')).join(' -> ')
-export const sorted = (sets: VoterSets): VoterSets => sets.map((set) => set.toSorted((a, b) => a - b))
-export const isSame = (a: VoterSets, b: VoterSets): boolean => textOfSets(a) === textOfSets(b)
+export const formatVoterSets = (sets: VoterSets): string => sets.map((set) => set.join(',')).join(' -> ')
+export const sortVoterSets = (sets: VoterSets): VoterSets => sets.map((set) => set.toSorted((a, b) => a - b))
+export const areVoterSetsEqual = (a: VoterSets, b: VoterSets): boolean => formatVoterSets(a) === formatVoterSets(b)
 export const isMember = (sets: VoterSets, node: number): boolean => sets.some((set) => set.includes(node))
 export const hasQuorum = (sets: VoterSets, counts: (node: number) => boolean): boolean =>
   sets.every((set) => 2 * set.filter(counts).length > set.length)
@@ -24,7 +24,7 @@ export const hasQuorum = (sets: VoterSets, counts: (node: number) => boolean): b
 export class VoterHistory {
   readonly id: LogId
   readonly initial: VoterSets
-  readonly epochs = new Map<number, EpochFacts>()
+  readonly epochs = new Map<number, RecordedEpoch>()
   /** Whether any epoch had other voters than the initial ones. */
   hasChanged = false
 
@@ -38,13 +38,13 @@ export class VoterHistory {
     return this.epochs.get(epoch)?.sets ?? this.initial
   }
 
-  begin(epoch: number, facts: EpochFacts): void {
+  begin(epoch: number, facts: RecordedEpoch): void {
     this.epochs.set(epoch, facts)
-    this.hasChanged ||= !isSame(facts.sets, this.initial)
+    this.hasChanged ||= !areVoterSetsEqual(facts.sets, this.initial)
   }
 
   /** Yields the recorded epochs of a log that ends in `epoch`, newest first. */
-  *lineage(epoch: number): Iterable<EpochFacts> {
+  *lineage(epoch: number): Iterable<RecordedEpoch> {
     for (let at = this.epochs.get(epoch); at !== undefined; at = this.epochs.get(at.parent.epoch)) {
       yield at
     }

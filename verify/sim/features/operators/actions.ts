@@ -5,20 +5,20 @@ import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../../src/c
 import { KafkaError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { TIER_PACE, tieredConfigs } from '../../cluster/bucket.ts'
+import { SLOW_TIERING_INTERVALS, tieredConfigs } from '../../cluster/bucket.ts'
 import { type Retention, TopicLedger } from './ledger.ts'
-import { drawRetention, FAULT_MS_MAX, isFault, type Step, type TopicPlan } from './plan.ts'
-import type { Site, SiteTopic } from './site.ts'
+import { randomRetentionConfigs, FAULT_MS_MAX, isFault, type Step, type SimTopicSpec } from './plan.ts'
+import type { TrackedCluster, TrackedTopic } from './site.ts'
 import { describeOutcome, type Deployment } from './deployment.ts'
 
-export interface Target {
+export interface TopicActionTarget {
   readonly deployment: Deployment
-  readonly site: Site
-  readonly topic: SiteTopic
+  readonly site: TrackedCluster
+  readonly topic: TrackedTopic
 }
 
 /** Creates the topic, retrying until it exists. */
-export async function addTopic(deployment: Deployment, site: Site, plan: TopicPlan): Promise<void> {
+export async function addTopic(deployment: Deployment, site: TrackedCluster, plan: SimTopicSpec): Promise<void> {
   const { name, partitions, configs } = plan
   const replicationFactor = Math.min(3, site.options.nodes)
   for (;;) {
@@ -38,7 +38,7 @@ export async function addTopic(deployment: Deployment, site: Site, plan: TopicPl
   deployment.world.note(`created ${name} in ${site.name} with ${JSON.stringify(configs)}`)
 }
 
-export async function trim({ deployment, site, topic }: Target, chance: Prng): Promise<void> {
+export async function deleteRandomRecords({ deployment, site, topic }: TopicActionTarget, chance: Prng): Promise<void> {
   const partition = chance.below(topic.partitions)
   const records = topic.ledger.acknowledgedIn(partition)
   if (records.length === 0) return
@@ -49,15 +49,15 @@ export async function trim({ deployment, site, topic }: Target, chance: Prng): P
   )
 }
 
-export async function setRetention(target: Target, chance: Prng): Promise<void> {
+export async function setRetention(target: TopicActionTarget, chance: Prng): Promise<void> {
   const { deployment, site, topic } = target
-  const configs = drawRetention(chance)
+  const configs = randomRetentionConfigs(chance)
   const acknowledged = topic.ledger.retentionRequested(retentionOf(site, configs), deployment.nowMs)
   if (await alter(target, configs)) acknowledged(deployment.nowMs)
 }
 
 /** Changes the topic's tiering configs. None of these changes allows a record to be deleted. */
-export async function setTiering(target: Target, chance: Prng): Promise<void> {
+export async function setTiering(target: TopicActionTarget, chance: Prng): Promise<void> {
   const suspended = {
     'remote.storage.enable': 'true',
     'remote.log.copy.disable': 'true',
@@ -69,7 +69,7 @@ export async function setTiering(target: Target, chance: Prng): Promise<void> {
 }
 
 /** Runs a clone of the cluster, as for staging or a drill. Nothing that is done to the clone may harm the original. */
-export async function runClone({ deployment, site, topic }: Target, chance: Prng): Promise<void> {
+export async function runClone({ deployment, site, topic }: TopicActionTarget, chance: Prng): Promise<void> {
   const clone = deployment.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
   const level = chance.pick(['files', 'blocks'] as const)
   clone.copyDisksOf(site, level)
@@ -92,7 +92,7 @@ export async function runClone({ deployment, site, topic }: Target, chance: Prng
   }
   const [verb, harm] = chance.pick(Object.entries(harms))
   await administer(deployment, clone, `${verb} ${name}`, harm)
-  await deployment.world.sleep(TIER_PACE.deletionMs + 2_500)
+  await deployment.world.sleep(SLOW_TIERING_INTERVALS.deletionMs + 2_500)
   clone.destroy()
 }
 
@@ -106,7 +106,7 @@ function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
  * Waits for the cluster to renew its bucket lease twice, and returns false on timeout. One renewal is not enough, because it may
  * predate the cloning.
  */
-async function renewsTwice(deployment: Deployment, site: Site): Promise<boolean> {
+async function renewsTwice(deployment: Deployment, site: TrackedCluster): Promise<boolean> {
   const seen = new Set(leaseMarkers(deployment, site))
   const wanted = seen.size + 2
   for (let waitedMs = 0; seen.size < wanted && waitedMs < 5_000; waitedMs += 100) {
@@ -116,7 +116,7 @@ async function renewsTwice(deployment: Deployment, site: Site): Promise<boolean>
   return seen.size >= wanted
 }
 
-function leaseMarkers(deployment: Deployment, { clusterId }: Site): string[] {
+function leaseMarkers(deployment: Deployment, { clusterId }: TrackedCluster): string[] {
   const folder = `${clusterId}/lease/`
   return [...deployment.world.store.server.objects.keys()].filter((name) => name.startsWith(folder))
 }
@@ -125,7 +125,7 @@ const EXPIRED = { 'retention.ms': '1', 'local.retention.ms': '-2' }
 const UNTIERED = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
 
 function alter(
-  { deployment, site, topic: { name } }: Target,
+  { deployment, site, topic: { name } }: TopicActionTarget,
   configs: Readonly<Record<string, string>>,
 ): Promise<boolean> {
   return administer(deployment, site, `alter ${name} ${JSON.stringify(configs)}`, (client) =>
@@ -136,7 +136,7 @@ function alter(
 /** Runs an admin command, and returns true if it was acknowledged. */
 async function administer(
   deployment: Deployment,
-  site: Site,
+  site: TrackedCluster,
   what: string,
   body: (client: Cluster) => Promise<unknown>,
 ): Promise<boolean> {
@@ -148,7 +148,7 @@ async function administer(
   return outcome.kind === 'done'
 }
 
-function retentionOf(site: Site, configs: Readonly<Record<string, string>>): Retention {
+function retentionOf(site: TrackedCluster, configs: Readonly<Record<string, string>>): Retention {
   return {
     ms: Number(configs['retention.ms'] ?? site.options.retentionMs),
     bytes: Number(configs['retention.bytes'] ?? -1),

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { batchPositionsIn, nextOffsetAt } from '../../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../../src/records/read.ts'
 import { describeMissing } from './ledger.ts'
-import type { Site, SiteTopic } from './site.ts'
+import type { TrackedCluster, TrackedTopic } from './site.ts'
 import { describeOutcome, type Deployment, type Outcome } from './deployment.ts'
 
 const decoder = new TextDecoder()
@@ -31,8 +31,8 @@ export async function auditContinuously(deployment: Deployment): Promise<void> {
 }
 
 /** Checks that every partition of every live cluster is readable to its end. */
-export async function auditEverything(deployment: Deployment): Promise<void> {
-  const insist = async (site: Site, topic: SiteTopic, partition: number): Promise<void> => {
+export async function auditAllPartitions(deployment: Deployment): Promise<void> {
+  const insist = async (site: TrackedCluster, topic: TrackedTopic, partition: number): Promise<void> => {
     const deadlineMs = deployment.nowMs + READABLE_WITHIN_MS
     for (;;) {
       const outcome = await audit(deployment, site, topic, partition)
@@ -54,7 +54,7 @@ export async function auditEverything(deployment: Deployment): Promise<void> {
 }
 
 /** Reports live clusters that are fenced from the bucket. Such a cluster loses no data, but its disks fill up. */
-export async function auditFences(deployment: Deployment): Promise<void> {
+export async function reportFencedClusters(deployment: Deployment): Promise<void> {
   for (const site of deployment.liveSites) {
     await deployment.until(() => site.cluster.isServing)
     const { fence } = await site.cluster.node(site.cluster.up[0]!).tiers!.check(false)
@@ -65,8 +65,8 @@ export async function auditFences(deployment: Deployment): Promise<void> {
 
 function audit(
   deployment: Deployment,
-  site: Site,
-  { name, ledger }: SiteTopic,
+  site: TrackedCluster,
+  { name, ledger }: TrackedTopic,
   partition: number,
 ): Promise<Outcome<void>> {
   return deployment.command('consumer', site, async (client) => {

@@ -11,7 +11,7 @@ import type { OutgoingHttp } from '../../../../src/env/outgoing-http.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { metadataSourceOf, valuesInBackup } from '../../../../src/server/testing/backed-up.ts'
 import { describeMissing } from './ledger.ts'
-import type { Site } from './site.ts'
+import type { TrackedCluster } from './site.ts'
 import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 
 export const BACKUP_NAME = 'nightly'
@@ -25,13 +25,13 @@ export const backupStoreOptions = (deployment: Deployment) => ({
 
 export class BackupJob {
   /** The cluster that currently serves at the job's bootstrap addresses. */
-  site: Site
+  site: TrackedCluster
   /** The number of runs that have ended, successfully or not. */
   runs = 0
   /** The outcome of the last run. */
   last = 'none has ended'
   readonly #deployment: Deployment
-  readonly #primary: Site
+  readonly #primary: TrackedCluster
   readonly #chance: Prng
   #running: { readonly command: Command<void>; readonly report: () => void } | undefined
   #isStopped = false
@@ -42,7 +42,7 @@ export class BackupJob {
   /** The largest number of complete backups of the primary cluster that the bucket has held at once. */
   #copiesMax = 0
 
-  constructor(deployment: Deployment, primary: Site) {
+  constructor(deployment: Deployment, primary: TrackedCluster) {
     this.site = primary
     this.#deployment = deployment
     this.#primary = primary

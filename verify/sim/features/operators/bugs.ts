@@ -2,7 +2,7 @@
 
 import { BackupBaseRun } from '../../../../src/backup/base-run.ts'
 import { Pruner } from '../../../../src/backup/pruner.ts'
-import { producerIdFloor, RETIRED_PRODUCER_IDS_FROM } from '../../../../src/base/producer-id-leap.ts'
+import { minProducerIdOfCluster, RESTORED_PRODUCER_ID_MIN } from '../../../../src/base/producer-id-leap.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
 import { S3Client } from '../../../../src/objects/s3-client.ts'
@@ -13,10 +13,10 @@ import { setProducer } from '../../../../src/records/rewrite.ts'
 import { EffectiveConfigs } from '../../../../src/restore/effective-configs.ts'
 import { DeletionGuard } from '../../../../src/tiering/clean/deletion-guard.ts'
 import { BucketFence } from '../../../../src/tiering/fence/bucket-fence.ts'
-import { GuardedStore } from '../../../../src/tiering/guarded-store.ts'
+import { FencedObjectStore } from '../../../../src/tiering/guarded-store.ts'
 import { TierReader } from '../../../../src/tiering/read/tier-reader.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 type Undo = () => void
 
@@ -37,7 +37,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     name: 'restore-forgets-retention',
     what: 'a restored topic that relied on the retention of the old nodes gets the default of the new ones',
     needs: { operatorScenario: 'rebuild' },
-    plant: () => replace(EffectiveConfigs.prototype, 'pinned', () => ({})),
+    plant: () => replaceMethod(EffectiveConfigs.prototype, 'pinned', () => ({})),
   },
   {
     name: 'empty-cluster-prunes-backup',
@@ -46,10 +46,10 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     plant: () =>
       all(
         // Open the backup under an unused name, which bypasses the check that it belongs to this cluster.
-        replace(BackupBaseRun, 'open', (_self, original, [options, folder]) =>
+        replaceMethod(BackupBaseRun, 'open', (_self, original, [options, folder]) =>
           original({ ...options, name: 'unused' }, folder),
         ),
-        replace(Pruner.prototype, 'reasonToHold', () => Promise.resolve(undefined)),
+        replaceMethod(Pruner.prototype, 'reasonToHold', () => Promise.resolve(undefined)),
       ),
   },
   {
@@ -58,17 +58,17 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     needs: { step: 'failedCompletion' },
     plant: () =>
       all(
-        replace(S3Client.prototype, 'trySend', (_self, original, [request]) => {
+        replaceMethod(S3Client.prototype, 'trySend', (_self, original, [request]) => {
           const { result, ...unchecked } = request
           return original(result === 'CompleteMultipartUploadResult' ? unchecked : request)
         }),
-        replace(S3Store.prototype, 'put', (_self, original, args) =>
+        replaceMethod(S3Store.prototype, 'put', (_self, original, args) =>
           original(...args).catch(ignoring(/completed the multipart upload/)),
         ),
-        replace(GuardedStore.prototype, 'put', (_self, original, args) =>
+        replaceMethod(FencedObjectStore.prototype, 'put', (_self, original, args) =>
           original(...args).catch(ignoring(/acknowledged the upload/)),
         ),
-        replace(TierReader.prototype, 'verifiedUpTo', (_self, _original, [, to]) => Promise.resolve(to)),
+        replaceMethod(TierReader.prototype, 'verifiedUpTo', (_self, _original, [, to]) => Promise.resolve(to)),
       ),
   },
   {
@@ -77,8 +77,8 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     needs: { operatorScenario: 'steady', step: 'clone' },
     plant: () =>
       all(
-        replace(BucketFence.prototype, 'admit', () => Promise.resolve()),
-        replace(DeletionGuard.prototype, 'approve', (_self, _original, [names]) => Promise.resolve(names)),
+        replaceMethod(BucketFence.prototype, 'admit', () => Promise.resolve()),
+        replaceMethod(DeletionGuard.prototype, 'approve', (_self, _original, [names]) => Promise.resolve(names)),
       ),
   },
 ]
@@ -94,18 +94,18 @@ const ignoring =
   }
 
 function assignProducerIdsFromZero(): Undo {
-  return replace(COMMANDS.allocateProducerIds, 'run', (_, original, [host, args]) => {
-    const isFloor = args[0]?.usedBelow === producerIdFloor(host.machine.state.clusterId)
+  return replaceMethod(COMMANDS.allocateProducerIds, 'run', (_, original, [host, args]) => {
+    const isFloor = args[0]?.usedBelow === minProducerIdOfCluster(host.machine.state.clusterId)
     return original(host, isFloor ? [] : args)
   })
 }
 
 function keepRestoredProducerIds(): Undo {
-  return replace(Partition.prototype, 'restore', (self, original, args) => {
+  return replaceMethod(Partition.prototype, 'restore', (self, original, args) => {
     const logs = Object.getPrototypeOf(self.log) as Partition['log']
-    const undo = replace(logs, 'append', (_log, append, [batches, ...more]) => {
+    const undo = replaceMethod(logs, 'append', (_log, append, [batches, ...more]) => {
       for (const at of header.batchPositionsIn(batches)) {
-        const producerId = header.producerIdAt(batches, at) - RETIRED_PRODUCER_IDS_FROM
+        const producerId = header.producerIdAt(batches, at) - RESTORED_PRODUCER_ID_MIN
         if (producerId < 0) continue
         const producerEpoch = header.producerEpochAt(batches, at)
         const baseSequence = header.baseSequenceAt(batches, at)

@@ -5,11 +5,11 @@ import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
 import { bucketConfig } from '../../cluster/bucket.ts'
-import { SideCluster } from '../../cluster/side-cluster.ts'
-import { textOf } from '../../world/problems.ts'
+import { SecondaryCluster } from '../../cluster/side-cluster.ts'
+import { formatErrorStack } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import { DEFAULT_RETENTION_MS, type OperatorPlan } from './plan.ts'
-import { Site, type SiteOptions } from './site.ts'
+import { TrackedCluster, type TrackedClusterOptions } from './site.ts'
 
 const REQUEST_TIMEOUT_MS = 3_000
 const POLL_MS = 50
@@ -30,7 +30,7 @@ export interface Command<T> {
 export class Deployment {
   readonly world: World
   readonly plan: OperatorPlan
-  readonly #sites: Site[] = []
+  readonly #sites: TrackedCluster[] = []
   #commands = 0
 
   constructor(world: World, plan: OperatorPlan) {
@@ -44,17 +44,17 @@ export class Deployment {
   }
 
   /** The clusters whose records must survive, which excludes destroyed clusters and clones. */
-  get liveSites(): readonly Site[] {
+  get liveSites(): readonly TrackedCluster[] {
     return this.#sites.filter(({ endedMs, options }) => endedMs === undefined && !options.mayRefuse)
   }
 
-  addPrimary(): Site {
+  addPrimary(): TrackedCluster {
     const options = { name: 'primary', hostPrefix: 'primary', nodes: this.plan.nodes, retentionMs: -1 }
     if (!this.world.hasCluster) return this.addSite(options)
-    return this.#add(new Site(this, { ...options, retentionMs: DEFAULT_RETENTION_MS }, this.world.cluster))
+    return this.#add(new TrackedCluster(this, { ...options, retentionMs: DEFAULT_RETENTION_MS }, this.world.cluster))
   }
 
-  addSite(options: SiteOptions): Site {
+  addSite(options: TrackedClusterOptions): TrackedCluster {
     const { storage, tiering } = this.plan
     const config = {
       ...bucketConfig(tiering),
@@ -62,11 +62,15 @@ export class Deployment {
       'log.segment.bytes': '4096',
       'log.retention.ms': String(options.retentionMs),
     }
-    const cluster = new SideCluster(this.world, { ...options, config, bounds: { storage, tiering: tiering.bounds } })
-    return this.#add(new Site(this, options, cluster))
+    const cluster = new SecondaryCluster(this.world, {
+      ...options,
+      config,
+      bounds: { storage, tiering: tiering.bounds },
+    })
+    return this.#add(new TrackedCluster(this, options, cluster))
   }
 
-  #add(site: Site): Site {
+  #add(site: TrackedCluster): TrackedCluster {
     this.#sites.push(site)
     return site
   }
@@ -75,12 +79,12 @@ export class Deployment {
     return this.world.until(holds, POLL_MS)
   }
 
-  clientOf(site: Site, env: Env): Cluster {
+  clientOf(site: TrackedCluster, env: Env): Cluster {
     return site.cluster.client(env, { requestTimeoutMs: REQUEST_TIMEOUT_MS })
   }
 
   /** Runs `body` as a process of its own with a client of the site. */
-  command<T>(name: string, site: Site, body: (client: Cluster, env: Env) => Promise<T>): Command<T> {
+  command<T>(name: string, site: TrackedCluster, body: (client: Cluster, env: Env) => Promise<T>): Command<T> {
     const { world } = this
     world.operations += 1
     const host = world.simulation.host(`${name}-${++this.#commands}`)
@@ -94,7 +98,7 @@ export class Deployment {
       (value) => end({ kind: 'done', value }),
       (error: unknown) => {
         if (DEFECTS.some((defect) => error instanceof defect)) {
-          world.report({ name: 'client-failed', where: name, text: textOf(error) })
+          world.report({ name: 'client-failed', where: name, text: formatErrorStack(error) })
         }
         end({ kind: 'failed', error })
       },

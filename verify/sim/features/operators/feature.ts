@@ -2,17 +2,17 @@
 // cluster if there is one, and the backup then holds the other features' topics too.
 
 import { S3Client } from '../../../../src/objects/s3-client.ts'
-import { healStore } from '../../faults/store-faults.ts'
+import { clearStoreFaults } from '../../faults/store-faults.ts'
 import type { Feature } from '../../world/feature.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import { addTopic } from './actions.ts'
-import { auditContinuously, auditEverything, auditFences } from './audit.ts'
+import { auditContinuously, auditAllPartitions, reportFencedClusters } from './audit.ts'
 import { BackupJob } from './backup-job.ts'
 import { OPERATOR_BUGS } from './bugs.ts'
 import { Deployment } from './deployment.ts'
-import { forMainCluster, planOperators, TIMELINE_MS } from './plan.ts'
+import { adaptPlanToMainCluster, planOperators, TIMELINE_MS } from './plan.ts'
 import { LiveProducer } from './producer.ts'
-import { type ScenarioActors, SCENARIO_RUNS } from './scenarios.ts'
+import { type ScenarioActors, OPERATOR_SCENARIO_RUNNERS } from './scenarios.ts'
 import { takeStep } from './steps.ts'
 
 /** A backup or a restore may have to start again several times. */
@@ -28,7 +28,7 @@ export const operators: Feature = {
   create(world) {
     const { simulation, spec, store } = world
     const drawn = planOperators(simulation.chance.split('plan'), spec.needs, spec.nodes)
-    const plan = world.hasCluster ? forMainCluster(drawn, world.plan.nodes) : drawn
+    const plan = world.hasCluster ? adaptPlanToMainCluster(drawn, world.plan.nodes) : drawn
     const steps = world.keep(plan.steps)
     const deployment = new Deployment(world, plan)
     const primary = deployment.addPrimary()
@@ -54,11 +54,14 @@ export const operators: Feature = {
         void auditContinuously(deployment)
       },
       disturb() {
-        scenario = Promise.all([SCENARIO_RUNS[plan.scenario](cast), ...steps.map((step) => takeStep(cast, step))])
+        scenario = Promise.all([
+          OPERATOR_SCENARIO_RUNNERS[plan.scenario](cast),
+          ...steps.map((step) => takeStep(cast, step)),
+        ])
         return world.sleep(TIMELINE_MS)
       },
       heal() {
-        healStore(store)
+        clearStoreFaults(store)
         store.faults.rangeAs200 = rangeAs200
         simulation.network.heal()
         return stage(
@@ -74,7 +77,7 @@ export const operators: Feature = {
         }
         await stage(
           'the last audit',
-          auditEverything(deployment).then(() => auditFences(deployment)),
+          auditAllPartitions(deployment).then(() => reportFencedClusters(deployment)),
         )
       },
     }
@@ -86,7 +89,7 @@ export const operators: Feature = {
  * alone. Returns an undo function.
  */
 function shrinkUploadParts(partBytes: number): () => void {
-  return replace(S3Client.prototype, 'trySend', (self, original, args) => {
+  return replaceMethod(S3Client.prototype, 'trySend', (self, original, args) => {
     if (self.options.prefix === '') Object.assign(self.options, { partBytes })
     return original(...args)
   })

@@ -2,7 +2,7 @@
 // operator actions and faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { planTiering, TIER_PACE, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
+import { planTiering, SLOW_TIERING_INTERVALS, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
 import { planSegmentSealing, planStorage, type Plan } from '../../cluster/plan.ts'
 
 export const SCENARIOS = [
@@ -59,7 +59,7 @@ export interface Step {
 
 export const isFault = ({ name }: Step): boolean => !ACTIONS.some((action) => action === name)
 
-export interface TopicPlan {
+export interface SimTopicSpec {
   readonly name: string
   readonly partitions: number
   readonly configs: Readonly<Record<string, string>>
@@ -72,7 +72,7 @@ export interface OperatorPlan {
   readonly nodes: number
   /** The size of the cluster that the backup is restored into. */
   readonly targetNodes: number
-  readonly topics: readonly TopicPlan[]
+  readonly topics: readonly SimTopicSpec[]
   /** The host names of the producers. */
   readonly producers: readonly string[]
   readonly steps: readonly Step[]
@@ -118,7 +118,11 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
     keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
     storage: { ...planStorage(chance.split('storage')), ...planSegmentSealing(chance.split('closing')) },
     // Keep the cache small, so that it can't hide missing objects from the audit.
-    tiering: { ...tiering, cacheBytes: chance.pick([0, 0, 16_384]), bounds: { ...tiering.bounds, pace: TIER_PACE } },
+    tiering: {
+      ...tiering,
+      cacheBytes: chance.pick([0, 0, 16_384]),
+      bounds: { ...tiering.bounds, pace: SLOW_TIERING_INTERVALS },
+    },
     uploadPartBytes: chance.pick([3_000, 1_000_000]),
     rangesWith200: chance.chance(0.25),
     lastCut: chance.chance(0.5),
@@ -129,7 +133,7 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {},
 const SHARED_STEPS_FROM = 6_000
 
 /** Adapts the plan to the shared main cluster, which must not be destroyed or cloned, and avoids name clashes with other features. */
-export function forMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan {
+export function adaptPlanToMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan {
   const steps = plan.steps.filter(({ name }) => name !== 'clone')
   return {
     ...plan,
@@ -141,8 +145,8 @@ export function forMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan 
   }
 }
 
-export function planTopic(chance: Prng, name: string): TopicPlan {
-  const retention = chance.pick([{}, {}, { 'retention.ms': '-1' }, drawRetention(chance)])
+export function planTopic(chance: Prng, name: string): SimTopicSpec {
+  const retention = chance.pick([{}, {}, { 'retention.ms': '-1' }, randomRetentionConfigs(chance)])
   return {
     name,
     partitions: chance.pick([1, 1, 2]),
@@ -153,7 +157,7 @@ export function planTopic(chance: Prng, name: string): TopicPlan {
 }
 
 /** Draws retention configs, which are never below the local retention of `tieredConfigs`. */
-export function drawRetention(chance: Prng): Readonly<Record<string, string>> {
+export function randomRetentionConfigs(chance: Prng): Readonly<Record<string, string>> {
   return chance.pick([
     { 'retention.ms': String(chance.between(2_000, 8_000)), 'retention.bytes': '-1' },
     { 'retention.ms': '-1', 'retention.bytes': String(chance.between(10_000, 40_000)) },

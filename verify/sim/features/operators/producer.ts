@@ -3,7 +3,7 @@
 import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import type { Site, SiteTopic } from './site.ts'
+import type { TrackedCluster, TrackedTopic } from './site.ts'
 import type { Deployment } from './deployment.ts'
 
 const encoder = new TextEncoder()
@@ -11,7 +11,7 @@ const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000,
 
 export class LiveProducer {
   /** The cluster that currently serves at the producer's bootstrap addresses. */
-  site: Site
+  site: TrackedCluster
   /** Resolves when the seed is over and every record is settled. */
   readonly done: Promise<void>
   readonly #deployment: Deployment
@@ -22,7 +22,7 @@ export class LiveProducer {
   readonly #busy = new Set<string>()
   #serial = 0
 
-  constructor(deployment: Deployment, name: string, site: Site) {
+  constructor(deployment: Deployment, name: string, site: TrackedCluster) {
     this.site = site
     this.#deployment = deployment
     this.#name = name
@@ -45,7 +45,7 @@ export class LiveProducer {
     await this.#producer.close()
   }
 
-  async #send({ name: topic, ageMs, ledger }: SiteTopic, partition: number): Promise<void> {
+  async #send({ name: topic, ageMs, ledger }: TrackedTopic, partition: number): Promise<void> {
     const place = `${topic}-${partition}`
     if (this.#busy.has(place)) return
     this.#busy.add(place)

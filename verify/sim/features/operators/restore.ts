@@ -9,12 +9,12 @@ import { RestoreRefused } from '../../../../src/restore/restore-plan.ts'
 import { RestoreRun } from '../../../../src/restore/restore-run.ts'
 import { BACKUP_NAME, backupStoreOptions } from './backup-job.ts'
 import { TopicLedger } from './ledger.ts'
-import type { Site } from './site.ts'
+import type { TrackedCluster } from './site.ts'
 import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 
 export interface Restore {
-  readonly source: Site
-  readonly target: Site
+  readonly source: TrackedCluster
+  readonly target: TrackedCluster
   /** The topics to restore, or undefined for all. */
   readonly topics: readonly string[] | undefined
   /** The time up to which the backup had reported itself complete before the restore began. */
@@ -64,7 +64,7 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
 }
 
 /** Injects extra faults into the restore, which takes only tens of milliseconds and would rarely be hit by the planned faults. */
-function disturb(deployment: Deployment, target: Site, command: Command<void>, chance: Prng): void {
+function disturb(deployment: Deployment, target: TrackedCluster, command: Command<void>, chance: Prng): void {
   const soon = (strike: () => void): void =>
     deployment.world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
   if (chance.chance(0.5)) soon(() => command.kill())

@@ -5,17 +5,17 @@ import type { BackupJob } from './backup-job.ts'
 import { DEFAULT_RETENTION_MS, planTopic, type Scenario, SCENARIO_AT_MS } from './plan.ts'
 import { LiveProducer } from './producer.ts'
 import { restore } from './restore.ts'
-import type { Site } from './site.ts'
+import type { TrackedCluster } from './site.ts'
 import type { Deployment } from './deployment.ts'
 
 export interface ScenarioActors {
   readonly deployment: Deployment
-  readonly primary: Site
+  readonly primary: TrackedCluster
   readonly job: BackupJob
   readonly producers: LiveProducer[]
 }
 
-export const SCENARIO_RUNS: Readonly<Record<Scenario, (cast: ScenarioActors) => Promise<void>>> = {
+export const OPERATOR_SCENARIO_RUNNERS: Readonly<Record<Scenario, (cast: ScenarioActors) => Promise<void>>> = {
   steady: untilBackedUp,
   rebuild,
   migrate,
@@ -54,7 +54,7 @@ async function migrate(cast: ScenarioActors): Promise<void> {
   await restore(deployment, { source: primary, target, topics, reportedMs: job.reportedMs })
 }
 
-function addTarget(deployment: Deployment, name: string, hostPrefix: string): Site {
+function addTarget(deployment: Deployment, name: string, hostPrefix: string): TrackedCluster {
   const nodes = deployment.plan.targetNodes
   const site = deployment.addSite({ name, hostPrefix, nodes, retentionMs: DEFAULT_RETENTION_MS })
   site.supervise()
@@ -62,7 +62,7 @@ function addTarget(deployment: Deployment, name: string, hostPrefix: string): Si
 }
 
 /** Gives the cluster its own topic, and a producer that obtains its producer id there before the restore. */
-async function putToUse({ deployment, producers }: ScenarioActors, site: Site): Promise<void> {
+async function putToUse({ deployment, producers }: ScenarioActors, site: TrackedCluster): Promise<void> {
   const topic = planTopic(deployment.world.simulation.chance.split('events'), 'events')
   await addTopic(deployment, site, { ...topic, partitions: 1 })
   producers.push(new LiveProducer(deployment, 'early-producer', site))

@@ -1,12 +1,12 @@
 // One cluster of the operator feature, with the ledger of each of its topics.
 
 import type { ClusterHandle } from '../../cluster/handle.ts'
-import { SideCluster, SUPERVISE_MS } from '../../cluster/side-cluster.ts'
+import { SecondaryCluster, RESTART_CHECK_INTERVAL_MS } from '../../cluster/side-cluster.ts'
 import type { Deployment } from './deployment.ts'
 import type { TopicLedger } from './ledger.ts'
-import type { TopicPlan } from './plan.ts'
+import type { SimTopicSpec } from './plan.ts'
 
-export interface SiteOptions {
+export interface TrackedClusterOptions {
   readonly name: string
   /** The host name prefix. A rebuilt cluster reuses the prefix of the cluster that it replaces. */
   readonly hostPrefix: string
@@ -17,7 +17,7 @@ export interface SiteOptions {
   readonly mayRefuse?: boolean
 }
 
-export interface SiteTopic extends TopicPlan {
+export interface TrackedTopic extends SimTopicSpec {
   readonly ledger: TopicLedger
   /** While true, the topic is neither audited nor altered. */
   isRestoring: boolean
@@ -25,10 +25,10 @@ export interface SiteTopic extends TopicPlan {
 
 const OTHER_INODES = 1_000_000
 
-export class Site {
-  readonly options: SiteOptions
+export class TrackedCluster {
+  readonly options: TrackedClusterOptions
   readonly cluster: ClusterHandle
-  readonly topics = new Map<string, SiteTopic>()
+  readonly topics = new Map<string, TrackedTopic>()
   /** The wall clock time at which the cluster was destroyed, or undefined while it exists. */
   endedMs: number | undefined
   /** The cluster id, or undefined until a node has started serving. */
@@ -36,7 +36,7 @@ export class Site {
   readonly #deployment: Deployment
   readonly #onDestroyed: (() => void)[] = []
 
-  constructor(deployment: Deployment, options: SiteOptions, cluster: ClusterHandle) {
+  constructor(deployment: Deployment, options: TrackedClusterOptions, cluster: ClusterHandle) {
     this.#deployment = deployment
     this.options = options
     this.cluster = cluster
@@ -47,18 +47,18 @@ export class Site {
   }
 
   /** The topics that are not being restored. */
-  get openTopics(): readonly SiteTopic[] {
+  get openTopics(): readonly TrackedTopic[] {
     return [...this.topics.values()].filter(({ isRestoring }) => !isRestoring)
   }
 
   /** Starts the nodes, and from then on restarts each that has died. The main cluster does that itself. */
   supervise(): void {
     const { cluster } = this
-    if (this.endedMs !== undefined || !(cluster instanceof SideCluster)) return
+    if (this.endedMs !== undefined || !(cluster instanceof SecondaryCluster)) return
     const [serving] = cluster.up
     if (serving !== undefined) this.clusterId ??= cluster.node(serving).admin.view().clusterId
     cluster.supervise()
-    this.#deployment.world.simulation.after(SUPERVISE_MS, () => this.supervise())
+    this.#deployment.world.simulation.after(RESTART_CHECK_INTERVAL_MS, () => this.supervise())
   }
 
   /** Destroys the cluster by cutting the power and wiping every disk. */
@@ -75,7 +75,7 @@ export class Site {
   }
 
   /** Copies the current disk contents of the original's nodes to this site's nodes. A `blocks` copy also preserves inode numbers. */
-  copyDisksOf(original: Site, level: 'files' | 'blocks'): void {
+  copyDisksOf(original: TrackedCluster, level: 'files' | 'blocks'): void {
     for (const id of this.cluster.ids) {
       const { files } = this.cluster.host(id)
       for (const { path, file } of original.cluster.host(id).files.files()) {

@@ -2,11 +2,16 @@
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { STORE_FAULT_SETTINGS, injectStoreFaults } from '../../faults/store-faults.ts'
-import { runClone, setRetention, setTiering, type Target, trim } from './actions.ts'
+import { runClone, setRetention, setTiering, type TopicActionTarget, deleteRandomRecords } from './actions.ts'
 import { FAULT_MS_MAX, type Step } from './plan.ts'
 import type { ScenarioActors } from './scenarios.ts'
 
-const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTiering, clone: runClone }
+const ACTION_RUNS = {
+  trim: deleteRandomRecords,
+  'set-retention': setRetention,
+  'set-tiering': setTiering,
+  clone: runClone,
+}
 
 /** Runs the step to its end. Its random choices do not depend on other steps, so that those can be omitted. */
 export async function takeStep(cast: ScenarioActors, step: Step): Promise<void> {
@@ -22,7 +27,7 @@ export async function takeStep(cast: ScenarioActors, step: Step): Promise<void> 
     case 'set-tiering':
     case 'clone': {
       const targets = deployment.liveSites.flatMap((site) =>
-        site.openTopics.map((topic): Target => ({ deployment, site, topic })),
+        site.openTopics.map((topic): TopicActionTarget => ({ deployment, site, topic })),
       )
       if (targets.length > 0) await ACTION_RUNS[name](chance.pick(targets), chance)
       return

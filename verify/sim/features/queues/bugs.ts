@@ -5,10 +5,10 @@ import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'
 import { DeadLetterTopics } from '../../../../src/share/dead-letters/dead-letter-topics.ts'
 import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.ts'
-import { StateWriter } from '../../../../src/share/delivery/state-writer.ts'
+import { ShareStateWriter } from '../../../../src/share/delivery/state-writer.ts'
 import { ReadCommittedView } from '../../../../src/partition/transactions/read-committed-view.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
 
@@ -19,7 +19,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: FAILOVERS,
     plant: () =>
-      replace(StateWriter.prototype, 'flush', (_self, original) => {
+      replaceMethod(ShareStateWriter.prototype, 'flush', (_self, original) => {
         void original()
         return Promise.resolve(ErrorCode.NONE)
       }),
@@ -30,7 +30,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['reset'] },
     plant: () =>
-      replace(PartitionShareSource.prototype, 'confirmLeadership', (self, original) =>
+      replaceMethod(PartitionShareSource.prototype, 'confirmLeadership', (self, original) =>
         self.leaderEpoch === undefined ? original() : Promise.resolve(ErrorCode.NONE),
       ),
   },
@@ -38,7 +38,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
     name: 'release-accepts',
     what: 'one release in five counts as an acceptance',
     plant: (chance) =>
-      replace(DeliveryWindow.prototype, 'acknowledge', (_self, original, [member, all, now]) => {
+      replaceMethod(DeliveryWindow.prototype, 'acknowledge', (_self, original, [member, all, now]) => {
         const changed = all.map((one) =>
           one.type === AcknowledgeType.RELEASE && chance.chance(0.2) ? { ...one, type: AcknowledgeType.ACCEPT } : one,
         )
@@ -49,25 +49,25 @@ export const QUEUE_BUGS: readonly Bug[] = [
     name: 'dead-letter-lost',
     what: 'a record is archived although one in three of the dead letters is not written',
     plant: (chance) =>
-      replace(DeadLetterTopics.prototype, 'append', (_self, original, args) =>
+      replaceMethod(DeadLetterTopics.prototype, 'append', (_self, original, args) =>
         chance.below(3) > 0 ? original(...args) : Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null }),
       ),
   },
   {
     name: 'markers-never-finish',
     what: 'the start offset of a share partition does not pass offsets without records',
-    plant: () => replace(DeliveryWindow.prototype, 'skip', () => undefined),
+    plant: () => replaceMethod(DeliveryWindow.prototype, 'skip', () => undefined),
   },
   {
     name: 'aborted-jobs-delivered',
     what: 'a share group with read_committed delivers the records of aborted transactions',
-    plant: () => replace(ReadCommittedView.prototype, 'abortedIn', () => []),
+    plant: () => replaceMethod(ReadCommittedView.prototype, 'abortedIn', () => []),
   },
   {
     name: 'backoff-ignored',
     what: 'a released record is available at once, whatever the back-off',
     plant: () =>
-      replace(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
+      replaceMethod(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
         self.rules = { ...self.rules, backoffMs: 0 }
         return original(...args)
       }),
@@ -76,7 +76,7 @@ export const QUEUE_BUGS: readonly Bug[] = [
     name: 'delivery-limit-off-by-one',
     what: 'a record is delivered once more than the limit allows',
     plant: () =>
-      replace(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
+      replaceMethod(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
         const { rules } = self
         self.rules = { ...rules, deliveryLimit: rules.deliveryLimit + 1 }
         const refusal = original(...args)

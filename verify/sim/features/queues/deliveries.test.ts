@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkQueue, type Delivery, type QueuedRecord, type QueueSettings, type Verdict } from './deliveries.ts'
+import {
+  checkQueue,
+  type Delivery,
+  type QueuedRecord,
+  type QueueSettings,
+  type AcknowledgementKind,
+} from './deliveries.ts'
 
-function delivery(count: number, sentMs: number, verdict: Verdict): Delivery {
+function delivery(count: number, sentMs: number, verdict: AcknowledgementKind): Delivery {
   const acknowledgement = { verdict, sentMs: sentMs + 2, confirmedMs: sentMs + 3 }
   const record = { token: 'job', partition: 0, offset: 0 }
   return { ...record, count, member: 'm', sentMs, atMs: sentMs + 1, memory: '', acknowledgement }

@@ -2,7 +2,7 @@
 
 import type { Problem, ProblemName } from '../../world/problems.ts'
 
-export type Verdict = 'accept' | 'release' | 'reject'
+export type AcknowledgementKind = 'accept' | 'release' | 'reject'
 
 export interface QueuedRecord {
   readonly token: string
@@ -29,7 +29,7 @@ export interface Delivery {
 }
 
 export interface Acknowledgement {
-  readonly verdict: Verdict
+  readonly verdict: AcknowledgementKind
   readonly sentMs: number
   confirmedMs?: number
   /** The broker answered that the member did not hold the record. */
@@ -102,7 +102,7 @@ function* checkDeliveries(
 
 function* checkEnd(history: QueueHistory, job: QueuedRecord, deliveries: readonly Delivery[]): Iterable<Finding> {
   const { settings, deadLetters, lostFetches, trimmedBelow, jobs } = history
-  const sent = (verdict: Verdict): Acknowledgement[] =>
+  const sent = (verdict: AcknowledgementKind): Acknowledgement[] =>
     deliveries.flatMap(({ acknowledgement: one }) => (one?.verdict === verdict && !one.isRefused ? [one] : []))
   const attempts = Math.max(0, ...deliveries.map(({ count }) => count)) + (lostFetches[job.partition] ?? 0)
   const mayHaveFailed = sent('reject').length > 0 || attempts >= settings.deliveryLimit

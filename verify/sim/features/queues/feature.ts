@@ -7,14 +7,14 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
 import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
-import { builderOf, produceBody, TransactionalProducer } from '../../client/producer.ts'
+import { createBatchBuilder, produceBody, TransactionalProducer } from '../../client/producer.ts'
 import { offsetOf } from '../../client/fetch.ts'
 import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { checkQueue, type QueuedRecord, type QueueHistory } from './deliveries.ts'
-import { LOCK_MS, QUEUE, type QueueView, SHARE_GROUP, ShareMember } from './share-member.ts'
+import { LOCK_MS, QUEUE, type ShareMemberContext, SHARE_GROUP, ShareMember } from './share-member.ts'
 import { StaleLeader, withStaleLeader } from './stale-leader.ts'
-import { GROUP_RESOURCE, addPartitionsLater, setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
+import { GROUP_RESOURCE_TYPE, addPartitionsLater, setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { groupConfigs } from '../../client/group-timers.ts'
 import { QUEUE_BUGS } from './bugs.ts'
 
@@ -54,7 +54,7 @@ export const queues: Feature = {
   create: (world) => new QueueWorkload(world),
 }
 
-class QueueWorkload implements FeatureRun, QueueView {
+class QueueWorkload implements FeatureRun, ShareMemberContext {
   readonly groups = [{ name: SHARE_GROUP, kind: 'share' }] as const
   readonly topics: readonly FeatureTopic[]
   readonly history: QueueHistory
@@ -162,9 +162,11 @@ class QueueWorkload implements FeatureRun, QueueView {
   async #configure(client: Client): Promise<void> {
     const { isReadCommitted, deliveryLimit, backoffMs, hasDeadLetters } = this.history.settings
     if (hasDeadLetters) {
-      await setConfigs(client, TOPIC_RESOURCE, DEAD_LETTERS.topic, { 'errors.deadletterqueue.group.enable': 'true' })
+      await setConfigs(client, TOPIC_RESOURCE_TYPE, DEAD_LETTERS.topic, {
+        'errors.deadletterqueue.group.enable': 'true',
+      })
     }
-    await setConfigs(client, GROUP_RESOURCE, SHARE_GROUP, {
+    await setConfigs(client, GROUP_RESOURCE_TYPE, SHARE_GROUP, {
       'share.auto.offset.reset': 'earliest',
       'share.isolation.level': isReadCommitted ? 'read_committed' : 'read_uncommitted',
       'share.record.lock.duration.ms': String(LOCK_MS),
@@ -195,7 +197,7 @@ class QueueWorkload implements FeatureRun, QueueView {
     const { outcome, response } = await client.call(produce, {
       to: place,
       version: 9,
-      body: produceBody(place, builderOf(client, jobs).build()),
+      body: produceBody(place, createBatchBuilder(client, jobs).build()),
       errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
     })
     if (outcome !== 'NONE') return false

@@ -8,14 +8,14 @@ import { shareFetch } from '../../../../src/protocol/messages/share-fetch.ts'
 import { shareGroupHeartbeat } from '../../../../src/protocol/messages/share-group-heartbeat.ts'
 import type { Client, Reply } from '../../client/client.ts'
 import { parseBatches } from '../../client/fetch.ts'
-import type { Delivery, QueueHistory, Verdict } from './deliveries.ts'
+import type { Delivery, QueueHistory, AcknowledgementKind } from './deliveries.ts'
 import type { StaleLeader } from './stale-leader.ts'
 
 export const SHARE_GROUP = 'sharers'
 export const QUEUE = 'jobs'
 export const LOCK_MS = 1_000
 
-export interface QueueView {
+export interface ShareMemberContext {
   readonly history: QueueHistory
   readonly staleLeader: Pick<StaleLeader, 'strike'>
   /** True once the final check has finished, which tells the members to leave. */
@@ -50,7 +50,7 @@ const errorOf = ({ errorCode }: { readonly errorCode: number }): number => error
 
 export class ShareMember {
   readonly #client: Client
-  readonly #view: QueueView
+  readonly #view: ShareMemberContext
   readonly #identity: { readonly groupId: string; readonly memberId: string }
   readonly #sessions = new Map<number, Session>()
   /** A dedicated connection for the share session, which would be lost if another request's timeout closed the connection. */
@@ -62,7 +62,7 @@ export class ShareMember {
   #hasFailed = true
   #isLeaving = false
 
-  constructor(client: Client, view: QueueView) {
+  constructor(client: Client, view: ShareMemberContext) {
     this.#client = client
     this.#view = view
     this.#lane = client.cluster.openLane()
@@ -254,7 +254,7 @@ export class ShareMember {
     return held
   }
 
-  #verdictOn({ token }: Delivery): Verdict {
+  #verdictOn({ token }: Delivery): AcknowledgementKind {
     if (token.endsWith('invalid')) return 'reject'
     return token.endsWith('poison') || this.#client.misbehaves(0.1) ? 'release' : 'accept'
   }

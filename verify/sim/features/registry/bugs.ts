@@ -3,11 +3,11 @@
 import { SchemaIdChecks } from '../../../../src/broker/produce/schema-ids.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { RegistryPartition } from '../../../../src/schema-registry/registry-partition.ts'
-import { currentIdFloors } from '../../../../src/schema-registry/state/ids.ts'
+import { currentMinimumSchemaIds } from '../../../../src/schema-registry/state/ids.ts'
 import { RegistryTable } from '../../../../src/schema-registry/state/table.ts'
 import { CoordinatorPartition } from '../../../../src/replicated-log/coordinator-partition.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'depose-leader', 'depose-leader'] } as const
 
@@ -17,7 +17,7 @@ export const REGISTRY_BUGS: readonly Bug[] = [
     what: 'the registry forgets the id of a permanently deleted schema',
     nodes: 1,
     plant: () =>
-      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+      replaceMethod(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
         if (record.keytype !== 'RETIRED_ID') original(record)
       }),
   },
@@ -26,8 +26,8 @@ export const REGISTRY_BUGS: readonly Bug[] = [
     what: 'a change of the registry is decided before the earlier ones are applied',
     nodes: 3,
     plant: () =>
-      replace(RegistryPartition.prototype, 'change', async (self, original, [change]) => {
-        const decided = change.decide(self.table, currentIdFloors(self.table, change.topicId, 0))
+      replaceMethod(RegistryPartition.prototype, 'change', async (self, original, [change]) => {
+        const decided = change.decide(self.table, currentMinimumSchemaIds(self.table, change.topicId, 0))
         await Promise.allSettled([decided])
         return original({ ...change, decide: () => decided })
       }),
@@ -38,7 +38,7 @@ export const REGISTRY_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: FAILOVERS,
     plant: () =>
-      replace(CoordinatorPartition.prototype, 'append', (_self, original, args) => {
+      replaceMethod(CoordinatorPartition.prototype, 'append', (_self, original, args) => {
         const write = original(...args)
         return write.accepted ? { ...write, settled: Promise.resolve(ErrorCode.NONE) } : write
       }),
@@ -48,14 +48,14 @@ export const REGISTRY_BUGS: readonly Bug[] = [
     what: 'a node answers for the registry without confirming that it leads',
     nodes: 3,
     needs: FAILOVERS,
-    plant: () => replace(RegistryPartition.prototype, 'confirm', () => Promise.resolve(true)),
+    plant: () => replaceMethod(RegistryPartition.prototype, 'confirm', () => Promise.resolve(true)),
   },
   {
     name: 'deleted-config-applies',
     what: "a subject's compatibility level still applies after its config was deleted",
     nodes: 1,
     plant: () =>
-      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+      replaceMethod(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
         if (record.keytype !== 'CONFIG' || record.value !== null) original(record)
       }),
   },
@@ -64,7 +64,7 @@ export const REGISTRY_BUGS: readonly Bug[] = [
     what: 'a batch is appended when the registry cannot check its ids',
     nodes: 1,
     plant: () =>
-      replace(SchemaIdChecks.prototype, 'verdictOf', (_self, original, [batch]) => {
+      replaceMethod(SchemaIdChecks.prototype, 'verdictOf', (_self, original, [batch]) => {
         const verdict = original(batch)
         return verdict?.error === ErrorCode.INVALID_RECORD ? verdict : null
       }),

@@ -6,13 +6,13 @@ import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
 import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
-import { setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
+import { setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { REGISTRY_BUGS } from './bugs.ts'
 import { callRegistry, withSlowWorkers } from './endpoints.ts'
 import { bodyOf, SchemaLedger } from './ledger.ts'
-import { OwnedSubject } from './owned-subject.ts'
+import { SingleWriterSubject } from './owned-subject.ts'
 import { failSomeIdChecks, VALIDATED_TOPIC, ValidatedProducer } from './producer.ts'
-import { SharedSubject } from './shared-subject.ts'
+import { MultiWriterSubject } from './shared-subject.ts'
 
 export const registry: Feature = {
   name: 'registry',
@@ -46,8 +46,8 @@ class RegistryWorkload implements FeatureRun {
   readonly topics: readonly FeatureTopic[]
   readonly #world: World
   readonly #ledger: SchemaLedger
-  readonly #shared: SharedSubject
-  readonly #owned: OwnedSubject[] = []
+  readonly #shared: MultiWriterSubject
+  readonly #owned: SingleWriterSubject[] = []
   readonly #producer: ValidatedProducer
   readonly #clients: Promise<void>[] = []
 
@@ -57,7 +57,7 @@ class RegistryWorkload implements FeatureRun {
     this.topics = [{ ...VALIDATED_TOPIC, configs: { ...VALIDATED_TOPIC.configs, ...tiered } }]
     this.#world = world
     this.#ledger = ledger
-    this.#shared = new SharedSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
+    this.#shared = new MultiWriterSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
     this.#producer = new ValidatedProducer(ledger, this.#shared)
   }
 
@@ -73,7 +73,7 @@ class RegistryWorkload implements FeatureRun {
         let reply = await callRegistry(client, call)
         for (; reply.kind !== 'ok'; reply = await callRegistry(client, call)) await client.backOff()
         world.schemaId = this.#ledger.acknowledge(reply.json, schema).id
-        await setConfigs(client, TOPIC_RESOURCE, name, VALIDATED_TOPIC.configs)
+        await setConfigs(client, TOPIC_RESOURCE_TYPE, name, VALIDATED_TOPIC.configs)
       }
     })
   }
@@ -113,7 +113,7 @@ class RegistryWorkload implements FeatureRun {
   }
 
   async #own(client: Client): Promise<void> {
-    const subject = new OwnedSubject(this.#ledger, `owned-${this.#owned.length}-value`)
+    const subject = new SingleWriterSubject(this.#ledger, `owned-${this.#owned.length}-value`)
     this.#owned.push(subject)
     while (subject.isCertain && this.#world.phase !== 'ending') {
       await subject.step(client)

@@ -13,7 +13,7 @@ export interface TestSchema {
   readonly type: 'int' | 'string'
 }
 
-export interface SeenVersion {
+export interface ObservedSchemaVersion {
   readonly version: number
   readonly id: number
   readonly schema: TestSchema
@@ -40,7 +40,7 @@ function schemaOf(json: unknown): TestSchema {
 export class SchemaLedger {
   readonly world: World
   /** The acknowledged versions of single-writer subjects, including deleted ones. These schemas never occur in the shared subject. */
-  readonly owned: SeenVersion[] = []
+  readonly owned: ObservedSchemaVersion[] = []
   readonly #uniqueById = new Map<number, string>()
   #serial = 0
 
@@ -58,7 +58,7 @@ export class SchemaLedger {
   }
 
   /** Records the response to a registration of `schema`. */
-  acknowledge(json: unknown, schema: TestSchema): SeenVersion {
+  acknowledge(json: unknown, schema: TestSchema): ObservedSchemaVersion {
     const seen = this.#versionOf(json)
     this.#see(seen.id, schema)
     this.world.acknowledged += 1
@@ -67,7 +67,7 @@ export class SchemaLedger {
   }
 
   /** Lists the subject's versions, including soft-deleted ones. Returns undefined if there was no response. */
-  async list(client: Client, subject: string, nodeId?: number): Promise<SeenVersion[] | undefined> {
+  async list(client: Client, subject: string, nodeId?: number): Promise<ObservedSchemaVersion[] | undefined> {
     const line = `GET /schemas?subjectPrefix=${subject}&deleted=true`
     const reply = await callRegistry(client, { line, nodeId })
     if (reply.kind === 'refused') throw new Error(`${line}: unexpected ${reply.code}`)
@@ -83,8 +83,8 @@ export class SchemaLedger {
     return reply.kind === 'ok' || reply.kind === 'refused'
   }
 
-  #versionOf(json: unknown): SeenVersion {
-    const { version, id, deleted } = json as SeenVersion
+  #versionOf(json: unknown): ObservedSchemaVersion {
+    const { version, id, deleted } = json as ObservedSchemaVersion
     const schema = schemaOf(json)
     this.#see(id, schema)
     return { version, id, schema, deleted }

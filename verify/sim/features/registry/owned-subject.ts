@@ -4,10 +4,10 @@
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Client } from '../../client/client.ts'
-import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+import { areCompatible, bodyOf, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
 import { callRegistry } from './endpoints.ts'
 
-type Modelled = Omit<SeenVersion, 'id'> & { readonly id?: number }
+type Modelled = Omit<ObservedSchemaVersion, 'id'> & { readonly id?: number }
 
 interface Change {
   readonly line: string
@@ -22,7 +22,7 @@ interface Change {
 const textOf = (versions: readonly Modelled[]): string =>
   versions.map((one) => `${one.version}=${one.schema.unique}${one.deleted ? ' (deleted)' : ''}`).join(', ')
 
-export class OwnedSubject {
+export class SingleWriterSubject {
   readonly #ledger: SchemaLedger
   readonly #name: string
   #versions: readonly Modelled[] = []

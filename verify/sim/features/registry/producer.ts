@@ -5,13 +5,13 @@ import { produce } from '../../../../src/protocol/messages/produce.ts'
 import { BatchBuilder, type BatchOptions } from '../../../../src/records/build.ts'
 import { RegistryError } from '../../../../src/schema-registry/errors.ts'
 import { SchemaRegistry } from '../../../../src/schema-registry/registry.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
 import type { SchemaLedger } from './ledger.ts'
-import type { SharedSubject } from './shared-subject.ts'
+import type { MultiWriterSubject } from './shared-subject.ts'
 
 export const VALIDATED_TOPIC = {
   name: 'clicks',
@@ -25,7 +25,7 @@ const UNASSIGNED_ID = 1_000_000
 /** Makes some id checks fail, because a batch waits for the registry for longer than the faults last. Returns an undo function. */
 export function failSomeIdChecks(world: World): () => void {
   const chance = world.simulation.chance.split('id checks')
-  return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, requester]) =>
+  return replaceMethod(SchemaRegistry.prototype, 'run', (_self, original, [command, requester]) =>
     command.kind === 'validateId' && world.isFaulty && chance.chance(0.1)
       ? Promise.reject(new RegistryError('noLeader', 'a simulated outage'))
       : original(command, requester),
@@ -34,13 +34,13 @@ export function failSomeIdChecks(world: World): () => void {
 
 export class ValidatedProducer {
   readonly #ledger: SchemaLedger
-  readonly #subject: SharedSubject
+  readonly #subject: MultiWriterSubject
   readonly #log = new LogCopy(PLACE)
   #identity: { readonly producerId: number; readonly producerEpoch: number } | undefined
   /** Each batch has one record, whose key is its sequence number. */
   #sequence = 0
 
-  constructor(ledger: SchemaLedger, subject: SharedSubject) {
+  constructor(ledger: SchemaLedger, subject: MultiWriterSubject) {
     this.#ledger = ledger
     this.#subject = subject
   }

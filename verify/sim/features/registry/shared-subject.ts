@@ -2,10 +2,10 @@
 
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { Client } from '../../client/client.ts'
-import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+import { areCompatible, bodyOf, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
 import { callRegistry } from './endpoints.ts'
 
-export class SharedSubject {
+export class MultiWriterSubject {
   readonly #ledger: SchemaLedger
   readonly #name: string
   /** The id that was acknowledged or read for each version. */
@@ -52,7 +52,7 @@ export class SharedSubject {
     return true
   }
 
-  async #register(client: Client): Promise<SeenVersion | undefined> {
+  async #register(client: Client): Promise<ObservedSchemaVersion | undefined> {
     const ledger = this.#ledger
     const schema = ledger.newSchema(client.chance)
     const line = `POST /subjects/${this.#name}/versions`
@@ -66,7 +66,7 @@ export class SharedSubject {
     return registered
   }
 
-  #see({ version, id }: SeenVersion): void {
+  #see({ version, id }: ObservedSchemaVersion): void {
     const first = this.#ids.get(version) ?? id
     this.#ids.set(version, first)
     if (first === id) return

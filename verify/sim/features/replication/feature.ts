@@ -9,7 +9,7 @@ import type { Feature } from '../../world/feature.ts'
 import { REPLICATION_BUGS } from './bugs/all.ts'
 import { compareReplicaBytes, requireConverged } from './checks/convergence.ts'
 import { endClients, readEverything, requireProgress } from './checks/final-read.ts'
-import { existenceRegisterOf, runAdmin, recordRegisterWrite } from './clients/admin.ts'
+import { topicExistenceKey, runAdmin, recordRegisterWrite } from './clients/admin.ts'
 import { runCompactedTopicWriter } from './clients/compacted-topic.ts'
 import { runMember, runReader } from './clients/consumers.ts'
 import { runSessionWatcher } from './clients/fetch-session.ts'
@@ -57,8 +57,7 @@ async function createMainTopic(client: Client): Promise<void> {
     topicId = (await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })).topicId
     workload.served.topic(TOPIC, topicId)
   }
-  while ((await recordRegisterWrite(client, existenceRegisterOf(TOPIC), 'there', call)) !== 'ok')
-    await pause(client, 50)
+  while ((await recordRegisterWrite(client, topicExistenceKey(TOPIC), 'there', call)) !== 'ok') await pause(client, 50)
   const common = { kind: 'write', retried: false, outcome: 'ok' } as const
   workload.recorder.note(name, { ...common, register: `partitions of ${TOPIC}`, value: String(partitions) })
   workload.recorder.note(name, { ...common, register: `id of ${TOPIC}`, value: topicId })

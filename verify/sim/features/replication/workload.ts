@@ -4,17 +4,17 @@ import type { Env } from '../../../../src/env/env.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { CallOutcome } from '../../../../src/chaos/history/history.ts'
-import { Recorder } from '../../../../src/chaos/history/recorder.ts'
+import { HistoryRecorder } from '../../../../src/chaos/history/recorder.ts'
 import { KafkaError, RequestError } from '../../../../src/client/client-error.ts'
 import { FIRST_RELEASE } from '../../../../harness/released/releases.ts'
 import { sleepFor } from '../../../../src/env/retry.ts'
 import type { TieringPlan } from '../../cluster/bucket.ts'
 import type { LastKeyWrite } from './clients/compacted-topic.ts'
-import { ContentMaker } from './clients/record-content.ts'
-import { textOf } from '../../world/problems.ts'
+import { RecordContentGenerator } from './clients/record-content.ts'
+import { formatErrorStack } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
 import { CommittedReadsChecker } from './checks/committed-reads.ts'
-import { watchWire } from './checks/response-order.ts'
+import { withResponseOrderChecks } from './checks/response-order.ts'
 
 /** The topic that exists for the whole run. Other topics are created and deleted. */
 export const TOPIC = 'orders'
@@ -28,9 +28,9 @@ const LEISURE_MS_MAX = 1_000
 
 export class Workload {
   readonly world: World
-  readonly recorder: Recorder
+  readonly recorder: HistoryRecorder
   readonly served: CommittedReadsChecker
-  readonly content: ContentMaker
+  readonly content: RecordContentGenerator
   /** The number of partitions that `TOPIC` is known to have. */
   partitions = 0
   /**
@@ -59,11 +59,11 @@ export class Workload {
   constructor(world: World) {
     this.world = world
     this.served = new CommittedReadsChecker(world.invariants, (problem) => world.report(problem))
-    this.recorder = new Recorder(
+    this.recorder = new HistoryRecorder(
       () => world.nowMs,
       (body) => this.served.watch(body),
     )
-    this.content = new ContentMaker(world.simulation.chance.split('content'))
+    this.content = new RecordContentGenerator(world.simulation.chance.split('content'))
   }
 
   enter(phase: Workload['phase']): void {
@@ -90,7 +90,7 @@ export class Workload {
   spawn(role: string, main: (client: Client) => Promise<void>, generation = 1): Client {
     const name = generation === 1 ? role : `${role}.${generation}`
     const host = this.world.simulation.host(role)
-    const env = watchWire(host.boot(), (problem, text) => {
+    const env = withResponseOrderChecks(host.boot(), (problem, text) => {
       // Ignore spurious out-of-order errors in clusters with version 0.1.0, where they are a known bug.
       const isKnown = problem === 'out-of-order' && this.world.plan.release === FIRST_RELEASE
       if (!isKnown) this.world.report({ name: problem, where: name, text })
@@ -115,7 +115,7 @@ export class Workload {
     this.world.exposed.set(role, restart)
     main(client).then(ended, (error: unknown) => {
       ended()
-      this.world.report({ name: 'client-failed', where: name, text: textOf(error) })
+      this.world.report({ name: 'client-failed', where: name, text: formatErrorStack(error) })
     })
     return client
   }

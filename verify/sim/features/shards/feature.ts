@@ -9,7 +9,7 @@ import { StopOrder } from '../../../../src/peers/stop-order.ts'
 import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { FOUNDERS, kafkaAddressOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
 import type { Feature } from '../../world/feature.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 export const shards: Feature = {
   name: 'shards',
@@ -18,12 +18,12 @@ export const shards: Feature = {
     {
       name: 'shards-skip-turn-agreement',
       what: 'the shards of a machine do not agree on its turn to stop',
-      plant: () => replace(ShardNode.prototype, 'agreeOnTurn', (_self, _original, [own]) => Promise.resolve(own)),
+      plant: () => replaceMethod(ShardNode.prototype, 'agreeOnTurn', (_self, _original, [own]) => Promise.resolve(own)),
     },
     {
       name: 'shards-skip-stage-agreement',
       what: 'a shard hands over its leaderships while another shard of its machine is still needed',
-      plant: () => replace(ShardNode.prototype, 'agreeOnStage', (_self, _original, [own]) => own),
+      plant: () => replaceMethod(ShardNode.prototype, 'agreeOnStage', (_self, _original, [own]) => own),
     },
   ],
   create: ({ simulation }) => ({ check: () => new Scenario(simulation).run() }),
@@ -103,7 +103,7 @@ class Scenario {
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the start', other.start(SHARDS - 1))
     let handovers = 0
-    const stopCounting = replace(StopOrder.prototype, 'leave', (_self, original, args) => {
+    const stopCounting = replaceMethod(StopOrder.prototype, 'leave', (_self, original, args) => {
       handovers += 1
       return original(...args)
     })

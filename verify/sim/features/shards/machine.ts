@@ -2,7 +2,7 @@
 
 import type { Address } from '../../../../src/base/parse-options.ts'
 import type { NodeOptions } from '../../../../src/cli/options/start.ts'
-import type { FromShard, ToShard } from '../../../../src/cli/shards/messages.ts'
+import type { MessageFromShard, MessageToShard } from '../../../../src/cli/shards/messages.ts'
 import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'
 import { ShardSupervisor } from '../../../../src/cli/shards/supervisor.ts'
 import { optionsOf } from '../../../../src/cli/shards/testing/options.ts'
@@ -35,7 +35,7 @@ export class SimMachine {
   readonly nodes = new Map<number, Chronik>()
   readonly #simulation: Simulation
   readonly #nodeIds = new Map<number, number>()
-  readonly #processes = new Map<number, LinkedProcess<ToShard>>()
+  readonly #processes = new Map<number, LinkedProcess<MessageToShard>>()
   #supervisor: ShardSupervisor | undefined
 
   constructor(simulation: Simulation, id: number) {
@@ -83,7 +83,7 @@ export class SimMachine {
     return this.#simulation.host(`shard-${10 * this.id + index}`)
   }
 
-  #spawn(index: number, events: LinkedEvents<FromShard>): LinkedProcess<ToShard> {
+  #spawn(index: number, events: LinkedEvents<MessageFromShard>): LinkedProcess<MessageToShard> {
     const host = this.#hostOf(index)
     const env = host.boot()
     // The latency is constant per process, so that its messages stay in order.
@@ -98,7 +98,7 @@ export class SimMachine {
       this.nodes.delete(index)
       later(() => events.onExit(how))
     }
-    const receive = async (message: ToShard): Promise<void> => {
+    const receive = async (message: MessageToShard): Promise<void> => {
       if (message.kind !== 'start') return shard?.receive(message)
       shard = new ShardNode({ ...message.spec, options: onOwnHost(message.spec.options) }, env, {
         send: (sent) => later(() => events.onMessage(sent)),
@@ -109,7 +109,7 @@ export class SimMachine {
       this.nodes.set(index, node)
       this.#nodeIds.set(index, node.nodeId)
     }
-    const process: LinkedProcess<ToShard> = {
+    const process: LinkedProcess<MessageToShard> = {
       pid: undefined,
       send: (message) => later(() => void (isAlive && receive(message))),
       kill: () => end({ code: null, signal: 'SIGKILL' }),

@@ -1,18 +1,18 @@
 // Planted bugs in tiered storage. Each risks losing records through a mismatch between the metadata, the bucket and the local disks.
 
 import { asOffset } from '../../../../src/base/brand.ts'
-import type { GuardedTierChange } from '../../../../src/controller/change-tiers.ts'
+import type { ConditionalTierChange } from '../../../../src/controller/change-tiers.ts'
 import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import type { ObjectBody } from '../../../../src/objects/object-store.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
-import { GuardedStore } from '../../../../src/tiering/guarded-store.ts'
+import { FencedObjectStore } from '../../../../src/tiering/guarded-store.ts'
 import { decodeManifest } from '../../../../src/tiering/manifest-codec.ts'
 import { TOPICS_FOLDER } from '../../../../src/tiering/object-names.ts'
 import { SegmentUpload } from '../../../../src/tiering/copy/segment-upload.ts'
 import { TierReader } from '../../../../src/tiering/read/tier-reader.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 
 export const TIER_BUGS: readonly Bug[] = [
   {
@@ -21,7 +21,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true },
     plant: () =>
-      replace(Partition.prototype, 'applyRetention', async (self, original) => {
+      replaceMethod(Partition.prototype, 'applyRetention', async (self, original) => {
         const { log, isTiered } = self
         const closed = log.segments().slice(0, -1)
         const last = closed.findLast(({ endOffset }) => endOffset <= log.highWatermark)
@@ -35,7 +35,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true },
     plant: () =>
-      replace(GuardedStore.prototype, 'put', (_self, original, [name, body]) => {
+      replaceMethod(FencedObjectStore.prototype, 'put', (_self, original, [name, body]) => {
         const written = original(name, body)
         if (!name.endsWith('.extras')) return written
         written.catch(() => {})
@@ -48,8 +48,8 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true, faults: ['depose-leader', 'kill-leader'] },
     plant: () => {
-      const asked = new Map<string, GuardedTierChange>()
-      return replace(COMMANDS.changeTiers, 'run', async (_, original, [host, [changes]]) => {
+      const asked = new Map<string, ConditionalTierChange>()
+      return replaceMethod(COMMANDS.changeTiers, 'run', async (_, original, [host, [changes]]) => {
         const results = await original(host, [changes])
         for (const change of changes) {
           const late = asked.get(change.log)
@@ -68,7 +68,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true },
     plant: () =>
-      replace(S3Store.prototype, 'put', async (self, original, [name, body]) => {
+      replaceMethod(S3Store.prototype, 'put', async (self, original, [name, body]) => {
         await original(name, body)
         if (name.includes('/manifest-')) await self.delete(await garbageOf(name, body))
       }),
@@ -79,7 +79,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true },
     plant: (chance) =>
-      replace(TierReader.prototype, 'read', (self, original, [request]) => {
+      replaceMethod(TierReader.prototype, 'read', (self, original, [request]) => {
         const next = asOffset(request.from + 5)
         const isLast = next >= (self.state?.end.offset ?? 0)
         return original(isLast || chance.below(10) > 0 ? request : { ...request, from: next })
@@ -91,7 +91,7 @@ export const TIER_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { tiers: true, faults: ['kill-leader', 'depose-leader', 'rolling-restart'] },
     plant: () =>
-      replace(SegmentUpload.prototype, 'run', async (_self, original, [part]) => {
+      replaceMethod(SegmentUpload.prototype, 'run', async (_self, original, [part]) => {
         const from = asOffset(part.of.baseOffset)
         return { ...(await original({ ...part, from })), from: part.from }
       }),

@@ -2,7 +2,7 @@
 // and no orphaned object may remain.
 
 import { planStoreFaults } from '../../faults/store-faults.ts'
-import type { TierWatch } from '../../invariants/tiered-storage.ts'
+import type { TieringInvariantChecker } from '../../invariants/tiered-storage.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { TIER_BUGS } from './bugs.ts'
@@ -44,7 +44,7 @@ export const tiering: Feature = {
 }
 
 /** Checks that old leaders, deleted topics and failed uploads leave no orphaned objects. */
-async function requireNoOrphans(world: World, tiers: TierWatch): Promise<void> {
+async function requireNoOrphans(world: World, tiers: TieringInvariantChecker): Promise<void> {
   let orphanedSinceMs = new Map<string, number>()
   let nextMs = 0
   const until = (): boolean => {

@@ -13,10 +13,10 @@ import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { NO_PRODUCER_ID } from '../../../../src/records/batch-header.ts'
 import type { AbortedRange } from '../../../../src/replicated-log/remote-log.ts'
 import { MarkerSender } from '../../../../src/transactions/marker-sender.ts'
-import { TransactionJoins } from '../../../../src/transactions/transaction-joins.ts'
+import { AddPartitionToTxnRpc } from '../../../../src/transactions/transaction-joins.ts'
 import { TransactionPartition } from '../../../../src/transactions/transaction-partition.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace, replaceGetter } from '../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../world/replace.ts'
 
 const OFFSETS_TOPIC = '__consumer_offsets'
 const FAILOVERS = { faults: ['kill-leader', 'depose-leader'] } as const
@@ -26,7 +26,7 @@ const OF_READS: readonly Bug[] = [
     name: 'aborted-list-short',
     what: 'a fetch lists only the aborted transactions that begin within it',
     plant: () =>
-      replace(ReadCommittedView.prototype, 'abortedIn', async (_self, original, [from, to]) =>
+      replaceMethod(ReadCommittedView.prototype, 'abortedIn', async (_self, original, [from, to]) =>
         (await original(from, to)).filter(({ firstOffset }) => firstOffset >= from),
       ),
   },
@@ -35,7 +35,7 @@ const OF_READS: readonly Bug[] = [
     what: 'a fetch also lists transactions whose abort marker lies before it',
     plant: () => {
       const before = new WeakMap<Partition, readonly AbortedRange[]>()
-      return replace(Partition.prototype, 'fetch', (self, original, [request]) => {
+      return replaceMethod(Partition.prototype, 'fetch', (self, original, [request]) => {
         const answer = original(request)
         if (answer instanceof Promise || answer.aborted === undefined) return answer
         if (answer.aborted.length > 0) before.set(self, answer.aborted)
@@ -48,7 +48,7 @@ const OF_READS: readonly Bug[] = [
     name: 'lso-off-by-one',
     what: 'the last stable offset lies after the first record of an open transaction',
     plant: () =>
-      replace(TransactionLedger.prototype, 'lastStableOffset', (_self, original, [highWatermark]) =>
+      replaceMethod(TransactionLedger.prototype, 'lastStableOffset', (_self, original, [highWatermark]) =>
         asOffset(Math.min(original(highWatermark) + 1, highWatermark)),
       ),
   },
@@ -66,7 +66,7 @@ const OF_READS: readonly Bug[] = [
   {
     name: 'lso-ignored',
     what: 'read_committed reads up to the high watermark, so that transactions read from each other',
-    plant: () => replace(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
+    plant: () => replaceMethod(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
   },
   {
     name: 'snapshot-forgets-open',
@@ -74,7 +74,9 @@ const OF_READS: readonly Bug[] = [
     nodes: 1,
     needs: { faults: ['rolling-restart'] },
     plant: () =>
-      replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) => original({ ...image, open: [] })),
+      replaceMethod(TransactionLedger.prototype, 'restore', (_self, original, [image]) =>
+        original({ ...image, open: [] }),
+      ),
   },
   {
     name: 'new-leader-forgets-open',
@@ -82,7 +84,7 @@ const OF_READS: readonly Bug[] = [
     nodes: 3,
     needs: FAILOVERS,
     plant: () =>
-      replace(ProducerTracker.prototype, 'onRoleChanged', (self, original) => {
+      replaceMethod(ProducerTracker.prototype, 'onRoleChanged', (self, original) => {
         const { ledger } = self.state
         ledger.restore({ ...ledger.image(), open: [] })
         original()
@@ -91,7 +93,7 @@ const OF_READS: readonly Bug[] = [
   {
     name: 'compaction-trusts-aborted',
     what: 'compaction lets an aborted record replace a committed one',
-    plant: () => replace(TransactionCleaner.prototype, 'isAborted', () => false),
+    plant: () => replaceMethod(TransactionCleaner.prototype, 'isAborted', () => false),
   },
 ]
 
@@ -100,7 +102,7 @@ const OF_MARKERS: readonly Bug[] = [
     name: 'marker-flipped',
     what: 'one commit marker in 30 is written as an abort',
     plant: (chance) =>
-      replace(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
+      replaceMethod(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
         original({ ...marker, committed: marker.committed && chance.below(30) > 0 }),
       ),
   },
@@ -109,7 +111,7 @@ const OF_MARKERS: readonly Bug[] = [
     what: "a partition takes a marker with the epoch of its producer's previous marker for a repeat",
     plant: () => {
       const seen = new WeakMap<PartitionTransactions, Set<string>>()
-      return replace(PartitionTransactions.prototype, 'writeMarker', async (self, original, [marker]) => {
+      return replaceMethod(PartitionTransactions.prototype, 'writeMarker', async (self, original, [marker]) => {
         const key = `${marker.producerId} ${marker.producerEpoch}`
         if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
         const errorCode = await original(marker)
@@ -122,7 +124,7 @@ const OF_MARKERS: readonly Bug[] = [
     name: 'late-marker-accepted',
     what: 'a marker is not compared with the position of the latest join',
     plant: () =>
-      replace(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
+      replaceMethod(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
         original({ ...marker, position: { ...marker.position, offset: Infinity } }),
       ),
   },
@@ -132,7 +134,7 @@ const OF_MARKERS: readonly Bug[] = [
     nodes: 3,
     needs: FAILOVERS,
     plant: () =>
-      replace(MarkerSender.prototype, 'send', (_self, original, [round]) => {
+      replaceMethod(MarkerSender.prototype, 'send', (_self, original, [round]) => {
         let attempts = 2 * round.remaining.size
         return original({ ...round, isCurrent: () => attempts-- > 0 && round.isCurrent() })
       }),
@@ -143,7 +145,7 @@ const OF_MARKERS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['depose-leader', 'pause-leader', 'slow-node-link', 'disk-stall'] },
     plant: () =>
-      replace(MarkerSender.prototype, 'send', async (_self, original, [round]) => {
+      replaceMethod(MarkerSender.prototype, 'send', async (_self, original, [round]) => {
         const offsets = [...round.remaining].filter(({ topic }) => topic === OFFSETS_TOPIC)
         await original({ ...round, remaining: new Set(offsets) })
         await original(round)
@@ -156,7 +158,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'join-refusal-ignored',
     what: 'a batch is appended although the coordinator says that its transaction is over',
     plant: () =>
-      replace(TransactionJoins.prototype, 'join', async (_self, original, [join]) => {
+      replaceMethod(AddPartitionToTxnRpc.prototype, 'join', async (_self, original, [join]) => {
         const result = await original(join)
         if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return result
         return { kind: 'joined' as const, position: { coordinatorEpoch: Infinity, offset: 0 } }
@@ -166,7 +168,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'txn-retry-written',
     what: 'a retried transactional batch is appended again',
     plant: () =>
-      replace(SequenceValidator.prototype, 'check', (_self, original, args) => {
+      replaceMethod(SequenceValidator.prototype, 'check', (_self, original, args) => {
         const check = original(...args)
         return check.kind === 'duplicate' ? { kind: 'next' as const } : check
       }),
@@ -175,7 +177,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'error-as-offset-zero',
     what: 'a produce request that is refused is answered as a success, with offset 0',
     plant: () =>
-      replace(Partition.prototype, 'produce', (self, original, args) => {
+      replaceMethod(Partition.prototype, 'produce', (self, original, args) => {
         const result = original(...args)
         if (result.kind === 'accepted' || !self.isLeader) return result
         const at = { baseOffset: asOffset(0), end: self.log.logEnd }
@@ -186,7 +188,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'fenced-commit-confirmed',
     what: 'EndTxn of a fenced producer is answered as a success',
     plant: () =>
-      replace(TransactionPartition.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
+      replaceMethod(TransactionPartition.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
         const result = await original(id, request, connectedAtMs)
         const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
         return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
@@ -198,7 +200,7 @@ const OF_WRITES: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['node-reset', 'depose-leader', 'node-one-way', 'flaky-link'] },
     plant: (chance) =>
-      replace(TransactionPartition.prototype, 'end', async (_self, original, args) => {
+      replaceMethod(TransactionPartition.prototype, 'end', async (_self, original, args) => {
         const result = await original(...args)
         // Behave as if the write had timed out just before it was committed.
         const isUnknown = result.errorCode === ErrorCode.NOT_COORDINATOR || chance.chance(0.01)
@@ -209,17 +211,19 @@ const OF_WRITES: readonly Bug[] = [
     name: 'pending-offsets-visible',
     what: "a transaction's offsets count before its marker",
     plant: () =>
-      replace(GroupOffsetStore.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
+      replaceMethod(GroupOffsetStore.prototype, 'apply', (_self, original, [record]) =>
+        original(record, NO_PRODUCER_ID),
+      ),
   },
   {
     name: 'unstable-offset-served',
     what: 'OffsetFetch with require_stable does not wait for a pending offset',
-    plant: () => replace(GroupOffsetStore.prototype, 'isUnstable', () => false),
+    plant: () => replaceMethod(GroupOffsetStore.prototype, 'isUnstable', () => false),
   },
   {
     name: 'live-transaction-orphaned',
     what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
-    plant: () => replace(TransactionPartition.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+    plant: () => replaceMethod(TransactionPartition.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
   },
 ]
 

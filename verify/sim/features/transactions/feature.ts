@@ -10,12 +10,12 @@ import { STAGE_MS_MAX, type World } from '../../world/world.ts'
 import { checkTransactions } from './check.ts'
 import { emptyHistory } from './history.ts'
 import { runImporter } from './importer.ts'
-import { forbidOrphans, repeatMarkersLate } from './marker-faults.ts'
+import { reportOrphanedTransactions, repeatMarkersLate } from './marker-faults.ts'
 import * as observing from './observer.ts'
 import { Processor } from './processor.ts'
 import { TRANSACTION_BUGS } from './bugs.ts'
 
-const { INPUTS, OUTPUT, TABLE } = observing
+const { INPUTS, OUTPUT, COMPACTED_TABLE_PARTITION: TABLE } = observing
 
 export const transactions: Feature = {
   name: 'transactions',
@@ -41,7 +41,7 @@ export const transactions: Feature = {
     'chronik.transaction.orphan.check.ms': '200',
   }),
   create(world) {
-    world.instrument(...repeatMarkersLate(world), forbidOrphans(world))
+    world.instrument(...repeatMarkersLate(world), reportOrphanedTransactions(world))
     return new TransactionWorkload(world)
   },
 }

@@ -1,9 +1,9 @@
 // The history of the transaction workload's clients. Times are simulated milliseconds, and partitions are identified by name.
 
-import type { EndResult, Write } from '../../client/producer.ts'
+import type { EndTxnResult, Write } from '../../client/producer.ts'
 import type { Batch, Entry } from '../../client/fetch.ts'
 
-export interface PlacedWrite extends Write {
+export interface PartitionWrite extends Write {
   readonly partition: string
   /** For an output record, the offset of the input record that it was derived from. */
   readonly source?: number
@@ -17,18 +17,18 @@ export interface Transaction {
   readonly producerEpoch: number
   /** The input partition that this transactional id consumes. */
   readonly input: string
-  readonly writes: PlacedWrite[]
+  readonly writes: PartitionWrite[]
   /** The tokens of the records that this transaction consumed. */
   readonly reads: string[]
   /** The input offset that the transaction committed, with its id as the offset's metadata. */
   offset?: number
   /** The EndTxn request. Undefined if the producer crashed or stopped before sending it. */
   asked?: { readonly outcome: 'commit' | 'abort'; readonly atMs: number }
-  told?: { readonly result: EndResult; readonly atMs: number }
+  told?: { readonly result: EndTxnResult; readonly atMs: number }
 }
 
 /** A successful InitProducerId. */
-export interface EpochGrant {
+export interface InitProducerIdResult {
   readonly producerId: number
   readonly producerEpoch: number
   readonly atMs: number
@@ -74,7 +74,7 @@ export interface PartitionLog {
 
 export interface History {
   readonly transactions: Transaction[]
-  readonly grants: EpochGrant[]
+  readonly grants: InitProducerIdResult[]
   readonly reads: Read[]
   readonly stableOffsets: StableOffsetRead[]
   readonly offsets: OffsetRead[]

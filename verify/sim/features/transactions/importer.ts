@@ -5,7 +5,7 @@ import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../../src/client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
 import { type Client, nameOf } from '../../client/client.ts'
-import type { History, PlacedWrite, Transaction } from './history.ts'
+import type { History, PartitionWrite, Transaction } from './history.ts'
 import { INPUTS } from './observer.ts'
 
 const TRANSACTIONAL_ID = 'importer'
@@ -49,7 +49,7 @@ async function transact(client: Client, history: History, producer: Transactiona
   }
   history.transactions.push(txn)
   for (const place of INPUTS) {
-    const write: PlacedWrite = { partition: nameOf(place), key: '', token: `${txn.id}#${place.partition}` }
+    const write: PartitionWrite = { partition: nameOf(place), key: '', token: `${txn.id}#${place.partition}` }
     txn.writes.push(write)
     producer.send({ ...place, key: null, value: Buffer.from(write.token) }).then(
       ({ offset }) => (write.offset = offset),

@@ -4,7 +4,7 @@ import { PartitionTransactions } from '../../../../src/partition/transactions/pa
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { producerIdAt } from '../../../../src/records/batch-header.ts'
 import type { TransactionMarker } from '../../../../src/replicated-log/transaction-ports.ts'
-import { replace } from '../../world/replace.ts'
+import { replaceMethod } from '../../world/replace.ts'
 import type { World } from '../../world/world.ts'
 
 const LATE_SHARE = 0.1
@@ -17,11 +17,11 @@ export function repeatMarkersLate(world: World): (() => void)[] {
   const chance = world.simulation.chance.split('late markers')
   const received = new WeakMap<PartitionTransactions, Set<TransactionMarker>>()
   return [
-    replace(PartitionTransactions.prototype, 'writeMarker', (self, original, [marker]) => {
+    replaceMethod(PartitionTransactions.prototype, 'writeMarker', (self, original, [marker]) => {
       received.set(self, (received.get(self) ?? new Set()).add(marker))
       return original(marker)
     }),
-    replace(PartitionTransactions.prototype, 'admit', (self, original, [batch, join]) => {
+    replaceMethod(PartitionTransactions.prototype, 'admit', (self, original, [batch, join]) => {
       const refusal = original(batch, join)
       if (refusal !== undefined || !world.isFaulty || !chance.chance(LATE_SHARE)) return refusal
       const producerId = producerIdAt(batch, 0)
@@ -35,8 +35,8 @@ export function repeatMarkersLate(world: World): (() => void)[] {
 }
 
 /** Reports every orphaned transaction that a partition aborts. Without data loss an orphan indicates a bug, which the abort would hide. */
-export function forbidOrphans(world: World): () => void {
-  return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
+export function reportOrphanedTransactions(world: World): () => void {
+  return replaceMethod(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
     const errorCode = await original(orphan)
     if (errorCode !== ErrorCode.NONE) return errorCode
     const where = `producer ${orphan.producerId}, epoch ${orphan.producerEpoch}`

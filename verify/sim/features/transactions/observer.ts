@@ -2,7 +2,7 @@
 
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
-import { type Fetched, fetchOnce, offsetOf } from '../../client/fetch.ts'
+import { type FetchResult, fetchOnce, offsetOf } from '../../client/fetch.ts'
 import type { History, OffsetRead } from './history.ts'
 
 /** The input partitions. One transactional id consumes each, and all write to each, so that the checker can detect read cycles. */
@@ -10,7 +10,7 @@ export const INPUTS: readonly SimTopicPartition[] = [0, 1].map((partition) => ({
 /** The output partition, which has one record for each input record. */
 export const OUTPUT: SimTopicPartition = { topic: 'output', partition: 0 }
 /** A partition of a compacted topic. */
-export const TABLE: SimTopicPartition = { topic: 'table', partition: 0 }
+export const COMPACTED_TABLE_PARTITION: SimTopicPartition = { topic: 'table', partition: 0 }
 export const GROUP = 'processors'
 const CHASES_MAX = 10
 
@@ -20,7 +20,7 @@ export async function readCommitted(
   history: History,
   place: SimTopicPartition,
   { from, maxWaitMs = 0 }: { readonly from: number; readonly maxWaitMs?: number },
-): Promise<Fetched | 'trimmed' | undefined> {
+): Promise<FetchResult | 'trimmed' | undefined> {
   const maxBytes = client.misbehaves(0.4) ? client.chance.pick([1, 1_500]) : 1 << 20
   const fetched = await fetchOnce(client, place, { from, isolation: 'committed', maxBytes, maxWaitMs })
   if (typeof fetched !== 'object') return fetched
@@ -64,7 +64,7 @@ export async function readOffset(
 }
 
 /** Reads the output's high watermark as soon as the offset of a just-committed transaction is visible. */
-export async function chaseOffset(
+export async function readOutputEndAfterCommit(
   client: Client,
   history: History,
   place: SimTopicPartition,
@@ -84,7 +84,7 @@ export async function chaseOffset(
 export async function runObserver(client: Client, history: History): Promise<void> {
   const { world, chance } = client
   while (world.phase !== 'ending') {
-    const place = chance.pick([...INPUTS, OUTPUT, TABLE])
+    const place = chance.pick([...INPUTS, OUTPUT, COMPACTED_TABLE_PARTITION])
     const stable = await readStableOffset(client, history, place)
     const from = chance.chance(0.5) ? chance.between(0, stable) : Math.max(0, stable - chance.below(3))
     await readCommitted(client, history, place, { from, maxWaitMs: chance.pick([0, 50]) })

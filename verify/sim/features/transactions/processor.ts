@@ -4,8 +4,16 @@
 import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
 import { TransactionalProducer } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
-import type { History, PlacedWrite, Transaction } from './history.ts'
-import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observer.ts'
+import type { History, PartitionWrite, Transaction } from './history.ts'
+import {
+  readOutputEndAfterCommit,
+  GROUP,
+  INPUTS,
+  OUTPUT,
+  readCommitted,
+  readOffset,
+  COMPACTED_TABLE_PARTITION,
+} from './observer.ts'
 
 export interface ProcessorOptions {
   readonly input: SimTopicPartition
@@ -124,7 +132,7 @@ class Instance {
     processor.committedOffset = Math.max(processor.committedOffset, this.#position)
     processor.lastCommitMs = beganMs
     if (txn.offset !== undefined && client.misbehaves(0.1)) {
-      await chaseOffset(client, processor.history, processor.options.input, txn.id)
+      await readOutputEndAfterCommit(client, processor.history, processor.options.input, txn.id)
     }
   }
 
@@ -142,7 +150,7 @@ class Instance {
     txn.reads.push(...entries.map(({ token }) => token))
     const outputs = entries.map(({ offset }) => ({ key: 'output', source: offset }))
     const rows = Array.from({ length: chance.below(3) }, () => ({ key: `k${chance.below(TABLE_KEYS)}` }))
-    const sent = await Promise.all([this.#send(txn, OUTPUT, outputs), this.#send(txn, TABLE, rows)])
+    const sent = await Promise.all([this.#send(txn, OUTPUT, outputs), this.#send(txn, COMPACTED_TABLE_PARTITION, rows)])
     if (!sent.every(Boolean)) return false
     const next = fetched?.entries[RECORDS_MAX]?.offset ?? fetched?.nextOffset ?? from
     if (next === from) return true
@@ -153,7 +161,7 @@ class Instance {
   async #send(
     txn: Transaction,
     place: SimTopicPartition,
-    records: readonly Pick<PlacedWrite, 'key' | 'source'>[],
+    records: readonly Pick<PartitionWrite, 'key' | 'source'>[],
   ): Promise<boolean> {
     if (records.length === 0) return true
     const writes = records.map((record, i) => {

@@ -8,11 +8,11 @@ import { DISK_BUGS } from './disk.ts'
 import { DNS_BUGS } from './dns.ts'
 import { FETCH_BUGS } from './fetch.ts'
 import { IDENTITY_BUGS } from './identity.ts'
-import { INSTALL_BUGS } from './installs.ts'
-import { LEVEL_BUGS } from './levels.ts'
+import { SNAPSHOT_INSTALL_BUGS } from './installs.ts'
+import { FEATURE_LEVEL_BUGS } from './levels.ts'
 import { MEMORY_BUGS } from './memory.ts'
 import { SEQUENCE_BUGS } from './sequences.ts'
-import { STOPPING_BUGS } from './shutdown.ts'
+import { SHUTDOWN_BUGS } from './shutdown.ts'
 import { WIRE_BUGS } from './wire.ts'
 
 export const REPLICATION_BUGS: readonly Bug[] = [
@@ -21,12 +21,12 @@ export const REPLICATION_BUGS: readonly Bug[] = [
   ...CONSENSUS_BUGS,
   ...BATCHING_BUGS,
   ...IDENTITY_BUGS,
-  ...INSTALL_BUGS,
+  ...SNAPSHOT_INSTALL_BUGS,
   ...DAMAGE_BUGS,
-  ...LEVEL_BUGS,
+  ...FEATURE_LEVEL_BUGS,
   ...SEQUENCE_BUGS,
   ...FETCH_BUGS,
-  ...STOPPING_BUGS,
+  ...SHUTDOWN_BUGS,
   ...DNS_BUGS,
   ...MEMORY_BUGS,
 ]

@@ -1,11 +1,11 @@
 // Planted bugs in the frames that carry the appends and acknowledgements of many groups.
 
 import { FrameKind } from '../../../../../src/peers/frame-kinds.ts'
-import { FreshBatches } from '../../../../../src/replication/batched/fresh-batches.ts'
+import { UnsentBatches } from '../../../../../src/replication/batched/fresh-batches.ts'
 import { GroupIndex } from '../../../../../src/replication/batched/group-index.ts'
 import { ReplicaServices } from '../../../../../src/replication/replica-services.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
 export const BATCHING_BUGS: readonly Bug[] = [
   {
@@ -13,7 +13,7 @@ export const BATCHING_BUGS: readonly Bug[] = [
     what: 'of the appends of one turn a leader sends only the last, and counts all as sent',
     nodes: 3,
     plant: () =>
-      replace(FreshBatches.prototype, 'add', (self, original, args) => {
+      replaceMethod(UnsentBatches.prototype, 'add', (self, original, args) => {
         self.chunks.length = 0
         self.bytes = 0
         original(...args)
@@ -24,7 +24,7 @@ export const BATCHING_BUGS: readonly Bug[] = [
     what: 'the last character of a group id is not compared, so an entry reaches another partition of its topic',
     nodes: 3,
     plant: () =>
-      replace(GroupIndex.prototype, 'find', (_self, original, [bytes, from, to]) =>
+      replaceMethod(GroupIndex.prototype, 'find', (_self, original, [bytes, from, to]) =>
         original(bytes.slice(from, to).with(-1, 0x30), 0, to - from),
       ),
   },
@@ -35,7 +35,7 @@ export const BATCHING_BUGS: readonly Bug[] = [
     builds: '0.2.0',
     needs: { upgradeDelayMs: 4_000 },
     plant: () =>
-      replace(ReplicaServices.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
+      replaceMethod(ReplicaServices.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
         self.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes),
       ),
   },

@@ -13,9 +13,9 @@ import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
 import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'
 import { Log } from '../../../../../src/storage/log/log.ts'
-import { withDisk, withFile, withFiles } from './disk.ts'
+import { overrideDiskMethods, overrideFileMethods, wrapOpenedFiles } from './disk.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace, replaceGetter } from '../../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
 
 export const CONSENSUS_BUGS: readonly Bug[] = [
   {
@@ -24,7 +24,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['depose-leader', 'cascade'] },
     plant: () =>
-      replace(EpochTable.prototype, 'truncate', (self, original, [to]) => {
+      replaceMethod(EpochTable.prototype, 'truncate', (self, original, [to]) => {
         original(to)
         while (self.entries.length > 1 && (self.entries.at(-1)?.start ?? 0) >= to.offset) {
           original({ epoch: asLeaderEpoch(self.last - 1), offset: to.offset })
@@ -37,7 +37,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['cut-all', 'kill-all-then-cut'], syncSlowness: 60 },
     plant: () =>
-      replace(DurableStateTracker.prototype, 'acknowledgeable', (_self, _original, [, verified]) => verified),
+      replaceMethod(DurableStateTracker.prototype, 'acknowledgeable', (_self, _original, [, verified]) => verified),
   },
   {
     name: 'vote-not-kept',
@@ -45,8 +45,10 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['kill-in-election', 'cascade', 'kill-all'] },
     plant: () => {
-      const told = replace(DurableStateTracker.prototype, 'hasVoted', (self, _original, [term]) => self.hasTerm(term))
-      const kept = replace(Log.prototype, 'saveHardState', (_self, original, [state]) =>
+      const told = replaceMethod(DurableStateTracker.prototype, 'hasVoted', (self, _original, [term]) =>
+        self.hasTerm(term),
+      )
+      const kept = replaceMethod(Log.prototype, 'saveHardState', (_self, original, [state]) =>
         original({ ...state, votedFor: undefined }),
       )
       return () => {
@@ -61,11 +63,11 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     plant: () => {
       const newest = { epoch: asLeaderEpoch(2 ** 30), offset: asOffset(0) }
-      const answered = replace(Elections.prototype, 'answerVote', (_self, original, args) => {
+      const answered = replaceMethod(Elections.prototype, 'answerVote', (_self, original, args) => {
         const [from, message, hasLeader] = args
         return original(from, { ...message, end: newest }, hasLeader)
       })
-      const before = replace(Elections.prototype, 'answerPreVote', (_self, original, args) => {
+      const before = replaceMethod(Elections.prototype, 'answerPreVote', (_self, original, args) => {
         const [from, message, hasLeader] = args
         original(from, { ...message, end: newest }, hasLeader)
       })
@@ -85,12 +87,12 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
         recovering = false
         return network.listen(address, onConnection, options)
       }
-      const lazy = withFiles(env, (file) =>
-        withFile(file, { sync: () => (recovering ? Promise.resolve() : file.sync()) }),
+      const lazy = wrapOpenedFiles(env, (file) =>
+        overrideFileMethods(file, { sync: () => (recovering ? Promise.resolve() : file.sync()) }),
       )
       const syncDirectory = (path: string): Promise<void> => (recovering ? Promise.resolve() : disk.syncDirectory(path))
       const connect: typeof network.connect = (address, options) => network.connect(address, options)
-      return { ...withDisk(lazy, { syncDirectory }), network: { listen, connect } }
+      return { ...overrideDiskMethods(lazy, { syncDirectory }), network: { listen, connect } }
     },
   },
   {
@@ -98,8 +100,8 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R8: replicas do not hear that the node of their leader is gone, nor that it leads no longer',
     nodes: 3,
     plant: () => {
-      const gone = replace(RaftGroup.prototype, 'claimGone', () => {})
-      const down = replace(RaftGroup.prototype, 'peerDown', () => {})
+      const gone = replaceMethod(RaftGroup.prototype, 'claimGone', () => {})
+      const down = replaceMethod(RaftGroup.prototype, 'peerDown', () => {})
       return () => {
         gone()
         down()
@@ -111,14 +113,14 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R9: whoever believes to lead answers reads, without asking the others',
     nodes: 3,
     needs: { faults: ['depose-leader', 'pause-leader'] },
-    plant: () => replace(RaftGroup.prototype, 'confirm', (self) => Promise.resolve(self.raft.role === 'leader')),
+    plant: () => replaceMethod(RaftGroup.prototype, 'confirm', (self) => Promise.resolve(self.raft.role === 'leader')),
   },
   {
     name: 'commit-by-log-end',
     what: 'R9: a follower takes all that it holds for committed',
     nodes: 3,
     plant: () =>
-      replace(Replica.prototype, 'setCommit', (self, original, [to]) =>
+      replaceMethod(Replica.prototype, 'setCommit', (self, original, [to]) =>
         original(comparePositions(to, self.log.end) < 0 ? self.log.end : to),
       ),
   },
@@ -127,7 +129,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R9: a write is acknowledged once the leader has it',
     nodes: 3,
     plant: () =>
-      replace(RaftLog.prototype, 'onceCommitted', (_self, _original, [, settle, token = 0]) =>
+      replaceMethod(RaftLog.prototype, 'onceCommitted', (_self, _original, [, settle, token = 0]) =>
         settle({ kind: 'committed' }, token),
       ),
   },
@@ -142,7 +144,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R10: deleted records are gone on the leader, and the others never hear of it',
     nodes: 3,
     plant: () => {
-      const answered = replace(RaftGroup.prototype, 'advanceLogStart', (_self, original, [offset]) => {
+      const answered = replaceMethod(RaftGroup.prototype, 'advanceLogStart', (_self, original, [offset]) => {
         void original(offset)
         return Promise.resolve(true)
       })
@@ -172,7 +174,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'the frame codec between nodes: one frame in 300 has a wrong bit after its checksum was found right',
     nodes: 3,
     plant: (chance) =>
-      replace(FrameReader.prototype, 'push', (_self, original, [chunk]) =>
+      replaceMethod(FrameReader.prototype, 'push', (_self, original, [chunk]) =>
         original(chunk).map((payload) => {
           if (payload.length < 100 || chance.below(300) > 0) return payload
           const copy = payload.slice()
@@ -187,7 +189,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'the group coordinator: one committed offset in 8 is not applied on some of the nodes',
     nodes: 3,
     plant: (chance) =>
-      replace(CommittedOffsets.prototype, 'apply', (_self, original, [record]) => {
+      replaceMethod(CommittedOffsets.prototype, 'apply', (_self, original, [record]) => {
         if (chance.below(8) > 0) original(record)
       }),
   },

@@ -4,7 +4,7 @@ import { asOffset } from '../../../../../src/base/brand.ts'
 import { DurableStateTracker } from '../../../../../src/raft/durability.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
-import { replace, replaceGetter } from '../../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
 import type { Bug } from '../../../world/bug.ts'
 
 export const DAMAGE_BUGS: readonly Bug[] = [
@@ -15,7 +15,7 @@ export const DAMAGE_BUGS: readonly Bug[] = [
     needs: { faults: ['kill-leader', 'cascade'], damages: ['journal-damage'] },
     plant: () => {
       const whole = replaceGetter(Replica.prototype, 'suspect', () => false)
-      const said = replace(DurableStateTracker.prototype, 'acknowledgement', (_self, original, args) => {
+      const said = replaceMethod(DurableStateTracker.prototype, 'acknowledgement', (_self, original, args) => {
         const acknowledged = original(...args)
         return acknowledged === undefined ? undefined : { ...acknowledged, suspect: false }
       })
@@ -31,7 +31,7 @@ export const DAMAGE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['long-down', 'long-down', 'partition'] },
     plant: () =>
-      replace(Raft.prototype, 'nextFor', (_self, original, [node, { localStart }]) =>
+      replaceMethod(Raft.prototype, 'nextFor', (_self, original, [node, { localStart }]) =>
         original(node, { localStart, tombstonesRemovedBelow: asOffset(0) }),
       ),
   },

@@ -7,12 +7,12 @@ import type { Bug } from '../../../world/bug.ts'
 
 type FileWrap = (file: DiskFile, path: string, env: Env) => DiskFile
 
-export function withFiles(env: Env, wrap: FileWrap): Env {
+export function wrapOpenedFiles(env: Env, wrap: FileWrap): Env {
   const open: Disk['open'] = async (path, mode, options) => wrap(await env.disk.open(path, mode, options), path, env)
-  return withDisk(env, { open })
+  return overrideDiskMethods(env, { open })
 }
 
-export function withDisk(env: Env, changed: Partial<Disk>): Env {
+export function overrideDiskMethods(env: Env, changed: Partial<Disk>): Env {
   const { disk } = env
   const same: Disk = {
     open: (path, mode, options) => disk.open(path, mode, options),
@@ -33,7 +33,7 @@ export function withDisk(env: Env, changed: Partial<Disk>): Env {
 }
 
 /** Overrides methods of a file. An override of `write` or `sync` also affects `writeDurably`, which does both. */
-export function withFile(file: DiskFile, changed: Partial<DiskFile>): DiskFile {
+export function overrideFileMethods(file: DiskFile, changed: Partial<DiskFile>): DiskFile {
   const write = changed.write ?? ((chunks, position) => file.write(chunks, position))
   const sync = changed.sync ?? (() => file.sync())
   const same: DiskFile = {
@@ -57,39 +57,41 @@ export const DISK_BUGS: readonly Bug[] = [
   {
     name: 'sync-does-nothing',
     what: 'fsync returns without having done anything',
-    wrap: () => (env) => withFiles(env, (file) => withFile(file, { sync: async () => {} })),
+    wrap: () => (env) => wrapOpenedFiles(env, (file) => overrideFileMethods(file, { sync: async () => {} })),
   },
   {
     name: 'segments-not-synced',
     what: 'only the journal is ever synced',
     wrap: () => (env) =>
-      withFiles(env, (file, path) => (isJournal(path) ? file : withFile(file, { sync: async () => {} }))),
+      wrapOpenedFiles(env, (file, path) =>
+        isJournal(path) ? file : overrideFileMethods(file, { sync: async () => {} }),
+      ),
   },
   {
     name: 'names-not-synced',
     what: 'new names of files are not made durable',
-    wrap: () => (env) => withDisk(env, { syncDirectory: async () => {} }),
+    wrap: () => (env) => overrideDiskMethods(env, { syncDirectory: async () => {} }),
   },
   {
     name: 'early-acknowledgement',
     what: 'the journal says that it is durable while its fsync is still running',
     wrap: () => (env) =>
-      withFiles(env, (file, path) => {
+      wrapOpenedFiles(env, (file, path) => {
         if (!isJournal(path)) return file
         const sync = async (): Promise<void> => {
           env.timers.after(30, () => {
             file.sync().catch((error: unknown) => env.log.debug(String(error)))
           })
         }
-        return withFile(file, { sync })
+        return overrideFileMethods(file, { sync })
       }),
   },
   {
     name: 'write-dropped',
     what: 'one write in 300 is not done',
     wrap: (chance) => (env) =>
-      withFiles(env, (file) =>
-        withFile(file, {
+      wrapOpenedFiles(env, (file) =>
+        overrideFileMethods(file, {
           write: async (chunks, position) => {
             if (chance.below(300) > 0) await file.write(chunks, position)
           },
@@ -100,8 +102,8 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'write-misplaced',
     what: 'one write in 500 goes to the sector before',
     wrap: (chance) => (env) =>
-      withFiles(env, (file) =>
-        withFile(file, {
+      wrapOpenedFiles(env, (file) =>
+        overrideFileMethods(file, {
           write: (chunks, position) =>
             file.write(chunks, chance.below(500) > 0 ? position : Math.max(0, position - 512)),
         }),
@@ -112,9 +114,9 @@ export const DISK_BUGS: readonly Bug[] = [
     what: 'a disk that is full says that it has room, and what it could not write is taken for done',
     needs: { faults: ['disk-full', 'power-cut'] },
     wrap: () => (env) =>
-      withDisk(
-        withFiles(env, (file) =>
-          withFile(file, {
+      overrideDiskMethods(
+        wrapOpenedFiles(env, (file) =>
+          overrideFileMethods(file, {
             write: async (chunks, position) => {
               try {
                 await file.write(chunks, position)
@@ -132,16 +134,16 @@ export const DISK_BUGS: readonly Bug[] = [
     what: 'an fsync that failed is taken for done',
     needs: { faults: ['sync-error', 'power-cut'] },
     wrap: () => (env) =>
-      withFiles(env, (file) =>
-        withFile(file, { sync: () => file.sync().catch((error: unknown) => env.log.debug(String(error))) }),
+      wrapOpenedFiles(env, (file) =>
+        overrideFileMethods(file, { sync: () => file.sync().catch((error: unknown) => env.log.debug(String(error))) }),
       ),
   },
   {
     name: 'read-flips-a-bit',
     what: 'one read in 50 has a wrong bit',
     wrap: (chance) => (env) =>
-      withFiles(env, (file) =>
-        withFile(file, {
+      wrapOpenedFiles(env, (file) =>
+        overrideFileMethods(file, {
           read: async (target, position) => {
             const count = await file.read(target, position)
             if (count > 0 && chance.below(50) === 0) {

@@ -3,19 +3,19 @@
 import { FetchEntry } from '../../../../../src/broker/fetch/fetch-entry.ts'
 import { FetchSet } from '../../../../../src/broker/fetch/fetch-set.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
 export const FETCH_BUGS: readonly Bug[] = [
   {
     name: 'session-not-subscribed',
     what: 'a fetch session is not told of commits in a partition that it has caught up with',
-    plant: () => replace(FetchEntry.prototype, 'subscribe', () => undefined),
+    plant: () => replaceMethod(FetchEntry.prototype, 'subscribe', () => undefined),
   },
   {
     name: 'session-deaf-between-requests',
     what: 'a commit between two requests of a fetch session marks its partition as changed, but not as pending',
     plant: () =>
-      replace(FetchSet.prototype, 'markChanged', (set, original, [entry]) => {
+      replaceMethod(FetchSet.prototype, 'markChanged', (set, original, [entry]) => {
         if (set.active === undefined && entry.partition !== undefined) entry.hasChanged = true
         else original(entry)
       }),

@@ -9,9 +9,9 @@ import { RaftGroup } from '../../../../../src/replication/group/group.ts'
 import { MultiRaft } from '../../../../../src/replication/multiraft.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Log } from '../../../../../src/storage/log/log.ts'
-import { withDisk } from './disk.ts'
+import { overrideDiskMethods } from './disk.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace, replaceGetter } from '../../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
 
 const NOTHING = { epoch: asLeaderEpoch(-1), offset: asOffset(0) }
 const decoder = new TextDecoder()
@@ -46,7 +46,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
       }
       const float = (): number => random.float()
       const below = (bound: number): number => random.below(bound)
-      return { ...withDisk(env, { makeDirectory }), random: { float, below, bytes } }
+      return { ...overrideDiskMethods(env, { makeDirectory }), random: { float, below, bytes } }
     },
   },
   {
@@ -57,11 +57,11 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     needs: { damages: ['wipe'], victim: 1 },
     plant: () => {
       const nodes = new WeakMap<Formation, ClusterNode>()
-      const known = replace(ClusterNode.prototype, 'setFormation', (self, original, [formation]) => {
+      const known = replaceMethod(ClusterNode.prototype, 'setFormation', (self, original, [formation]) => {
         nodes.set(formation, self)
         original(formation)
       })
-      const told = replace(Formation.prototype, 'receive', (self, original, [from, body]) => {
+      const told = replaceMethod(Formation.prototype, 'receive', (self, original, [from, body]) => {
         const node = nodes.get(self)
         const status = JSON.parse(decoder.decode(body)) as {
           readonly formed: { readonly voters: readonly (readonly [number, string])[] } | null
@@ -94,7 +94,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['kill-all', 'cascade', 'rolling-restart'] },
     plant: (chance) =>
-      replace(MultiRaft.prototype, 'open', (self, original, args) => {
+      replaceMethod(MultiRaft.prototype, 'open', (self, original, args) => {
         const [{ id }] = args
         const again = id !== METADATA_LOG_ID && self.store.get(id) !== undefined
         if (again && chance.below(4) === 0) self.store.drop(id)
@@ -107,7 +107,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['depose-leader'] },
     plant: () =>
-      replace(Raft.prototype, 'step', (self, original, [event]) => {
+      replaceMethod(Raft.prototype, 'step', (self, original, [event]) => {
         const past = event.kind === 'message' && event.message.term < self.term
         if (!past || event.message.kind !== 'append' || self.role !== 'follower') {
           return original(event)

@@ -1,21 +1,21 @@
 // Planted bugs in snapshot installs (law R10). A follower whose log is reset must receive the producer state of the records that it skips.
 
 import { Raft } from '../../../../../src/raft/raft.ts'
-import { OutgoingInstalls } from '../../../../../src/replication/catch-up/outgoing-installs.ts'
-import { withFile, withFiles } from './disk.ts'
+import { SnapshotSender } from '../../../../../src/replication/catch-up/outgoing-installs.ts'
+import { overrideFileMethods, wrapOpenedFiles } from './disk.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
 const AWAY = ['long-down', 'long-down', 'kill-leader', 'rolling-restart', 'kill-in-catch-up'] as const
 
-export const INSTALL_BUGS: readonly Bug[] = [
+export const SNAPSHOT_INSTALL_BUGS: readonly Bug[] = [
   {
     name: 'install-without-state',
     what: 'R10: a follower that begins at the log start is not told what lay below',
     nodes: 3,
     mode: 'full',
     needs: { faults: AWAY },
-    plant: () => replace(OutgoingInstalls.prototype, 'find', () => Promise.resolve({ snapshot: undefined })),
+    plant: () => replaceMethod(SnapshotSender.prototype, 'find', () => Promise.resolve({ snapshot: undefined })),
   },
   {
     name: 'local-start-for-readers',
@@ -24,7 +24,7 @@ export const INSTALL_BUGS: readonly Bug[] = [
     mode: 'full',
     needs: { tiers: true, faults: AWAY },
     plant: () =>
-      replace(Raft.prototype, 'nextFor', (_self, original, args) => {
+      replaceMethod(Raft.prototype, 'nextFor', (_self, original, args) => {
         const plan = original(...args)
         return plan?.kind === 'install' ? { ...plan, logStart: plan.begin } : plan
       }),
@@ -37,8 +37,8 @@ export const INSTALL_BUGS: readonly Bug[] = [
     needs: { faults: [...AWAY, 'cut-leader', 'power-cut', 'cut-all', 'kill-all-then-cut'] },
     wrap: () => (env) => {
       const isSnapshot = (path: string): boolean => path.endsWith('.snapshot.tmp')
-      return withFiles(env, (file, path) =>
-        isSnapshot(path) ? withFile(file, { sync: () => Promise.resolve() }) : file,
+      return wrapOpenedFiles(env, (file, path) =>
+        isSnapshot(path) ? overrideFileMethods(file, { sync: () => Promise.resolve() }) : file,
       )
     },
   },

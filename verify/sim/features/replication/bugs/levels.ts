@@ -1,12 +1,12 @@
 // Planted bugs in upgrades: a node writes a format that another one can't read.
 
-import { KNOWN_LEVELS } from '../../../../../src/base/format-level.ts'
+import { SUPPORTED_FEATURE_LEVELS } from '../../../../../src/base/format-level.ts'
 import { VERSION } from '../../../../../src/base/version.ts'
-import { PeerLevels } from '../../../../../src/peers/peer-levels.ts'
+import { PeerBuildTracker } from '../../../../../src/peers/peer-levels.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
-export const LEVEL_BUGS: readonly Bug[] = [
+export const FEATURE_LEVEL_BUGS: readonly Bug[] = [
   {
     name: 'record-too-early',
     what: 'a node takes it that the others know what it knows, so that records of a later level reach the released build',
@@ -14,8 +14,8 @@ export const LEVEL_BUGS: readonly Bug[] = [
     builds: '0.1.0',
     needs: { upgradeDelayMs: 4_000 },
     plant: () =>
-      replace(PeerLevels.prototype, 'of', () => ({
-        levels: KNOWN_LEVELS,
+      replaceMethod(PeerBuildTracker.prototype, 'of', () => ({
+        levels: SUPPORTED_FEATURE_LEVELS,
         version: VERSION,
         lastCall: 0,
         knownSinceMs: 0,

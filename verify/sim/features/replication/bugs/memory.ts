@@ -4,7 +4,7 @@ import { asOffset } from '../../../../../src/base/brand.ts'
 import type { Connection, Network } from '../../../../../src/env/network.ts'
 import { LogTail } from '../../../../../src/storage/cache/log-tail.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
 /** Options under which batches reach a segment early, and their memory is reused at once. */
 const REUSING = { storage: { tailCacheBytes: 0, directBytesMin: 1 } }
@@ -25,7 +25,7 @@ export const MEMORY_BUGS: readonly Bug[] = [
     name: 'clean-too-early',
     what: 'an extent makes all of a log clean, also what waits for its write',
     needs: REUSING,
-    plant: () => replace(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
+    plant: () => replaceMethod(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
   },
 ]
 

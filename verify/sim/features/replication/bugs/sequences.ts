@@ -1,9 +1,9 @@
 // Planted bugs in the responses that idempotent producers get while their batches fail with retriable errors.
 
-import { MissingBatches } from '../../../../../src/partition/producers/missing-batches.ts'
+import { MissingBatchTracker } from '../../../../../src/partition/producers/missing-batches.ts'
 import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace, replaceGetter } from '../../../world/replace.ts'
+import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
 
 export const SEQUENCE_BUGS: readonly Bug[] = [
   {
@@ -12,7 +12,7 @@ export const SEQUENCE_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['disk-full', 'disk-full', 'rolling-restart'] },
     plant: () => {
-      const followed = replace(MissingBatches.prototype, 'missingBefore', () => undefined)
+      const followed = replaceMethod(MissingBatchTracker.prototype, 'missingBefore', () => undefined)
       const moving = replaceGetter(RaftLog.prototype, 'handsOver', () => false)
       return () => {
         followed()

@@ -2,14 +2,14 @@
 
 import { ControlledShutdown } from '../../../../../src/server/controlled-shutdown.ts'
 import type { Bug } from '../../../world/bug.ts'
-import { replace } from '../../../world/replace.ts'
+import { replaceMethod } from '../../../world/replace.ts'
 
-export const STOPPING_BUGS: readonly Bug[] = [
+export const SHUTDOWN_BUGS: readonly Bug[] = [
   {
     name: 'leaves-although-needed',
     what: 'a node that is told to stop leaves at once, although another one is down, or leaves too',
     nodes: 3,
     needs: { faults: ['stop-some', 'long-down'], stopWaitMs: 4_000 },
-    plant: () => replace(ControlledShutdown.prototype, 'run', () => Promise.resolve()),
+    plant: () => replaceMethod(ControlledShutdown.prototype, 'run', () => Promise.resolve()),
   },
 ]

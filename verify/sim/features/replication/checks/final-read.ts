@@ -4,11 +4,11 @@
 import { listTopics } from '../../../../../src/client/admin/topics.ts'
 import { GroupConsumer } from '../../../../../src/client/consumer/group-consumer.ts'
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
-import { retrying } from '../../../../../src/client/retrying.ts'
+import { retryKafkaRequest } from '../../../../../src/client/retrying.ts'
 import { fetchRaw } from '../../../../../src/chaos/clients/reading.ts'
 import type { FinalRead } from '../../../../../src/chaos/history/history.ts'
-import { queryCommittedOffsets, incarnationOf, recordTopicList } from '../clients/admin.ts'
-import { COMPACTED } from '../clients/compacted-topic.ts'
+import { queryCommittedOffsets, topicNameInHistory, recordTopicList } from '../clients/admin.ts'
+import { COMPACTED_TOPIC } from '../clients/compacted-topic.ts'
 import { DELIVERY_TIMEOUT_MS } from '../clients/producers.ts'
 import { GROUP, pause, readerPartitionKey, TOPIC, type Client, type Workload } from '../workload.ts'
 
@@ -101,12 +101,12 @@ async function finalReads(client: Client): Promise<void> {
   const { cluster, workload } = client
   const timeoutMs = READ_MS_MAX
   await recordTopicList(client)
-  const topics = await retrying(cluster, { timeoutMs }, () => listTopics(cluster))
+  const topics = await retryKafkaRequest(cluster, { timeoutMs }, () => listTopics(cluster))
   for (const topic of topics) {
     for (const { partition } of topic.partitions) {
       if (topic.internal) workload.internalLogs.add(`${topic.topicId}-${partition}`)
-      if (topic.internal || topic.name === COMPACTED || workload.world.claimedTopics.has(topic.name)) continue
-      await readPartition(client, topic.name, incarnationOf(topic), partition)
+      if (topic.internal || topic.name === COMPACTED_TOPIC || workload.world.claimedTopics.has(topic.name)) continue
+      await readPartition(client, topic.name, topicNameInHistory(topic), partition)
     }
   }
   if (workload.world.plan.members > 0) await catchUp(client)
@@ -118,11 +118,11 @@ async function readPartition(client: Client, topic: string, incarnation: string,
   const limits = { timeoutMs: READ_MS_MAX }
   const begun = workload.recorder.begin(name)
   const records: FinalRead['records'][number][] = []
-  const first = await retrying(cluster, limits, async () => {
+  const first = await retryKafkaRequest(cluster, limits, async () => {
     const start = await edgeOf(cluster, topic, partition, 'beginning')
     return fetchRaw(cluster, { topic, partition, offset: start }, incarnation)
   })
-  const end = await retrying(cluster, limits, () => edgeOf(cluster, topic, partition, 'end'))
+  const end = await retryKafkaRequest(cluster, limits, () => edgeOf(cluster, topic, partition, 'end'))
   let last = first
   let waits = 0
   for (;;) {
@@ -130,7 +130,7 @@ async function readPartition(client: Client, topic: string, incarnation: string,
     workload.recorder.note(name, { kind: 'bytes', topic: incarnation, partition, batches: last.batches })
     const { next: offset } = last
     if (offset >= end) break
-    last = await retrying(cluster, limits, () => fetchRaw(cluster, { topic, partition, offset }, incarnation))
+    last = await retryKafkaRequest(cluster, limits, () => fetchRaw(cluster, { topic, partition, offset }, incarnation))
     if (last.next > offset) continue
     // Retry, because a new leader knows its high watermark only after committing an entry in its own epoch.
     if (waits++ > CATCH_UP_WAITS) break
@@ -163,6 +163,6 @@ async function catchUp(client: Client): Promise<void> {
     startAt: 'beginning',
     autoCommitMs: undefined,
   })
-  await retrying(client.cluster, { timeoutMs: READ_MS_MAX }, () => consumer.poll(200))
+  await retryKafkaRequest(client.cluster, { timeoutMs: READ_MS_MAX }, () => consumer.poll(200))
   await consumer.close()
 }

@@ -15,7 +15,7 @@ const FRAME_BYTES_MAX = 512 * 1024 * 1024
 type Report = (name: 'wire-order' | 'out-of-order', text: string) => void
 
 /** Wraps the environment so that every outgoing connection is checked. */
-export function watchWire(env: Env, report: Report): Env {
+export function withResponseOrderChecks(env: Env, report: Report): Env {
   const network: Network = {
     listen: (address, onConnection, options) => env.network.listen(address, onConnection, options),
     connect: async (address, options) => watched(await env.network.connect(address, options), report),

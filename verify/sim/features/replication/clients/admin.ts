@@ -1,7 +1,7 @@
 // A simulated admin client. It alters the long-lived topic, queries the cluster, and rereads records that were served before.
 
 import { alterConfig, describeConfig } from '../../../../../src/client/admin/configs.ts'
-import { deleteRecordsBefore, growTopic, listTopics } from '../../../../../src/client/admin/topics.ts'
+import { deleteRecordsBefore, increasePartitionCount, listTopics } from '../../../../../src/client/admin/topics.ts'
 import { Coordinator } from '../../../../../src/client/coordinator.ts'
 import { fetchCommitted } from '../../../../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
@@ -103,11 +103,11 @@ async function auditBytes(client: Client): Promise<void> {
 }
 
 /** Returns the history's name for a topic. A topic that can be re-created is qualified with its id. */
-export function incarnationOf(topic: { readonly name: string; readonly topicId: string }): string {
+export function topicNameInHistory(topic: { readonly name: string; readonly topicId: string }): string {
   return topic.name === TOPIC ? TOPIC : `${topic.name}#${topic.topicId}`
 }
 
-export const existenceRegisterOf = (topic: string): string => `existence of ${topic}`
+export const topicExistenceKey = (topic: string): string => `existence of ${topic}`
 
 /**
  * Whether a response may be stale. Each node answers from its own metadata copy, which can lag until the replicas have converged.
@@ -129,13 +129,13 @@ export async function recordTopicList(client: Client, names: readonly string[] =
   }
   const { process, invoked, invokedMs } = begun
   const also = { process, invoked, invokedMs }
-  workload.recorder.end(begun, { kind: 'list', topics: topics.map(incarnationOf), stale })
+  workload.recorder.end(begun, { kind: 'list', topics: topics.map(topicNameInHistory), stale })
   for (const wanted of names) {
     const found = topics.find((topic) => topic.name === wanted)
     // A lagging node may not know the topic yet.
     if (stale && found === undefined) continue
     const value = found === undefined ? 'absent' : 'there'
-    workload.recorder.also(also, { kind: 'read', register: existenceRegisterOf(wanted), value, stale })
+    workload.recorder.also(also, { kind: 'read', register: topicExistenceKey(wanted), value, stale })
     if (wanted !== TOPIC || found === undefined) continue
     const partitions = String(found.partitions.length)
     workload.recorder.also(also, { kind: 'read', register: `partitions of ${TOPIC}`, value: partitions, stale })
@@ -164,7 +164,7 @@ async function grow(client: Client): Promise<void> {
   const { workload, cluster } = client
   const count = workload.partitions + 1
   if (count > PARTITIONS_MAX) return
-  const call = () => growTopic(cluster, TOPIC, count)
+  const call = () => increasePartitionCount(cluster, TOPIC, count)
   const outcome = await recordRegisterWrite(client, `partitions of ${TOPIC}`, String(count), call)
   if (outcome === 'ok') workload.partitions = count
   if (outcome !== 'indeterminate') return

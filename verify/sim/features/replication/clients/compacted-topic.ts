@@ -13,7 +13,7 @@ import type { ProblemName } from '../../../world/problems.ts'
 import { makeProducer } from './producers.ts'
 import { attempt, pause, type Client, type Workload } from '../workload.ts'
 
-export const COMPACTED = 'latest'
+export const COMPACTED_TOPIC = 'latest'
 const KEYS = 6
 const VALUE_BYTES = 700
 const READ_BYTES_MAX = 1 << 20
@@ -40,7 +40,7 @@ export async function runCompactedTopicWriter(client: Client): Promise<void> {
     if (value === null) workload.mayBeDeleted.add(key)
     try {
       const { offset } = await producer.send({
-        topic: COMPACTED,
+        topic: COMPACTED_TOPIC,
         partition: 0,
         key: text.encode(key),
         value: value === null ? null : text.encode(value),
@@ -67,9 +67,11 @@ async function create(client: Client): Promise<boolean> {
   }
   const replicationFactor = Math.min(3, workload.world.plan.nodes)
   while (workload.phase !== 'over') {
-    await attempt(client, () => createTopic(cluster, { name: COMPACTED, partitions: 1, replicationFactor, configs }))
+    await attempt(client, () =>
+      createTopic(cluster, { name: COMPACTED_TOPIC, partitions: 1, replicationFactor, configs }),
+    )
     const { value: topics } = await attempt(client, () => listTopics(cluster))
-    const found = topics?.find(({ name }) => name === COMPACTED)
+    const found = topics?.find(({ name }) => name === COMPACTED_TOPIC)
     if (found !== undefined) {
       workload.compactedLog = `${found.topicId}-0`
       return true
@@ -85,7 +87,7 @@ export async function checkCompactedReplica(workload: Workload, node: number, gr
   for (const [key, { offset, value }] of workload.kept) {
     const found = newest.get(key)
     const fail = (name: ProblemName, text: string): void =>
-      workload.world.report({ name, where: `${COMPACTED} on node ${node}`, text: `${key}: ${text}` })
+      workload.world.report({ name, where: `${COMPACTED_TOPIC} on node ${node}`, text: `${key}: ${text}` })
     if (found === undefined) {
       const gone = value === null || workload.mayBeDeleted.has(key)
       if (!gone) fail('newest-lost', `offset ${offset} is not there`)

@@ -3,16 +3,16 @@
 import { Consumer, type AssignedPartition, type ConsumedRecord } from '../../../../../src/client/consumer/consumer.ts'
 import { KafkaError, RequestError } from '../../../../../src/client/client-error.ts'
 import { GroupConsumer } from '../../../../../src/client/consumer/group-consumer.ts'
-import type { SeenRecord } from '../../../../../src/chaos/history/history.ts'
-import { crcOf, tokenOf } from '../../../../../src/chaos/history/tokens.ts'
+import type { ObservedRecord } from '../../../../../src/chaos/history/history.ts'
+import { crcOf, recordIdOfValue } from '../../../../../src/chaos/history/tokens.ts'
 import { attempt, GROUP, pause, readerPartitionKey, TOPIC, type Client } from '../workload.ts'
 
 const POLL_MS = 200
 const FETCH = { fetchWaitMs: 100, fetchBytesMax: 512 * 1024, partitionBytesMax: 128 * 1024 } as const
 
-export function readRecord(record: ConsumedRecord, incarnation = record.topic): SeenRecord {
+export function readRecord(record: ConsumedRecord, incarnation = record.topic): ObservedRecord {
   const { partition, offset, key, value } = record
-  return { topic: incarnation, partition, offset, value: tokenOf(value), crc: crcOf(key, value) }
+  return { topic: incarnation, partition, offset, value: recordIdOfValue(value), crc: crcOf(key, value) }
 }
 
 export async function runReader(client: Client): Promise<void> {

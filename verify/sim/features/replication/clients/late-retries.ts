@@ -3,7 +3,7 @@
 
 import { deleteRecordsBefore } from '../../../../../src/client/admin/topics.ts'
 import { isTransient, KafkaError, throwIfError } from '../../../../../src/client/client-error.ts'
-import { retrying } from '../../../../../src/client/retrying.ts'
+import { retryKafkaRequest } from '../../../../../src/client/retrying.ts'
 import { ErrorCode } from '../../../../../src/protocol/error-codes.ts'
 import { initProducerId } from '../../../../../src/protocol/messages/init-producer-id.ts'
 import { produce } from '../../../../../src/protocol/messages/produce.ts'
@@ -126,7 +126,7 @@ async function resend(client: Client, sent: Sent, offset: number): Promise<void>
 async function send(client: Client, { topic, token, bytes }: Sent): Promise<number | undefined> {
   const { cluster, workload } = client
   try {
-    return await retrying(cluster, { timeoutMs: TRY_MS_MAX }, () => sendOnce(client, topic, bytes))
+    return await retryKafkaRequest(cluster, { timeoutMs: TRY_MS_MAX }, () => sendOnce(client, topic, bytes))
   } catch (error) {
     if (error instanceof KafkaError && error.code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
       const text = `${token} is out of order: ${error.message}`

@@ -13,7 +13,7 @@ export interface Content {
   readonly crc: number
 }
 
-export class ContentMaker {
+export class RecordContentGenerator {
   readonly #chance: Prng
   readonly #noise: Uint8Array
 

@@ -7,9 +7,9 @@ import { Coordinator } from '../../../../../src/client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import type { Producer } from '../../../../../src/client/producer/producer.ts'
-import type { SeenRecord } from '../../../../../src/chaos/history/history.ts'
+import type { ObservedRecord } from '../../../../../src/chaos/history/history.ts'
 import { tieredConfigs } from '../../../cluster/bucket.ts'
-import { recordQuery, existenceRegisterOf, incarnationOf, recordTopicList } from './admin.ts'
+import { recordQuery, topicExistenceKey, topicNameInHistory, recordTopicList } from './admin.ts'
 import { makeProducer, produce } from './producers.ts'
 import { fetchRaw } from '../../../../../src/chaos/clients/reading.ts'
 import { attempt, pause, type Client } from '../workload.ts'
@@ -85,7 +85,7 @@ export async function createTopicIncarnation(
 ): Promise<string | undefined> {
   const { workload, name, cluster } = client
   const { partitions, segmentBytes, replicationFactor } = options
-  const common = { kind: 'write', register: existenceRegisterOf(topic), value: 'there' } as const
+  const common = { kind: 'write', register: topicExistenceKey(topic), value: 'there' } as const
   const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const configs = { 'segment.bytes': segmentBytes, 'retention.ms': '-1', ...options.configs }
   const { outcome, retried, value } = await attempt(client, () =>
@@ -93,12 +93,12 @@ export async function createTopicIncarnation(
   )
   workload.recorder.end(begun, { ...common, retried, outcome })
   if (outcome === 'ok') workload.progressed(client)
-  return outcome === 'ok' && !retried && value !== undefined ? incarnationOf(value) : undefined
+  return outcome === 'ok' && !retried && value !== undefined ? topicNameInHistory(value) : undefined
 }
 
 export async function removeTopic(client: Client, topic: string, incarnation: string): Promise<boolean> {
   const { workload, name, cluster } = client
-  const common = { kind: 'write', register: existenceRegisterOf(topic), value: 'absent' } as const
+  const common = { kind: 'write', register: topicExistenceKey(topic), value: 'absent' } as const
   const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const gone = { kind: 'delete', topic: incarnation } as const
   const alsoGone = workload.recorder.begin(name, { ...gone, outcome: 'indeterminate' })
@@ -117,8 +117,8 @@ async function readAll(client: Client, topic: string, incarnation: string): Prom
     const { value } = await attempt(client, () => findOffsets(cluster, [{ ...place, at: 'end' }]))
     const end = value?.[0]?.offset
     if (end === undefined) return false
-    const call = async (): Promise<SeenRecord[]> => {
-      const records: SeenRecord[] = []
+    const call = async (): Promise<ObservedRecord[]> => {
+      const records: ObservedRecord[] = []
       for (let offset = 0; offset < end;) {
         const fetched = await fetchRaw(cluster, { ...place, offset }, incarnation)
         records.push(...fetched.records)
