@@ -3,7 +3,7 @@
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
 import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
 import type { OperationAt, PathOf } from '../../src/admin/api/operations.ts'
-import { Observable } from '../live/cell.ts'
+import { Observable } from '../live/observable.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
 const TOKEN_KEY = 'chronik.token'

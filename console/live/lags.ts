@@ -1,7 +1,7 @@
 // The lag history of each consumer group, collected while the user views groups on this page.
 
 import type { GroupRow } from '../api/types.ts'
-import { Observable } from './cell.ts'
+import { Observable } from './observable.ts'
 import type { ChartSeries } from './history.ts'
 
 interface Point {

@@ -3,7 +3,7 @@
 import { ApiError, type Api } from '../api/client.ts'
 import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
-import { Observable } from './cell.ts'
+import { Observable } from './observable.ts'
 import { failOverToOtherNode } from './failover.ts'
 import { type StatsByNode, statsByNode, withSamples } from './history.ts'
 

@@ -5,7 +5,7 @@ import type { RecordPage, RecordRow } from '../api/types.ts'
 import type { PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import { NO_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
 import { parseLocalTime } from '../words/when.ts'
-import { Observable } from './cell.ts'
+import { Observable } from './observable.ts'
 
 /** The filter names, as used in the API and in the page's URL. */
 export const RECORD_FILTERS = ['key', 'contains', 'headerKey', 'headerValue', 'jsonPath', 'jsonValue'] as const

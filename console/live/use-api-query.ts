@@ -4,7 +4,7 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError, type Api } from '../api/client.ts'
 import { useApp } from './app.ts'
-import { useObservable } from './use-cell.ts'
+import { useObservable } from './use-observable.ts'
 
 export interface ApiQueryResult<T> {
   readonly data: T | undefined

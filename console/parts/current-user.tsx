@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import { userDisplayName } from '../api/login.ts'
 import { useApp } from '../live/app.ts'
-import { useObservable } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-observable.ts'
 import { LoginDialog } from './login-dialog.tsx'
 
 export function CurrentUser() {

@@ -4,7 +4,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { ApiError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
-import { useObservable } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-observable.ts'
 import { Field } from './dialog.tsx'
 
 const NOT_TAKEN = 'Authentication failed. Check what you entered.'

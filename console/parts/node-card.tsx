@@ -3,7 +3,7 @@
 import type { ClusterStatus, NodeStatus, LiveNodeStats } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { latestSample, rateSeries } from '../live/history.ts'
-import { useObservable } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-observable.ts'
 import { bytes, count, duration, pluralize } from '../words/format.ts'
 import { machinesOf } from '../words/quorum.ts'
 import { DrainNodeButton } from './drain.tsx'

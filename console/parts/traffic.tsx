@@ -3,7 +3,7 @@
 import { useMemo } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import { type ChartSeries, maxSeries, rateSeries } from '../live/history.ts'
-import { useObservable } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-observable.ts'
 import { bytesPerSecond, milliseconds } from '../words/format.ts'
 import { Chart, type Line } from './chart.tsx'
 import { nodeColour } from './node-card.tsx'

@@ -3,7 +3,7 @@
 import type { ClusterStatus } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
-import { useObservable } from '../live/use-cell.ts'
+import { useObservable } from '../live/use-observable.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { NodeCards } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'

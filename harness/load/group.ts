@@ -3,7 +3,7 @@
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
-import { LineProtocolProcess } from '../../src/chaos/processes/line-program.ts'
+import { LineProtocolProcess } from '../../src/chaos/processes/line-protocol-process.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { clients, clientProgramPath, type ClientName } from './clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'

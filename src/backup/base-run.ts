@@ -23,7 +23,7 @@ import {
   PendingClusterState,
 } from './cluster-state.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
-import { PendingGroupOffsets } from './held-offsets.ts'
+import { PendingGroupOffsets } from './pending-group-offsets.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
 import { Condition } from '../env/condition.ts'

@@ -4,7 +4,7 @@ import { nowMs } from './clients/load.ts'
 import type { CallOutcome } from './history/history.ts'
 import { nodeFaults } from './node-faults.ts'
 import type { ChaosOptions } from './options.ts'
-import type { ScenarioDependencies } from './stage.ts'
+import type { ScenarioDependencies } from './scenario-context.ts'
 
 const EVERY_MS = 250
 /** The estimated time for startup and the final read. */

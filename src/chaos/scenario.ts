@@ -1,7 +1,7 @@
 // The definition of a scenario. A scenario injects and repairs faults through its `ScenarioContext` while the load runs. The run handles
 // everything else: load, history, figures and the final read.
 
-import type { ScenarioContext } from './stage.ts'
+import type { ScenarioContext } from './scenario-context.ts'
 
 /** A scenario that scales its cluster uses up to this many nodes more than `--nodes`. */
 export const EXTRA_NODES = 2

@@ -3,7 +3,7 @@
 
 import { messageOfError } from '../base/error-text.ts'
 import type { ConsumedRecord } from '../client/consumer/consumer.ts'
-import type { ProducerRecord } from '../client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../client/producer/record-partitioner.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
 import { encodePrimitive, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
 import { localClock } from '../env/node/dates.ts'

@@ -99,7 +99,9 @@ function decide(
   { broker, bounds }: CommandContext,
 ): MetadataDecision<CommandResult[]> {
   if (levelOf(state) < FeatureLevel.ACCESS_RULES) {
-    const text = `The cluster cannot store ACLs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.ACCESS_RULES}: run "chronik cluster upgrade".`
+    const text =
+      `The cluster cannot store ACLs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.ACCESS_RULES}: ` +
+      `run "chronik cluster upgrade".`
     return { changes: [], response: rules.map(() => commandError('UNSUPPORTED_VERSION', text)) }
   }
   const changes: MetadataRecord[] = []

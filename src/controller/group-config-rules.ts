@@ -23,7 +23,9 @@ export function groupResourceRefusal(
     return commandError('INVALID_REQUEST', text)
   }
   if (levelOf(image) >= FeatureLevel.GROUP_CONFIGS) return undefined
-  const text = `The cluster cannot store group configs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.GROUP_CONFIGS}: run "chronik cluster upgrade".`
+  const text =
+    `The cluster cannot store group configs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.GROUP_CONFIGS}: ` +
+    `run "chronik cluster upgrade".`
   return commandError('UNSUPPORTED_VERSION', text)
 }
 

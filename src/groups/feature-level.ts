@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { GroupMetadataPort } from './group-api.ts'
-import { GroupError } from './group-batch.ts'
+import { GroupError } from './group-write-batch.ts'
 
 /**
  * Returns an error unless the feature level is active. Refreshes the metadata before returning UNSUPPORTED_VERSION, because most

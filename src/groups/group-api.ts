@@ -18,7 +18,7 @@ import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { ConsumerGroupDescription } from './consumer/describe.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 

@@ -4,7 +4,7 @@
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { Group } from './group.ts'
-import type { CoordinatedGroups } from './group-host.ts'
+import type { CoordinatedGroups } from './coordinated-groups.ts'
 import { topicIdOf } from './group-records.ts'
 import { offsetTombstone } from './group-offset-store.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'

@@ -3,7 +3,7 @@
 import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/partition-router.ts'
+import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/coordinator-router.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
 import { joinGroupErrorFields, syncGroupErrorFields } from './classic/classic-member.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
@@ -40,7 +40,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from './group-api.ts'
-import { GroupError } from './group-batch.ts'
+import { GroupError } from './group-write-batch.ts'
 import { groupPartition } from './group-partition.ts'
 import { OffsetsPartition } from './offsets-partition.ts'
 import { commitGroupOffsets } from './offset-commit.ts'

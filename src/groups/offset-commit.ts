@@ -2,7 +2,7 @@
 
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type {
   GroupCoordinatorOptions,

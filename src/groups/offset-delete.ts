@@ -1,7 +1,7 @@
 // OffsetDelete: deletes a group's committed offsets for some partitions, unless a member subscribes to their topic.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { GroupCoordinatorOptions, OffsetDeleteRequest, OffsetDeleteResponse } from './group-api.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
 

@@ -2,7 +2,7 @@
 // `requireStable`, an offset that an open transaction may change yields UNSTABLE_OFFSET_COMMIT, and the client retries.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'

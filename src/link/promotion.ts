@@ -17,9 +17,9 @@ import {
   PromotionRefused,
   PromotionUnfinished,
 } from './link-types.ts'
-import { PromotionCatchUp } from './switchover/drain.ts'
+import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
-import { persistentObstacles, SourceActivityMonitor } from './switchover/source-watch.ts'
+import { persistentObstacles, SourceActivityMonitor } from './switchover/source-activity-monitor.ts'
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 

@@ -4,7 +4,7 @@ import { type ObjectStoreConfigs, parseObjectStoreUrl } from '../base/config/obj
 import { DiskError } from '../env/disk.ts'
 import type { Env } from '../env/env.ts'
 import { readSmallFile } from '../env/small-file.ts'
-import { SelfTestingObjectStore } from './checked-store.ts'
+import { SelfTestingObjectStore } from './self-testing-store.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { ObjectStoreError, LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
 import type { S3CredentialsProvider } from './s3-keys.ts'

@@ -11,7 +11,7 @@ import {
   withClampedMaxTimestamp,
 } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { remapRestoredProducerIds } from '../records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
 import { WIDE_TIMESTAMP_MESSAGE } from '../records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'

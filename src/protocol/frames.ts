@@ -5,7 +5,7 @@
 // to its memory budget, so the buffer can then grow in big steps, which avoids repeated copying. The full size is allocated only
 // after much data has arrived, because the garbage collector counts the whole buffer, including pages that were never written.
 
-import { copyBytesUnlessInPlace } from '../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../base/copy-bytes.ts'
 import { ProtocolError } from './errors.ts'
 
 const SIZE_BYTES = 4

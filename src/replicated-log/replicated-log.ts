@@ -7,7 +7,7 @@ import type { EpochTable } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { Voter } from '../base/voter.ts'
 import type { VoterSet } from '../base/voter-set.ts'
-import type { LearnerProgress } from '../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../replication/catch-up/learner-progress.ts'
 import type { TransferOutcome } from '../replication/leader/leader-transfers.ts'
 import type { QuorumDescription } from '../replication/leader/quorum.ts'
 import type {

@@ -6,8 +6,8 @@
 // pending changes. The tip is discarded when leadership is lost.
 
 import type { Clock, Host, Timers } from '../env/env.ts'
-import { LogApplier, type SnapshotHandlers } from './applied-log.ts'
-import type { SnapshotInterval } from './applied-snapshots.ts'
+import { LogApplier, type SnapshotHandlers } from './log-applier.ts'
+import type { SnapshotInterval } from './state-snapshotter.ts'
 import { readRecordBatches } from './record-batches.ts'
 import { buildBatch } from '../records/build.ts'
 import type { LogRecord } from '../records/read.ts'

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Metrics, type MetricSeries } from '../base/metrics/registry.ts'
 import type { RaftGroup } from './group/group.ts'
 import { declareReplicationMetrics } from './replication-metrics.ts'
-import { RaftGroupHarness } from './testing/lone-group.ts'
+import { RaftGroupHarness } from './testing/group-harness.ts'
 
 const LAG = 'chronik_follower_lag_records'
 const SUSPECT = 'chronik_suspect_replicas'

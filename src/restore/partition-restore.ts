@@ -5,7 +5,7 @@ import type { PartitionRecordRanges, StoredRecordRange } from '../backup/open-ba
 import { FeatureLevel } from '../base/format-level.ts'
 import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { hasAssignableProducerIdAt, remapRestoredProducerIds } from '../records/retired-producer-ids.ts'
+import { hasAssignableProducerIdAt, remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
 
 type Contents = Omit<PartitionRecordRanges, 'beforeLosses'>

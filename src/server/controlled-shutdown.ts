@@ -7,7 +7,7 @@ import { sleepFor } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
-import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './held-replicas.ts'
+import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './assigned-replicas.ts'
 import {
   clusterShutdownDelayMs,
   shutdownDelayMs,

@@ -9,7 +9,7 @@ import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
-import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './held-replicas.ts'
+import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './assigned-replicas.ts'
 
 /** Slightly longer than the 500 ms interval at which leaders report lagging replicas. */
 const CHECK_INTERVAL_MS = 600

@@ -18,7 +18,7 @@ export async function openObjectStorage(
   }
   const [opening, upkeep, storage] = await Promise.all([
     import('../objects/open-object-store.ts'),
-    import('../objects/store-upkeep.ts'),
+    import('../objects/store-maintenance.ts'),
     import('./object-storage.ts'),
   ])
   const folder = `${parts.controller.image.clusterId}/`

@@ -10,7 +10,7 @@ import type { NetAddress } from '../env/network.ts'
 import { sleepFor } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
-import type { AbortOnRemoval } from './members/removal-watch.ts'
+import type { AbortOnRemoval } from './members/abort-on-removal.ts'
 import type { ChronikOptions, ListenerOptions } from './options.ts'
 
 const REGISTER_RETRY_MS = 100

@@ -10,7 +10,7 @@ import { LocalStore } from './local-store.ts'
 import { measureSpace } from './directory/space.ts'
 import { JournalDamage, StoreError, type Store } from './store.ts'
 import { declareStoreMetrics } from './storage-metrics.ts'
-import { resetDamagedDirectory, hasDataLossMarker } from './recovery/suspicion.ts'
+import { resetDamagedDirectory, hasDataLossMarker } from './recovery/data-loss-marker.ts'
 import { DiskError } from '../env/disk.ts'
 
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>

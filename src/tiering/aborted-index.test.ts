@@ -8,7 +8,7 @@ import type { AbortedRange } from '../replicated-log/remote-log.ts'
 import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
 import { findDamagedObjects } from './damage-check.ts'
 import { decodeSegmentExtras, encodeSegmentExtras } from './segment-extras.ts'
-import { TierReadHarness } from './testing/reading-world.ts'
+import { TierReadHarness } from './testing/read-harness.ts'
 
 const aborted = (producerId: number, first: number, last: number): AbortedRange => ({
   producerId,

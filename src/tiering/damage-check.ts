@@ -6,7 +6,7 @@ import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
 import { objectsOfPartition } from './clean/orphans.ts'
-import { ManifestCache } from './tier-list.ts'
+import { ManifestCache } from './tiered-segment-list.ts'
 import { type ExpectedObject, expectedObjects, findObjectProblem } from './verify-object.ts'
 
 /** The most damaged objects reported for one partition, since confirming each costs a request. */

@@ -10,7 +10,7 @@ import { isManifest } from './object-names.ts'
 import { parseTierObjectName } from './clean/orphan-names.ts'
 import { type Bucket, objectsOfPartition } from './clean/orphans.ts'
 import { objectsOfSegment } from './tier-drafts.ts'
-import type { TieredSegmentList } from './tier-list.ts'
+import type { TieredSegmentList } from './tiered-segment-list.ts'
 
 /** Returns the newest manifest whose pages and segments all exist. Throws ObjectStoreError. */
 export async function newestCompleteManifest(

@@ -6,7 +6,7 @@ import { type EpochStart, EpochTable, NO_EPOCH } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
-import type { TieredSegmentList } from './tier-list.ts'
+import type { TieredSegmentList } from './tiered-segment-list.ts'
 
 /** A consistent snapshot of a log's offsets and epochs. The live log may change across an await. */
 export interface TieredLogView {

@@ -5,7 +5,7 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { TieredSegmentList } from './tier-list.ts'
+import type { TieredSegmentList } from './tiered-segment-list.ts'
 import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedList } from './verify-object.ts'
 
 export interface VerifiedRange {

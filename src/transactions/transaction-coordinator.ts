@@ -8,20 +8,24 @@ import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type CoordinatorLookup, type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/partition-router.ts'
+import {
+  type CoordinatorLookup,
+  type CoordinatorRoute,
+  CoordinatorRouter,
+} from '../replicated-log/coordinator-router.ts'
 import type {
   AddPartitionToTxn,
   AddPartitionToTxnPort,
   AddPartitionToTxnResult,
 } from '../replicated-log/transaction-ports.ts'
 import { MarkerSender } from './marker-sender.ts'
-import { OrphanTransactionAborter } from './orphan-finder.ts'
-import { SharedBackoffTimer } from './retry-clock.ts'
+import { OrphanTransactionAborter } from './orphan-aborter.ts'
+import { SharedBackoffTimer } from './shared-backoff-timer.ts'
 import { BatchedRpcs, type BatchedRpcsOptions, type SendItem } from './rpc/batched-rpc.ts'
 import { ORPHAN_CHECK_RPC } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import { isOrphanTransactionCode, TransactionLookupRpc } from './transaction-inquiries.ts'
-import { AddPartitionToTxnRpc } from './transaction-joins.ts'
+import { isOrphanTransactionCode, TransactionLookupRpc } from './transaction-lookup-rpc.ts'
+import { AddPartitionToTxnRpc } from './add-partition-rpc.ts'
 import type { TransactionMetadata } from './transaction-metadata.ts'
 import { declareTransactionMetrics } from './transaction-metrics.ts'
 import { isValidTransactionalId } from './transaction-records.ts'

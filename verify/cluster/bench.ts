@@ -22,7 +22,7 @@ import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { measureRecoveryTime } from '../../harness/load/probe.ts'
 import { ProduceTrafficMonitor } from './produce-watch.ts'
 import { TcpProxies } from './taps.ts'
-import { writeDebugArtifacts } from '../../src/chaos/evidence.ts'
+import { writeDebugArtifacts } from '../../src/chaos/debug-artifacts.ts'
 import { checkRun, describeDelivery } from '../../harness/load/judged.ts'
 
 export interface FailureTestBenchOptions {

@@ -5,7 +5,7 @@ export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
   'committer.ts /Committer/takeTruncate always: offset < state.fileEnd':
     'where the cut is at or above the end of the files, the loop finds no segment and nothing is cleaned up; ' +
     'tails wait one frame longer for their writeback, that is all',
-  'find-damage.ts /nextMagic never: found - MAGIC_AT + BATCH_HEADER_BYTES > block.length':
+  'find-damage.ts /nextMagic never: found - MAGIC_FIELD_POS + BATCH_HEADER_BYTES > block.length':
     'what would begin at a header cut off by the end of the block is read anew and checked whole before it is ' +
     'believed, and where it is not, the next block begins before it',
   'memory-pool.ts /MemoryPool/recycle never: this.#freeBytes <= this.#keptBytesMax':
@@ -56,9 +56,9 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'formation.ts /Formation/persistAndAnnounce always: error instanceof Error':
     'whatever writes a cluster down fails with an Error',
   'formation.ts /Formation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
-  'formation-status.ts /decodeStatus always: isRecord(value)':
+  'formation-status.ts /decodeFormationStatus always: isRecord(value)':
     'what is no object has no version, and is refused for that',
-  'formation-status.ts /decodeStatus always: isRecord(formed)':
+  'formation-status.ts /decodeFormationStatus always: isRecord(formed)':
     'what is no object has no cluster id, and is refused for that',
   "formation-status.ts /isRecord always: typeof value === 'object'":
     'what is no object has no fields, and is refused for that',
@@ -73,7 +73,7 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'what is settled is looked at once a snapshot was written, in a later turn',
   'group.ts /RaftGroup/append always: error instanceof StoreError': 'no other error has such a code',
   'group.ts /RaftGroup/step always: this.#raft.deadlineMs !== before': 'the node hears again what it knows',
-  'incoming-install.ts /IncomingInstall/addChunk unset: this.#partial = undefined #2':
+  'snapshot-receiver.ts /SnapshotReceiver/addChunk unset: this.#partial = undefined #2':
     'what is whole is continued by no piece; until the next begins only its memory is held',
   'read-index-batcher.ts /ReadIndexBatcher/advanced always: waiter.voters.has(node)':
     'an answer of one who is no voter confirms nothing',

@@ -1,7 +1,7 @@
 // Scans partitions of a topic from given offsets until enough records match, the ranges are exhausted, or the request's byte or time
 // budget is used up. The result includes the positions from which the next request continues.
 
-import { AbortedBatchFilter } from '../../client/consumer/aborted-filter.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'

@@ -4,7 +4,7 @@
 import type { SeriesFilter } from '../../base/metrics/text-format.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import type { Event } from '../watch/cluster-watch.ts'
+import type { Event } from '../watch/cluster-monitor.ts'
 import type { IsAuthorized } from './operation.ts'
 
 const { alter, describe, describeConfigs } = AclOperation

@@ -1,7 +1,7 @@
 // Authenticates HTTP API callers by the node's bearer token, a password, a console session or a client certificate. Anonymous callers
 // are accepted if one of the node's Kafka listeners would accept them without authentication.
 
-import type { KnownUsers, PasswordVerifier } from '../../broker/login/password-checks.ts'
+import type { KnownUsers, PasswordVerifier } from '../../broker/login/password-verifier.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Env } from '../../env/env.ts'
 import type { HttpRequest } from '../../env/http.ts'

@@ -6,7 +6,7 @@ import { defineRpc, type PeerBuild, type RpcRequestOf, type RpcResponseOf } from
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
-import type { ClusterProbe, DiskUsage } from '../../controller/balance/survey.ts'
+import type { ClusterProbe, DiskUsage } from '../../controller/balance/cluster-load.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'

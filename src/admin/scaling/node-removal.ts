@@ -2,7 +2,7 @@
 // removes it, so no caller has to stay connected.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
-import type { ClusterProbe } from '../../controller/balance/survey.ts'
+import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { type LeavingNodes, otherShardsOf } from '../../controller/members/removal.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'

@@ -4,7 +4,7 @@ import { asOffset, type NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import type { LearnerProgress } from '../../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../../replication/catch-up/learner-progress.ts'
 import { ReassignmentTracker, type ReassignmentTrackerOptions } from './reassignment-tracker.ts'
 
 const votersOf = (...ids: number[]) => ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))

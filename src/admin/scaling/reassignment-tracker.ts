@@ -5,7 +5,7 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { majorityOf } from '../../base/voter-set.ts'
-import type { ClusterProbe } from '../../controller/balance/survey.ts'
+import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import {
@@ -18,7 +18,7 @@ import {
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import type { LogHost } from '../../replicated-log/replicated-log.ts'
-import type { LearnerProgress } from '../../replication/catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../../replication/catch-up/learner-progress.ts'
 import type { MoveProgress, ReassignmentProgress, Reassignments } from './scaling-admin.ts'
 
 export interface ReassignmentTrackerOptions {

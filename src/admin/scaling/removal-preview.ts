@@ -1,7 +1,7 @@
 // Previews the moves that removing nodes would cause, and the obstacles to the removal.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { ClusterProbe } from '../../controller/balance/survey.ts'
+import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { type LeavingNodes, whyNodesCannotLeave, whyShardCannotLeave } from '../../controller/members/removal.ts'
 import { logIdOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'

@@ -7,7 +7,7 @@ import type { ApiContext, LocalKafkaClient } from '../api/context.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LossAdmin } from '../loss-admin.ts'
-import type { ClusterMonitor } from '../watch/cluster-watch.ts'
+import type { ClusterMonitor } from '../watch/cluster-monitor.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 
 export function testApiContext(

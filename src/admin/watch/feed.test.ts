@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createLogger } from '../../env/node/logger.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import type { Event } from './cluster-watch.ts'
+import type { Event } from './cluster-monitor.ts'
 import { ClusterEventStream } from './feed.ts'
 
 const TICK_MS = 1_000

@@ -4,7 +4,7 @@
 import { stackOfError } from '../../base/error-text.ts'
 import type { Logger, Timer, Timers } from '../../env/env.ts'
 import { ApiError } from '../errors.ts'
-import type { ClusterMonitor, Event } from './cluster-watch.ts'
+import type { ClusterMonitor, Event } from './cluster-monitor.ts'
 
 export interface ClusterEventStreamOptions {
   readonly timers: Timers

@@ -2,7 +2,7 @@
 
 import { computeClusterStatus } from '../cluster-status.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { ClusterMonitor, NodeMonitor } from './cluster-watch.ts'
+import { ClusterMonitor, NodeMonitor } from './cluster-monitor.ts'
 import type { EventLog } from './event-log.ts'
 import { ClusterEventStream } from './feed.ts'
 import { StatsHistory } from './node-stats.ts'

@@ -3,14 +3,14 @@
 //   socket → RequestQueue (memory budgets) → ClientSession (SASL) → dispatcher → ResponseQueue (order, in-flight limits) → socket
 //
 // A request starts when the previous one is accepted (handler.ts). While none can start, the socket is not read, so TCP applies
-// backpressure. When the client closes, its queued acks=0 requests still start (closed-backlog.ts).
+// backpressure. When the client closes, its queued acks=0 requests still start (closed-connection-backlog.ts).
 
 import { ProtocolError } from '../../protocol/errors.ts'
 import { type ConnectionReply, EMPTY_CONNECTION_REPLY, type DispatchResult } from '../dispatcher.ts'
 import type { ConnectionMute } from '../quotas/mute.ts'
 import { Backpressure } from './backpressure.ts'
 import { ClientSession } from './client-session.ts'
-import { isUnacknowledgedProduce } from './closed-backlog.ts'
+import { isUnacknowledgedProduce } from './closed-connection-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 import { MisroutedClient } from './misrouted-client.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'

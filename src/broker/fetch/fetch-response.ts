@@ -7,7 +7,7 @@ import type { fetch } from '../../protocol/messages/fetch.ts'
 import { INLINE_BYTES_MAX } from '../../protocol/writer.ts'
 import type { ClusterView } from '../cluster-view.ts'
 import type { RequestContext } from '../handler.ts'
-import { LeaderHints } from '../handlers/current-leaders.ts'
+import { LeaderHints } from '../handlers/leader-hints.ts'
 import type { FetchEntry } from './fetch-entry.ts'
 
 export type FetchResponse = ResponseInputOf<typeof fetch> & {

@@ -5,7 +5,7 @@ import { type ConsumerGroupDescription, consumerGroupDescribeError } from '../..
 import { consumerHeartbeat, type ConsumerHeartbeatResponse } from '../../groups/consumer/heartbeat.ts'
 import type { ConsumerHeartbeatRequest } from '../../groups/consumer/heartbeat-request.ts'
 import { PatternMatcher } from '../../groups/consumer/pattern-matcher.ts'
-import { GroupError } from '../../groups/group-batch.ts'
+import { GroupError } from '../../groups/group-write-batch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'

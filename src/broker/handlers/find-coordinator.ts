@@ -21,7 +21,9 @@ const GROUP = 0
 const TRANSACTION = 1
 const BATCHED_SINCE = 4
 const LOG_INTERVAL_MS = 60_000
-const NEEDS_UPGRADE = `Transactions need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TRANSACTIONS}: upgrade all nodes, then run "chronik cluster upgrade".`
+const NEEDS_UPGRADE =
+  `Transactions need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.TRANSACTIONS}: ` +
+  `upgrade all nodes, then run "chronik cluster upgrade".`
 
 export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   readonly notes =

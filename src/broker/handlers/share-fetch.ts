@@ -18,7 +18,7 @@ import { AcceptedRequest, type HandlerReturn, type RequestContext } from '../han
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
 import { BrokerHandler } from './broker-handler.ts'
-import { LeaderHints } from './current-leaders.ts'
+import { LeaderHints } from './leader-hints.ts'
 import { findPartition } from './find-partition.ts'
 
 type FetchRequest = RequestOf<typeof shareFetch>

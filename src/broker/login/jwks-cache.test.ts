@@ -11,7 +11,7 @@ import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
-import { PasswordVerifier } from './password-checks.ts'
+import { PasswordVerifier } from './password-verifier.ts'
 import { JwksCache } from './jwks-cache.ts'
 
 const HOUR_MS = 3_600_000

@@ -17,7 +17,7 @@ import { scramUserWithPassword } from '../testing/logins.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { LoginGate } from './login-gate.ts'
-import { PasswordVerifier } from './password-checks.ts'
+import { PasswordVerifier } from './password-verifier.ts'
 import { JwksCache } from './jwks-cache.ts'
 
 const MECHANISM = 'SCRAM-SHA-256'

@@ -23,7 +23,7 @@ import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { authenticateBearerToken } from './bearer-step.ts'
-import { decoyCredentialFor, type KnownUsers, type PasswordVerifier } from './password-checks.ts'
+import { decoyCredentialFor, type KnownUsers, type PasswordVerifier } from './password-verifier.ts'
 import { EMPTY_SASL_TOKEN, type SaslSuccess, type SaslStepResult } from './step.ts'
 import type { JwksCache } from './jwks-cache.ts'
 

@@ -9,7 +9,7 @@ import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { ClientQuotas } from './client-quotas.ts'
-import { ThrottleMetrics } from './throttle-counts.ts'
+import { ThrottleMetrics } from './throttle-metrics.ts'
 
 function quotasWith(time: FakeClock) {
   const log = new FakeLogger('info')

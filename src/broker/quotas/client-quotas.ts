@@ -16,7 +16,7 @@ import type { Principal } from '../../security/principal.ts'
 import { ConnectionMute } from './mute.ts'
 import { QuotaUsage } from './quota-usage.ts'
 import { RequestQuotaCharge } from './request-charge.ts'
-import type { ThrottleMetrics } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-metrics.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
 /** A client's usage trackers by quota name. A missing entry means unlimited. */

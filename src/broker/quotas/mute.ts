@@ -1,7 +1,7 @@
 // Mutes a connection for a while after its client has exceeded a quota (KIP-219).
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
-import type { ThrottleMetrics } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-metrics.ts'
 
 export interface ConnectionMuteOptions {
   readonly clock: Clock

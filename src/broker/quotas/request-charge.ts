@@ -7,7 +7,7 @@
 import { type Clock, TIMER_MS_MAX } from '../../env/env.ts'
 import type { ClientLimits } from './client-quotas.ts'
 import type { QuotaUsage } from './quota-usage.ts'
-import type { ThrottleMetrics } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-metrics.ts'
 
 export interface RequestQuotaChargeOptions {
   readonly limits: ClientLimits

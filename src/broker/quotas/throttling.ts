@@ -5,8 +5,8 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import { CONNECTION_RATE_QUOTA } from '../../security/client-quota.ts'
 import { burstSecondsOf, ClientQuotas } from './client-quotas.ts'
-import { ConnectionRateLimiter } from './connection-rates.ts'
-import { ThrottleMetrics } from './throttle-counts.ts'
+import { ConnectionRateLimiter } from './connection-rate-limiter.ts'
+import { ThrottleMetrics } from './throttle-metrics.ts'
 
 export class Throttling {
   /** Passed to the listeners that enforce quotas. */

@@ -1,7 +1,7 @@
 // Controls a load driver, a child process that produces numbered records on command and reports each outcome. Every report is added
 // to the history. clients/load.ts describes the protocol.
 
-import { LineProtocolProcess } from '../processes/line-program.ts'
+import { LineProtocolProcess } from '../processes/line-protocol-process.ts'
 import type { OperationInvocation, OperationBody, HistoryRecorder } from '../history/recorder.ts'
 import type { CallOutcome } from '../history/history.ts'
 import { crcOf } from '../history/tokens.ts'

@@ -2,7 +2,7 @@
 // change, a deleted topic that reappears, and a producer id that is assigned twice.
 
 import { operationText, type Anomaly } from './anomaly.ts'
-import type { IndexedHistory } from './facts.ts'
+import type { IndexedHistory } from './indexed-history.ts'
 import { historyPartitionName, type BatchBytesRead, type History } from './history.ts'
 
 export function checkCluster(facts: IndexedHistory): Anomaly[] {

@@ -1,7 +1,7 @@
 // Checks read order: a consumer must receive every record of a partition from its position on, once and in order.
 
 import { operationText, type Anomaly } from './anomaly.ts'
-import type { IndexedHistory, IndexedPartitionHistory } from './facts.ts'
+import type { IndexedHistory, IndexedPartitionHistory } from './indexed-history.ts'
 import {
   historyPartitionName,
   type AssignOperation,

@@ -1,7 +1,7 @@
 // Checks writes against reads: each acknowledged record must be present exactly once, at one offset and unchanged.
 
 import { operationText, type Anomaly, type AnomalyRecord } from './anomaly.ts'
-import type { IndexedHistory, IndexedPartitionHistory, ReadEntry, ProducedEntry } from './facts.ts'
+import type { IndexedHistory, IndexedPartitionHistory, ReadEntry, ProducedEntry } from './indexed-history.ts'
 
 export function checkWrites(facts: IndexedHistory): Anomaly[] {
   return [...facts.partitions.values()].flatMap((partition) => [

@@ -7,7 +7,7 @@ import { checkPolls } from './check-polls.ts'
 import { checkRegisters } from './check-registers.ts'
 import { checkSends } from './check-sends.ts'
 import { checkWrites } from './check-writes.ts'
-import { indexHistory } from './facts.ts'
+import { indexHistory } from './indexed-history.ts'
 import type { History } from './history.ts'
 
 /** Returns the anomalies, if any. It is deterministic: the same history gives the same anomalies in the same order. */

@@ -91,7 +91,8 @@ function spread(kind: FailoverKind, values: readonly number[], of: Distribution)
       <path class="bars" d="${rectanglesPath(bars)}" />
       ${line('grid', 0, spreadHeight, spreadWidth, spreadHeight)}
       ${line('median', roundCoordinate(median), 0, roundCoordinate(median), spreadHeight)}
-      ${label('0', { x: 0, y: spreadHeight + 15 })}${label(formatPreciseDuration(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
+      ${label('0', { x: 0, y: spreadHeight + 15 })}
+      ${label(formatPreciseDuration(top), { x: spreadWidth, y: spreadHeight + 15, anchor: 'end' })}
     </svg>
     <p>${said}</p>
   </figure>`

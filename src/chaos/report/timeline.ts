@@ -61,7 +61,10 @@ function described({ durationMs, faults, phases }: ChaosReport): string {
   const told = faults.slice(0, 12).map(({ text, fromMs }) => `${text} at ${formatElapsed(fromMs)}`)
   const more = faults.length > 12 ? ` and ${faults.length - 12} more` : ''
   const during = faults.length === 0 ? 'No faults.' : `Faults: ${told.join(', ')}${more}.`
-  return `Timeline of ${formatPreciseDuration(durationMs)}. ${during} Longest time without an acknowledgement: ${formatPreciseDuration(longest)}.`
+  return (
+    `Timeline of ${formatPreciseDuration(durationMs)}. ${during} ` +
+    `Longest time without an acknowledgement: ${formatPreciseDuration(longest)}.`
+  )
 }
 
 /** The average number of records to aim for in each time slice. With fewer, the curves are too noisy. */

@@ -1,6 +1,6 @@
 // Fault injection for the scaling scenarios: kills a node during partition reassignment.
 
-import type { ScenarioContext } from '../stage.ts'
+import type { ScenarioContext } from '../scenario-context.ts'
 
 /** Kills a random node shortly after a reassignment has begun, then restarts the node. */
 export async function killDuringReassignment(stage: ScenarioContext, nodes = stage.ids): Promise<void> {

@@ -5,7 +5,7 @@ import type { Prng } from '../../env/sim/prng.ts'
 import type { NodeFaultName } from '../node-faults.ts'
 import { everythingAcknowledged, writesContinue, writesMayStall } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
-import type { ScenarioContext } from '../stage.ts'
+import type { ScenarioContext } from '../scenario-context.ts'
 
 /** The length of one period of faults. Between periods, all faults are repaired and the cluster must work. */
 const SPELL_MS = 15_000

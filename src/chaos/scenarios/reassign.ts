@@ -3,7 +3,7 @@
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killAndAwaitReassignment } from '../scaling/faults.ts'
 import { EXTRA_NODES, type Scenario } from '../scenario.ts'
-import type { ScenarioContext } from '../stage.ts'
+import type { ScenarioContext } from '../scenario-context.ts'
 
 export const reassignScenario: Scenario = {
   name: 'reassign',

@@ -5,7 +5,7 @@ import { objectStoreConfigs, objectStoreProblem, parseObjectStoreUrl } from '../
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import type { Env } from '../../env/env.ts'
-import type { SelfTestingObjectStore } from '../../objects/checked-store.ts'
+import type { SelfTestingObjectStore } from '../../objects/self-testing-store.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { openObjectStore } from '../../objects/open-object-store.ts'
 import { collectRepeatedOption } from '../connect/cluster-access.ts'

@@ -7,7 +7,7 @@ import { plural } from '../terminal/amounts.ts'
 import type { ConsumeOptions } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { RecordSchemaResolver } from '../schema/record-schemas.ts'
+import { RecordSchemaResolver } from '../schema/record-schema-resolver.ts'
 
 const WARNINGS_MAX = 10
 const DISTINCT_WARNINGS_MAX = 1000

@@ -14,7 +14,7 @@ import { plural } from '../terminal/amounts.ts'
 import type { ConsumePlan, ShareConsumeSettings } from './consume-plan.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { type ShareGroupNoticeOptions, ShareGroupNotices } from './queue-notices.ts'
+import { type ShareGroupNoticeOptions, ShareGroupNotices } from './share-group-notices.ts'
 
 /** The exit code with which a program rejects a record: EX_DATAERR of sysexits.h, which shells and crashes do not produce by accident. */
 export const REJECT_EXIT_CODE = 65

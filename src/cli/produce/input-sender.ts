@@ -2,7 +2,7 @@
 
 import { Failure } from '../../base/failure.ts'
 import { type ProducedRecordMetadata, ProduceError } from '../../client/producer/produce-batch.ts'
-import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import type { CliContext } from '../cli-context.ts'
 import { type InputFormat, readInputRecords } from './record-input.ts'

@@ -1,7 +1,7 @@
 // Turns the input of `produce` into records. Plain lines are bytes and are sent unchanged. JSON, CSV and trimmed lines are text, and
 // may have the encodings and line endings that Windows and spreadsheets use.
 
-import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { Failure } from '../../base/failure.ts'
 import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 import { linesOf } from './lines.ts'

@@ -1,7 +1,7 @@
 // Turns a CSV table into records: each row becomes a JSON object keyed by column name. A title above the header is skipped with a
 // warning, and ambiguous input is rejected.
 
-import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { CsvParser, type CsvRow } from './csv.ts'
 import { Failure } from '../../base/failure.ts'
 import { type RecordDefaults, applyPrimitiveFormats } from '../record-text.ts'

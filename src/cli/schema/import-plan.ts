@@ -9,7 +9,7 @@ import type { RegistryConfig, SubjectVersion } from '../../schema-registry/model
 import { IMPORT_PLAN_ITEMS_MAX, parseConfigBody } from '../../schema-registry/rest/bodies.ts'
 import { entryBytes, referencedSubject } from '../../schema-registry/state/table.ts'
 import { DEFAULT_CONTEXT, parseScope, splitSubject } from '../../schema-registry/subjects.ts'
-import { ImportPreviewRegistry, type VersionImportStatus } from './import-table.ts'
+import { ImportPreviewRegistry, type VersionImportStatus } from './import-preview-registry.ts'
 import { type RegistryClient, RegistryRefusal, type VersionJson } from './registry-client.ts'
 import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 

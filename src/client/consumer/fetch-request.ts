@@ -11,7 +11,7 @@ import {
   completeBatchSizeAt,
 } from '../../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../../records/read.ts'
-import { AbortedBatchFilter, type AbortedTransactionStart } from './aborted-filter.ts'
+import { AbortedBatchFilter, type AbortedTransactionStart } from './aborted-batch-filter.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'

@@ -21,7 +21,7 @@ import {
   type ProducerTransactionHooks,
   retryBackoffOf,
 } from './producer-options.ts'
-import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } from './producer-placement.ts'
+import { RecordPartitioner, type PendingProducerRecord, type ProducerRecord } from './record-partitioner.ts'
 
 /** The estimated bytes per record beyond key, value and headers, for buffer accounting. */
 const RECORD_OVERHEAD_BYTES = 64

@@ -2,7 +2,7 @@
 
 import { ErrorCode, errorMessage, errorName, type ErrorName } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
-import type { OwnedPartition } from '../consumer/heartbeat-member.ts'
+import type { OwnedPartition } from '../consumer/server-assigned-member.ts'
 
 export type AcknowledgeOutcome =
   /** The broker has applied the acknowledgement, and has persisted it unless it is a renewal. */

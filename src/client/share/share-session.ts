@@ -11,7 +11,7 @@ import { ShareAcquireMode, shareFetch } from '../../protocol/messages/share-fetc
 import { ClientError, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
-import { byTopicId, type OwnedPartition } from '../consumer/heartbeat-member.ts'
+import { byTopicId, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { type AcknowledgeOutcome, acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
 
 export interface ShareFetchLimits {

@@ -11,7 +11,7 @@ import { DowntimeTracker } from './downtime-tracker.ts'
 import { runPausableWork } from './planner.ts'
 import { proposeBalance, submitMoves } from './proposal.ts'
 import { planReplacements, type ReplicaChange } from './replica-choice.ts'
-import { type ClusterProbe, fetchClusterLoad } from './survey.ts'
+import { type ClusterProbe, fetchClusterLoad } from './cluster-load.ts'
 
 export interface BalancerOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>

@@ -3,7 +3,12 @@
 // than 2% before it starts again.
 
 import { partitionPoint } from '../../base/binary-search.ts'
-import { nodesByAscendingTotal, type ReplicaLayout, type PlannedPartition, type PausableWork } from './layout.ts'
+import {
+  nodesByAscendingTotal,
+  type ReplicaLayout,
+  type PlannedPartition,
+  type PausableWork,
+} from './replica-layout.ts'
 
 export interface DiskBalanceThresholds {
   /** The minimum difference between two nodes that triggers a step: as a fraction of the fuller node's bytes, and in bytes. */

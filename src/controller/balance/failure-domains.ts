@@ -1,6 +1,6 @@
 // The planner's first goal: no two replicas of a partition on one machine, and as few as possible in one rack.
 
-import type { ReplicaLayout, PlannedPartition, PausableWork } from './layout.ts'
+import type { ReplicaLayout, PlannedPartition, PausableWork } from './replica-layout.ts'
 
 interface Step {
   readonly from: number

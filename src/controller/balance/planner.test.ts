@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asNodeId } from '../../base/brand.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
-import type { BalanceNode, BalancePartition } from './layout.ts'
+import type { BalanceNode, BalancePartition } from './replica-layout.ts'
 import { type BalanceInput, type BalancePlan, runPausableWork, planBalance } from './planner.ts'
 import { planReplacements, planReplicationFactor } from './replica-choice.ts'
 

@@ -13,7 +13,7 @@ import {
   type MoveReason,
   type PlannedPartition,
   type PausableWork,
-} from './layout.ts'
+} from './replica-layout.ts'
 import { evenOutLeaders } from './preferred-leaders.ts'
 import { evenOutReplicas } from './replica-counts.ts'
 

@@ -1,7 +1,12 @@
 // The planner's last goal: every node is the preferred leader of the same number of partitions. It only reorders replicas, which
 // copies nothing.
 
-import { nodesByAscendingTotal, type ReplicaLayout, type PlannedPartition, type PausableWork } from './layout.ts'
+import {
+  nodesByAscendingTotal,
+  type ReplicaLayout,
+  type PlannedPartition,
+  type PausableWork,
+} from './replica-layout.ts'
 
 /**
  * Evens out preferred leader counts. Each step shifts one leadership from a node, through intermediate nodes if needed, to a node

@@ -10,7 +10,7 @@ import { reassignmentLevelError } from '../reassignment/groups.ts'
 import { membershipOf, nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 import { type BalancePlan, runPausableWork, planBalance } from './planner.ts'
 import type { ReplicaChange } from './replica-choice.ts'
-import { type ClusterProbe, DISK_HEADROOM, fetchClusterLoad } from './survey.ts'
+import { type ClusterProbe, DISK_HEADROOM, fetchClusterLoad } from './cluster-load.ts'
 
 export type BalanceProposal =
   /** `mayPass` marks an obstacle that may be transient, such as an election or a brief node outage. */

@@ -1,7 +1,7 @@
 // Plans that add or drop single replicas: changing a topic's replication factor, and replacing the replicas of dead nodes.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { BalanceNode, BalancePartition, PausableWork } from './layout.ts'
+import type { BalanceNode, BalancePartition, PausableWork } from './replica-layout.ts'
 import type { BalanceInput } from './planner.ts'
 
 export interface ReplicaChange {

@@ -1,6 +1,6 @@
 // The planner's second goal: every node holds the same number of replicas, give or take one, as far as racks and disks allow.
 
-import type { ReplicaLayout, PlannedPartition, PausableWork } from './layout.ts'
+import type { ReplicaLayout, PlannedPartition, PausableWork } from './replica-layout.ts'
 
 /** The number of a node's replicas that are considered for one move. */
 const SAMPLE_SIZE = 24

@@ -27,7 +27,7 @@ const CHANGES_MAX = 250
 const ATTEMPTS_MAX = 3
 const RETRY_MS = 500
 
-/** The metadata-backed store of tiered storage state (`tiering/tier-register.ts`), used by the code that uploads and deletes objects. */
+/** The metadata-backed store of tiered storage state (`tiering/tier-state-store.ts`), used by the code that uploads and deletes objects. */
 export class MetadataTierRegister {
   readonly #controller: MetadataTierRegisterOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>

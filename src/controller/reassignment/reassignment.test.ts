@@ -19,7 +19,7 @@ import {
   removingReplicas,
 } from './membership.ts'
 import { chooseMetadataVoters } from './metadata-quorum.ts'
-import { ReassignmentTestCluster, voterOn } from './testing/moving-cluster.ts'
+import { ReassignmentTestCluster, voterOn } from './testing/reassignment-test-cluster.ts'
 
 const sorted = (ids: readonly number[]): number[] => ids.toSorted((a, b) => a - b)
 

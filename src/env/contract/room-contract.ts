@@ -1,7 +1,7 @@
 // Contract test for connections whose receiver supplies its own buffers through `room`.
 
 import assert from 'node:assert/strict'
-import { copyBytesUnlessInPlace } from '../../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../../base/copy-bytes.ts'
 import type { Connection } from '../network.ts'
 import type { NetworkSubject } from './network-contract.ts'
 

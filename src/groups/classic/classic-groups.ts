@@ -11,7 +11,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from '../group-api.ts'
-import type { CoordinatedGroups } from '../group-host.ts'
+import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { ClassicGroup } from './classic-group.ts'
 import { joinGroupErrorFields, syncGroupErrorFields, newMemberId } from './classic-member.ts'

@@ -15,7 +15,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from '../group-api.ts'
-import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import {
   type ClassicSubscription,
   decodeConsumerProtocol,

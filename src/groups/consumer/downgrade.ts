@@ -2,7 +2,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
-import type { GroupWriteBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { encodeClassicAssignment } from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'

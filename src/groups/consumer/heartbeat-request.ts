@@ -4,7 +4,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
-import { GroupError } from '../group-batch.ts'
+import { GroupError } from '../group-write-batch.ts'
 import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from './records.ts'
 
 export type ConsumerHeartbeatRequest = RequestOf<typeof consumerGroupHeartbeat>

@@ -1,7 +1,7 @@
 // Member updates shared by the classic and consumer protocols: updating the member's record, and reconciling its assignment with the
 // target.
 
-import type { GroupWriteBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-write-batch.ts'
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { reconcileAssignment } from './reconcile.ts'

@@ -1,7 +1,7 @@
 // The regex subscriptions of a consumer group. Each pattern is resolved to topics in the background, using the ACLs of the member
 // whose heartbeat triggered the resolution. The result is stored in the log, so a new coordinator continues with the same topics.
 
-import type { GroupWriteBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-write-batch.ts'
 import { adjustCount } from '../heartbeat/heartbeat-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import type { PatternMatcher } from './pattern-matcher.ts'

@@ -1,6 +1,6 @@
 // Keeps a consumer group's target assignment up to date, running the assignor at most once per assignment interval.
 
-import type { GroupWriteBatch } from '../group-batch.ts'
+import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { AssignableMember, AssignableTopic, ServerAssignor } from './assignors/assignor.ts'
 import { assignByRange } from './assignors/range.ts'
 import { assignUniformly } from './assignors/uniform.ts'

@@ -3,8 +3,8 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseInputOf } from '../../protocol/message.ts'
 import type { shareGroupDescribe } from '../../protocol/messages/share-group-describe.ts'
-import { GroupError } from '../group-batch.ts'
-import type { CoordinatedGroups } from '../group-host.ts'
+import { GroupError } from '../group-write-batch.ts'
+import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { asShareGroup } from './share-group.ts'
 import { SHARE_ASSIGNOR_NAME } from './simple-assignor.ts'
 

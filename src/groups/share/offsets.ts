@@ -1,8 +1,8 @@
 // AlterShareGroupOffsets and DeleteShareGroupOffsets on the group coordinator. Both need a group without members.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { GroupError } from '../group-batch.ts'
-import type { CoordinatedGroups } from '../group-host.ts'
+import { GroupError } from '../group-write-batch.ts'
+import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
 import { firstStateError } from './state-reconciler.ts'
 import { type NamedTopic, topicsWithState } from './state-partitions.ts'

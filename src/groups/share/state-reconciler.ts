@@ -6,7 +6,7 @@ import type { Timer } from '../../env/env.ts'
 import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
-import { GroupError } from '../group-batch.ts'
+import { GroupError } from '../group-write-batch.ts'
 import { SHARE_RECORD_TYPES } from './records.ts'
 import type { ShareGroup } from './share-group.ts'
 import {

@@ -8,7 +8,7 @@
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
-import { type GroupWriteBatch, GroupError } from '../group-batch.ts'
+import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import { assignmentPredicate } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
 import {

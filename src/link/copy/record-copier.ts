@@ -17,7 +17,7 @@ import type { LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 import { PartitionHealth } from './partition-health.ts'
 import type { TopicCopy } from './topic-copy.ts'
-import { AdaptiveRequestSize } from './transfer-size.ts'
+import { AdaptiveRequestSize } from './adaptive-request-size.ts'
 
 const MIB = 1024 * 1024
 /** Fetching pauses above this many queued bytes. Each source broker may still add one response. */

@@ -15,7 +15,7 @@ import { type LinkedTopic, LinkError, type LinkOptions, type DestinationTopicSet
 import type { RecordCopier } from './record-copier.ts'
 import { isSameTopic, readSourceTopics, type SourceTopics, TOPIC_MISSING, TOPIC_RECREATED } from './source-topics.ts'
 import type { LinkStateWriter } from './state-writer.ts'
-import { TopicTakeoverPolicy } from './topic-claims.ts'
+import { TopicTakeoverPolicy } from './topic-takeover-policy.ts'
 import { TopicCopy } from './topic-copy.ts'
 
 const PLAN_INTERVAL_MS = 10_000

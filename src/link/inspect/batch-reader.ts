@@ -1,7 +1,7 @@
 // Reads the batches of one partition as they are stored, with the outcome of their transactions.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { AbortedBatchFilter } from '../../client/consumer/aborted-filter.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'

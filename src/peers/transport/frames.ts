@@ -1,7 +1,7 @@
 // Framing after the handshake: length u32 | CRC-32C u32 of the payload | payload, big-endian. An empty frame is a keepalive.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { copyBytesUnlessInPlace } from '../../base/put-bytes.ts'
+import { copyBytesUnlessInPlace } from '../../base/copy-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 

@@ -6,7 +6,7 @@ import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { CallHandler, RpcTransport } from '../../peers/rpc.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
-import { LearnerProgressReporter } from './catch-ups.ts'
+import { LearnerProgressReporter } from './learner-progress.ts'
 import { TieredStartVerifier } from './remote-starts.ts'
 
 const [one, four] = [asNodeId(1), asNodeId(4)]

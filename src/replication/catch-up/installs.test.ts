@@ -8,7 +8,7 @@ import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import type { InstallRequest, SnapshotPart } from '../../raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from '../group/group-codec.ts'
 import { at } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../group/transaction-level.ts'
 
 const term = asLeaderEpoch

@@ -11,7 +11,7 @@ import { inSyncCountOf } from '../leader/in-sync.ts'
 import { judgeGroupLoss, type ReplicaReport } from '../loss/loss-verdicts.ts'
 import { tombstonesKeptFrom } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
-import { APPEND, RaftGroupHarness } from '../testing/lone-group.ts'
+import { APPEND, RaftGroupHarness } from '../testing/group-harness.ts'
 
 const nodes = (...ids: number[]) => ids.map(asNodeId)
 const voters = (...ids: number[]) => nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))

@@ -8,9 +8,9 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError } from '../../peers/rpc.ts'
 import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
-import { RateMeter } from '../catch-up/catch-ups.ts'
+import { RateMeter } from '../catch-up/learner-progress.ts'
 import { TieredStartVerifier } from '../catch-up/remote-starts.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
 const four = asNodeId(4)

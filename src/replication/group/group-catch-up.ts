@@ -13,10 +13,10 @@ import {
   estimateCopiedBytes,
   RateMeter,
   advanceCopyProgress,
-} from '../catch-up/catch-ups.ts'
+} from '../catch-up/learner-progress.ts'
 import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 
 /** A follower that was caught up this recently is receiving live records, which are never throttled. */
 const CAUGHT_UP_MS = 1_000

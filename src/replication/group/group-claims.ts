@@ -2,7 +2,7 @@
 // the replica may have acted (law R9).
 
 import type { LeaderEpoch, LogId } from '../../base/brand.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 
 export class LeadershipAnnouncer {
   readonly #group: LogId

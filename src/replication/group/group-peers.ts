@@ -11,7 +11,7 @@ import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { FollowerTracker } from '../leader/followers.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 
 /** The most that a new member may lag when a voter change starts, because appends pause until the new voters have the whole log. */
 const LAG_MS_MAX = 200

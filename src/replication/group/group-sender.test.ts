@@ -7,7 +7,7 @@ import { Prng } from '../../env/sim/prng.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { isBatchableAck } from '../batched/entry-codec.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const sentBy = (lone: RaftGroupHarness) => lone.takeSent().map(({ onTaken: _, ...sent }) => sent)
 

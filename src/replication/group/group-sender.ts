@@ -6,7 +6,7 @@ import type { AppendPlan } from '../leader/append-frame.ts'
 import * as entry from '../batched/entry-codec.ts'
 import { encodeGroupFrame } from './group-codec.ts'
 import { encodeGroupId } from './group-id.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 
 export class GroupSender {
   readonly key: Uint8Array

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { StoreError } from '../../storage/store.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const term = asLeaderEpoch
 /** Lets the callbacks of settled promises run. */

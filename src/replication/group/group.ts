@@ -12,7 +12,7 @@ import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
 import { stampBatches } from '../../records/batch-header.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import { type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
-import type { LearnerProgress } from '../catch-up/catch-ups.ts'
+import type { LearnerProgress } from '../catch-up/learner-progress.ts'
 import { FollowerTracker } from '../leader/followers.ts'
 import { type GroupAppendResult, rejectedGroupAppend } from './group-append.ts'
 import type { GroupMessage, WireBatch } from './group-codec.ts'
@@ -20,11 +20,11 @@ import { GroupCatchUp } from './group-catch-up.ts'
 import { LeadershipAnnouncer } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
 import { lossAcceptanceEvents, lossReportOf } from '../loss/group-loss.ts'
-import type { RaftGroupServices, GroupOptions } from './group-node.ts'
+import type { RaftGroupServices, GroupOptions } from './group-services.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
 import { tieredDamageEndOffset, lastIntactPosition } from '../loss/healing.ts'
-import { SnapshotReceiver } from '../catch-up/incoming-install.ts'
+import { SnapshotReceiver } from '../catch-up/snapshot-receiver.ts'
 import { assertConsistent } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
@@ -217,10 +217,7 @@ export class RaftGroup {
     this.#node.markDirty(this)
   }
 
-  /**
-   * Discards a log that cannot be repaired in place (law R5). The replica counts as having lost data until it has copied the leader's
-   * log.
-   */
+  /** Discards an unrepairable log (law R5). The replica counts as having lost data until it has copied the leader's log. */
   distrust(): void {
     const { role, voters, self } = this.#raft
     if (role === 'leader' || !hasQuorumWithout(voters, self)) return
@@ -293,10 +290,7 @@ export class RaftGroup {
     if (!this.#closed) this.#listener.onSnapshot()
   }
 
-  /**
-   * Law R5: requests the leader's snapshot, and neither campaigns nor leads until it arrives. Returns false if there is no other
-   * replica.
-   */
+  /** Requests the leader's snapshot, and neither campaigns nor leads until it arrives (law R5). False if there is no other replica. */
   needSnapshot(): boolean {
     if (this.isSoleVoter) return false
     this.#needsSnapshot = true
@@ -335,10 +329,7 @@ export class RaftGroup {
 
   // ── Leader operations ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  /**
-   * Assigns offsets and the epoch to complete, validated batches, and appends them. The listener is not notified, because it made
-   * this call.
-   */
+  /** Appends complete, validated batches, assigning their offsets and epoch. The listener is the caller, so it is not notified. */
   append(batches: Uint8Array, expectedEpoch: LeaderEpoch | undefined): GroupAppendResult {
     if (this.#closed || !this.#raft.acceptsAppends) return rejectedGroupAppend('not-leader')
     const epoch = this.#raft.term
@@ -465,10 +456,7 @@ export class RaftGroup {
     if (effects.replicate) this.#replicator.wake()
   }
 
-  /**
-   * True if the log has a damaged range (law R5). Always false for a sole voter, which cannot be repaired and must continue with what
-   * it has.
-   */
+  /** True if the log has a damaged range (law R5). Always false for a sole voter, which has no replica to repair it from. */
   get #isDamaged(): boolean {
     return this.stored.damage !== undefined && !this.isSoleVoter
   }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { oneRecord } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 test('of an append that overlaps the log, only the bytes of the new batches are stored', (t) => {
   const lone = new RaftGroupHarness()

@@ -8,7 +8,7 @@ import type { LogOp } from '../../raft/events.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupListener } from './group-listener.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 import type { LogStartTracker } from './log-starts.ts'
 
 const REPLICATED = { replicated: true }

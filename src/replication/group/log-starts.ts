@@ -2,7 +2,7 @@
 
 import type { LogId, Offset } from '../../base/brand.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 
 export interface LogStartTrackerOptions {
   readonly node: Pick<RaftGroupServices, 'store' | 'failed'>

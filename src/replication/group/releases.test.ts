@@ -7,7 +7,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { at } from '../testing/fake-log.ts'
-import { RaftGroupHarness, type RaftGroupHarnessOptions } from '../testing/lone-group.ts'
+import { RaftGroupHarness, type RaftGroupHarnessOptions } from '../testing/group-harness.ts'
 
 /** A follower of node 2 whose log ends at 6, with (2, 6) committed. */
 function following(options: RaftGroupHarnessOptions = {}): RaftGroupHarness {

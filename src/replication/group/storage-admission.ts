@@ -7,7 +7,7 @@ import { priorityOfAppend } from '../../storage/directory/space.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
 import type { WireBatch } from './group-codec.ts'
-import type { RaftGroupServices } from './group-node.ts'
+import type { RaftGroupServices } from './group-services.ts'
 import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
 
 /** Returns false if the follower must defer, so that the leader retries. `bytes` is an append's batches or an install's snapshot chunk. */

@@ -7,7 +7,7 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { stampBatch } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
 const term = asLeaderEpoch(2)

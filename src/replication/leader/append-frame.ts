@@ -10,7 +10,7 @@ import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, type WireBatch } from '../group/group-codec.ts'
-import type { RaftGroupServices } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-services.ts'
 
 export type AppendPlan = Extract<NextReplicationMessage, { kind: 'append' }>
 

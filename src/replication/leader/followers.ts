@@ -6,7 +6,7 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from '../group/group-codec.ts'
-import type { RaftGroupServices } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-services.ts'
 import { FollowerLags, inSyncCountOf } from './in-sync.ts'
 
 export interface FollowerTrackerOptions {

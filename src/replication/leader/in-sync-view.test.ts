@@ -9,7 +9,7 @@ import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { encodeLagging, decodeLagging } from './in-sync.ts'
 import { InSyncView } from './in-sync-view.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const ALL = [one, two, three]

@@ -8,7 +8,7 @@ import { Writer } from '../../protocol/writer.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
 import { at } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const TRANSFER_MS = 1_000

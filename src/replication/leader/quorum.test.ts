@@ -6,7 +6,7 @@ import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { QuorumDescriber } from './quorum.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const one = asNodeId(1)
 

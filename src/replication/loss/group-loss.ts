@@ -7,7 +7,7 @@ import { acceptLossEvents, lossStateOf } from '../../raft/accepted-loss.ts'
 import type { RaftEvent } from '../../raft/events.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { WireBatch } from '../group/group-codec.ts'
-import type { RaftGroupServices } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-services.ts'
 import type { ReplicaReport } from './loss-verdicts.ts'
 
 type Replica = Pick<RaftGroup, 'raft' | 'stored'>

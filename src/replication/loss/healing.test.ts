@@ -13,7 +13,7 @@ import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { tieredDamageEndOffset, ReplicaRepairer } from './healing.ts'
 import { CallMethod } from '../../peers/methods.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 /** The size of a response's header, before its batches. */
 const HEAD_BYTES = 9

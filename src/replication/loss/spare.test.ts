@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
-import { RaftGroupHarness } from '../testing/lone-group.ts'
+import { RaftGroupHarness } from '../testing/group-harness.ts'
 import { mayDiscardReplicaLog, tombstonesKeptFrom } from './spare.ts'
 
 const two = asNodeId(2)

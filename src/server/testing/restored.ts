@@ -18,7 +18,7 @@ import {
   nextOffsetAt,
 } from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
-import { remapRestoredProducerIds } from '../../records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../../records/restored-producer-ids.ts'
 import type { RestoreOptions } from '../../restore/restore-run.ts'
 import { RestoreRun } from '../../restore/restore-run.ts'
 import type { BackedUpCluster } from './backed-up.ts'

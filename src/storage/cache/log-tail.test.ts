@@ -5,7 +5,7 @@ import { asOffset } from '../../base/brand.ts'
 import { BATCH_HEADER_BYTES, type BatchSummary } from '../../records/batch-header.ts'
 import type { StoredBytes } from '../store.ts'
 import { LogTail } from './log-tail.ts'
-import { tailAppendBytes } from './piece.ts'
+import { tailAppendBytes } from './tail-append.ts'
 import { TailCache } from './tail-cache.ts'
 
 type Step =

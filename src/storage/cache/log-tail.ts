@@ -9,7 +9,7 @@ import {
   maxTimestampAt,
   type BatchSummary,
 } from '../../records/batch-header.ts'
-import { newTailAppend, type TailAppend } from './piece.ts'
+import { newTailAppend, type TailAppend } from './tail-append.ts'
 import type { ReadRequest, StoredBytes } from '../store.ts'
 import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 

@@ -15,7 +15,7 @@ import type { JournalGeneration } from './journal-frame.ts'
 import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
 import { LogState } from './log-state.ts'
 import { NodeState } from './node-state.ts'
-import { recoveredTailAppend, type TailAppend } from '../cache/piece.ts'
+import { recoveredTailAppend, type TailAppend } from '../cache/tail-append.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
 export const CHECKPOINT_FILE = 'checkpoint'

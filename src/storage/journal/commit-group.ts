@@ -5,7 +5,7 @@ import type { JournalFrameBuilder } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
 import type { DurablePositionUpdate } from '../log/log-op.ts'
 import type { NodeState } from './node-state.ts'
-import type { TailAppend } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState } from '../store.ts'
 
 /** One log's share of a group commit. */

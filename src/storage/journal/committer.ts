@@ -20,7 +20,7 @@ import type { JournalSlots } from './journal-slots.ts'
 import type { Log } from '../log/log.ts'
 import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
 import type { NodeState } from './node-state.ts'
-import { tailAppendBytes } from '../cache/piece.ts'
+import { tailAppendBytes } from '../cache/tail-append.ts'
 import { crcOfBatches } from '../segments/segment-writer.ts'
 
 /** The committer's callbacks into the rest of the store, including everything that touches segment files. */

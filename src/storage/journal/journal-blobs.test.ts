@@ -6,7 +6,7 @@ import { asLogId, asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { DiskFile } from '../../env/disk.ts'
 import { loadTails } from './journal-blobs.ts'
-import { tailAppendBytes, recoveredTailAppend, type TailAppend } from '../cache/piece.ts'
+import { tailAppendBytes, recoveredTailAppend, type TailAppend } from '../cache/tail-append.ts'
 
 const MIB = 1 << 20
 

@@ -6,7 +6,7 @@ import type { DiskFile } from '../../env/disk.ts'
 import { FormatError } from '../byte-io.ts'
 import type { LogState } from './log-state.ts'
 import { APPENDS_PER_CHUNK_MAX } from '../cache/log-tail.ts'
-import type { TailAppend } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
 
 const READ_BYTES_MAX = 1 << 20
 

@@ -17,7 +17,7 @@ import {
   type SlotHeader,
 } from './journal-frame.ts'
 import { decodeRecord, type JournalRecord } from './journal-record.ts'
-import type { JournalLocation } from '../cache/piece.ts'
+import type { JournalLocation } from '../cache/tail-append.ts'
 
 export interface ReadableJournalFile extends SizedFile {
   readonly name: string

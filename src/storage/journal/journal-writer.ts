@@ -16,7 +16,7 @@ import {
 } from './journal-frame.ts'
 import { encodeJournalDataRecord, encodeRecord, type JournalDataRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
-import type { TailAppend } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
 
 /** Blobs up to this size are copied into one buffer with the records. Larger ones are written without copying. */

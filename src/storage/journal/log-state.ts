@@ -23,7 +23,7 @@ import type {
   ReplaceSegmentsRecord,
   TruncateRecord,
 } from './journal-record.ts'
-import { tailAppendBytes, type TailAppend } from '../cache/piece.ts'
+import { tailAppendBytes, type TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState, LogConfig } from '../store.ts'
 
 export interface SegmentState {

@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { JournalRecord } from './journal-record.ts'
 import { LogState } from './log-state.ts'
-import type { TailAppend } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState } from '../store.ts'
 
 export class NodeState {

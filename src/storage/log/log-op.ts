@@ -4,7 +4,7 @@ import type { Offset } from '../../base/brand.ts'
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import type { TailAppend } from '../cache/piece.ts'
+import type { TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState, LogInstallState } from '../store.ts'
 
 /** The log's durable position once this operation is durable, unless a truncation is pending by then. */

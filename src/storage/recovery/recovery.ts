@@ -33,7 +33,7 @@ import type { SegmentDamage } from './find-damage.ts'
 import { reconcileSegmentFiles } from './match-files.ts'
 import type { NodeState } from '../journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
-import { recoveredTailAppend } from '../cache/piece.ts'
+import { recoveredTailAppend } from '../cache/tail-append.ts'
 import type { FileSystemSpace } from '../directory/space.ts'
 import { JournalDamage, StoreError } from '../store.ts'
 

@@ -9,7 +9,7 @@ import type { Offset } from '../../base/brand.ts'
 import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../../env/env.ts'
 import type { Log } from '../log/log.ts'
 import type { LogState } from '../journal/log-state.ts'
-import { firstTimestampOf } from '../cache/piece.ts'
+import { firstTimestampOf } from '../cache/tail-append.ts'
 
 interface ActiveSegment {
   readonly base: Offset

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../../base/crc32c.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { tailAppendBytes, newTailAppend } from '../cache/piece.ts'
+import { tailAppendBytes, newTailAppend } from '../cache/tail-append.ts'
 import { extentOf, planSegmentWrites } from './segment-writer.ts'
 import { SMALL_LOG, testBatch } from '../testing/batches.ts'
 

@@ -8,7 +8,7 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
-import { previousLogPosition } from '../log/position-below.ts'
+import { previousLogPosition } from '../log/previous-position.ts'
 import {
   type CreateOptions,
   type DamagedRange,

@@ -10,7 +10,7 @@ import type { ObjectStore } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 
 export interface TierFencingDeps {
   readonly store: Pick<ObjectStore, 'delete' | 'put'>

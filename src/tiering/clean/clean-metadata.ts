@@ -3,7 +3,7 @@
 import type { LogId } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { KnownTopics } from './orphans.ts'
-import type { TierStateStore } from '../tier-register.ts'
+import type { TierStateStore } from '../tier-state-store.ts'
 
 export interface TierMetadata extends Pick<TierStateStore, 'change'>, KnownTopics {
   /** The tier states as applied on this node, including those of deleted topics whose objects may still exist. */

@@ -16,7 +16,7 @@ import { TierObjectNamer } from '../object-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
 import { InMemoryObjectStore } from '../testing/memory-objects.ts'
 import { TierMetadataDouble } from '../testing/tier-metadata.ts'
-import { ManifestCache } from '../tier-list.ts'
+import { ManifestCache } from '../tiered-segment-list.ts'
 
 const { topicId } = TIERED_PARTITION
 const LOG = asLogId(`${topicId}-${TIERED_PARTITION.partition}`)

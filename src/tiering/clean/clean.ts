@@ -22,7 +22,7 @@ import {
   DELETED_TOPICS_CURSOR,
 } from './orphan-check.ts'
 import { findOrphanedObjects } from './orphans.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 import { TIER_INTERVALS, type TierIntervals } from '../tier-intervals.ts'
 
 const FAILURE_LOG_INTERVAL_MS = 60 * 60_000

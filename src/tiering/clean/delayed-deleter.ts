@@ -6,10 +6,10 @@ import type { LogId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { TieredSegment } from '../manifest.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
 import { objectsOfSegment } from '../tier-drafts.ts'
-import type { TierStateStore } from '../tier-register.ts'
+import type { TierStateStore } from '../tier-state-store.ts'
 
 /** The most keys that S3 deletes in one request. */
 const DELETE_BATCH_SIZE = 1000

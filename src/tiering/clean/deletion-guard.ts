@@ -12,7 +12,7 @@ import type { TierMetadata } from './clean-metadata.ts'
 import { isManifest, tieredPartitionOf } from '../object-names.ts'
 import { parseTierObjectName } from './orphan-names.ts'
 import { objectsOfPartition } from './orphans.ts'
-import type { TieredSegmentList, ManifestCache } from '../tier-list.ts'
+import type { TieredSegmentList, ManifestCache } from '../tiered-segment-list.ts'
 import { findObjectProblem } from '../verify-object.ts'
 
 export interface DeletionGuardOptions {

@@ -8,7 +8,7 @@ import type { TierState } from '../../base/tier-state.ts'
 import type { ListedObject, ObjectStore } from '../../objects/object-store.ts'
 import { partitionFolder, tieredPartitionOf, TOPICS_FOLDER, topicFolder } from '../object-names.ts'
 import { listKeyAfterTopic, topicIdOfObject, parseTierObjectName } from './orphan-names.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 
 /** The most candidate names held in memory, at a few hundred bytes each. The partition's manifest is read once per such batch. */
 const NAMES_MAX = 50_000

@@ -3,7 +3,7 @@
 // HISTORY_SEEDS=1000 HISTORY_FIRST_SEED=100 node --test src/tiering/copy/copying-history.test.ts
 
 import { test } from 'node:test'
-import { TierUploadSimulation } from '../testing/copying-world.ts'
+import { TierUploadSimulation } from '../testing/upload-simulation.ts'
 
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 6)
 const FIRST_SEED = Number(process.env['HISTORY_FIRST_SEED'] ?? 1)

@@ -10,9 +10,9 @@ import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { TIER_LIMITS } from '../tier-limits.ts'
 import { type UploadablePartition, TierUploader } from './copying.ts'
 import { InMemoryObjectStore } from '../testing/memory-objects.ts'
-import { TierStateStoreDouble } from '../testing/tier-register-double.ts'
+import { TierStateStoreDouble } from '../testing/tier-state-store-double.ts'
 import { TieredReplicas } from '../testing/tiered-replicas.ts'
-import { ManifestCache } from '../tier-list.ts'
+import { ManifestCache } from '../tiered-segment-list.ts'
 import { decodeManifest, encodeManifest } from '../manifest-codec.ts'
 
 interface NodeOptions {

@@ -19,9 +19,9 @@ import type { PartitionTxnState } from './segment-upload.ts'
 import { outageBackoffMs, StoreOutageBackoff } from '../store-outage.ts'
 import type { TierLimits } from '../tier-limits.ts'
 import { TIER_INTERVALS, type TierIntervals } from '../tier-intervals.ts'
-import type { ManifestCache } from '../tier-list.ts'
-import { Overtaken, Unsettled } from '../tier-manifests.ts'
-import type { TierStateStore } from '../tier-register.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
+import { Overtaken, Unsettled } from '../manifest-writer.ts'
+import type { TierStateStore } from '../tier-state-store.ts'
 
 const AT_ONCE = 4
 /** This many failures in a row are not logged, because the metadata quorum may briefly have no leader. */

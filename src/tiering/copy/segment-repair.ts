@@ -16,8 +16,8 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { LogChanged, SegmentBody } from './segment-body.ts'
 import { encodeSegmentExtras } from '../segment-extras.ts'
 import { inMemoryBody, type PartitionTxnState } from './segment-upload.ts'
-import type { ManifestCache } from '../tier-list.ts'
-import type { TierStateStore } from '../tier-register.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
+import type { TierStateStore } from '../tier-state-store.ts'
 import { expectedObjects, findObjectProblem, verifyAbortedList } from '../verify-object.ts'
 
 const LOG_INTERVAL_MS = 3_600_000

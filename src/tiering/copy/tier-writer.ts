@@ -26,10 +26,10 @@ import {
   withSegments,
 } from '../tier-drafts.ts'
 import { TIER_LIMITS, type TierLimits } from '../tier-limits.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
-import { type LostRecords, type CommittedManifest, ManifestWriter } from '../tier-manifests.ts'
-import type { TierStateStore } from '../tier-register.ts'
+import { type LostRecords, type CommittedManifest, ManifestWriter } from '../manifest-writer.ts'
+import type { TierStateStore } from '../tier-state-store.ts'
 
 const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
 

@@ -17,7 +17,7 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { findObjectProblem } from '../verify-object.ts'
-import type { DirectoryCopyDetector } from './directory-mark.ts'
+import type { DirectoryCopyDetector } from './directory-copy-detector.ts'
 import {
   findForeignLeaseMarker,
   listLeaseMarkers,

@@ -7,7 +7,7 @@
 import type { Clock } from '../../env/env.ts'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { CacheFiles } from './cache-files.ts'
-import { type ObjectRequest, ObjectReadScheduler } from './object-requests.ts'
+import { type ObjectRequest, ObjectReadScheduler } from './object-read-scheduler.ts'
 import type { TierReadMetrics } from './read-metrics.ts'
 
 /** A byte range of an object whose size is known. */

@@ -7,7 +7,7 @@ import { asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
-import { contentOf, TierReadHarness } from '../testing/reading-world.ts'
+import { contentOf, TierReadHarness } from '../testing/read-harness.ts'
 import type { TestBatchSpec } from '../testing/tiered-log.ts'
 
 const END = asOffset(Number.MAX_SAFE_INTEGER)

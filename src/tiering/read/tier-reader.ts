@@ -22,7 +22,7 @@ import { tieredPartitionOf } from '../object-names.ts'
 import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
 import type { TieredIndexes } from './read-indexes.ts'
 import { type TierReadPosition, TierReadPositions } from './read-places.ts'
-import type { TieredSegmentList } from '../tier-list.ts'
+import type { TieredSegmentList } from '../tiered-segment-list.ts'
 import { TieredObject } from './tiered-object.ts'
 import { verifyRange } from '../verify-range.ts'
 

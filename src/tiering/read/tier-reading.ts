@@ -11,7 +11,7 @@ import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
 import { TieredIndexes } from './read-indexes.ts'
 import { TierReadMetrics } from './read-metrics.ts'
-import type { ManifestCache } from '../tier-list.ts'
+import type { ManifestCache } from '../tiered-segment-list.ts'
 import { TierReader, type TieredLog, type TierReaderResources } from './tier-reader.ts'
 import { CACHED_PART_BYTES } from './tiered-object.ts'
 

@@ -3,7 +3,7 @@
 import type { LogId } from '../../base/brand.ts'
 import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
 import type { TierMetadata } from '../clean/clean-metadata.ts'
-import type { TierChangeOutcome } from '../tier-register.ts'
+import type { TierChangeOutcome } from '../tier-state-store.ts'
 
 export class TierMetadataDouble implements TierMetadata {
   readonly tiers = new Map<LogId, TierState>()

@@ -5,7 +5,7 @@
 
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
-import { LineProtocolProcess } from '../../../src/chaos/processes/line-program.ts'
+import { LineProtocolProcess } from '../../../src/chaos/processes/line-protocol-process.ts'
 import { newestPython } from '../../../harness/install/provide.ts'
 import { javaClients } from '../needs.ts'
 

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { testBytes } from '../../../src/env/testing/test-bytes.ts'
-import { SelfTestingObjectStore } from '../../../src/objects/checked-store.ts'
+import { SelfTestingObjectStore } from '../../../src/objects/self-testing-store.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { CONTRACT_PAGE_OBJECTS, objectStoreContract } from '../../../src/objects/contract/object-store-contract.ts'
 import { objectBody } from '../../../src/objects/object-body.ts'

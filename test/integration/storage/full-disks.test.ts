@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { writeFileAtomically } from '../../../src/storage/files.ts'
-import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/full-cluster.ts'
+import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/disk-full-drill.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const KIB = 1024

@@ -20,7 +20,7 @@ import { produce } from '../../../src/protocol/messages/produce.ts'
 import * as header from '../../../src/records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
-import { remapRestoredProducerIds } from '../../../src/records/retired-producer-ids.ts'
+import { remapRestoredProducerIds } from '../../../src/records/restored-producer-ids.ts'
 import {
   BOUNDARY_BATCH_INPUT_LENGTH,
   buildUncheckedBatch,

@@ -5,7 +5,7 @@ import { mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { scrapeNodeMetrics } from '../../../src/chaos/scrape.ts'
-import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/full-cluster.ts'
+import { DiskFullDrill, DISK_FULL_REMEDIES } from '../../../src/server/testing/disk-full-drill.ts'
 import type { FailureTestBench } from '../bench.ts'
 import type { Scenario } from '../scenario.ts'
 

@@ -14,7 +14,7 @@ import {
   writeDataLossMarker,
   hasDataLossMarker,
   DATA_LOSS_MARKER_FILE,
-} from '../../../src/storage/recovery/suspicion.ts'
+} from '../../../src/storage/recovery/data-loss-marker.ts'
 import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
 import { appendTestBatch, DIRECTORY, position, StoreTestMachine } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'

@@ -19,7 +19,7 @@ import {
 } from '../../../src/storage/journal/journal-frame.ts'
 import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal/journal-record.ts'
 import { NodeState } from '../../../src/storage/journal/node-state.ts'
-import type { JournalLocation, TailAppend } from '../../../src/storage/cache/piece.ts'
+import type { JournalLocation, TailAppend } from '../../../src/storage/cache/tail-append.ts'
 import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'

@@ -4,7 +4,7 @@
 import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { SnapshotSender } from '../../../src/replication/catch-up/outgoing-installs.ts'
+import { SnapshotSender } from '../../../src/replication/catch-up/snapshot-sender.ts'
 import { type Client, unlessTransient } from '../client/client.ts'
 import { loadServerBuilds } from '../cluster/builds.ts'
 import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'

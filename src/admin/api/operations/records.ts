@@ -84,7 +84,8 @@ export const recordOperations = {
       `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` +
         `or a single larger record.`,
       `One request stops scanning after ${SCAN_BYTES_MAX / MIB} MiB or ${SCAN_MS_MAX / 1000} seconds, whichever comes first.`,
-      `A batch with more than ${BATCH_RECORDS_AND_HEADERS_MAX} records and headers is refused with status 413; read it with a Kafka consumer.`,
+      `A batch with more than ${BATCH_RECORDS_AND_HEADERS_MAX} records and headers is refused with status 413; ` +
+        `read it with a Kafka consumer.`,
       'To continue reading, pass the `next` value of the response',
       'as the `from` parameter; at the end of the topic, repeating that request returns new records. To page backwards',
       'from the newest records, pass the `older` value of the response as the `before` parameter.',

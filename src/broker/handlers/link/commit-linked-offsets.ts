@@ -1,7 +1,7 @@
 // CommitLinkedOffsets: stores the source's offsets for a group that has no members here.
 
 import { LinkPhase } from '../../../base/topic-link.ts'
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import { alterShareOffsets } from '../../../groups/share/offsets.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'

@@ -1,7 +1,7 @@
 // AlterShareGroupOffsets: resets the start offsets of a share group. A restore sets them this way too.
 
 import { isRestoring } from '../../../base/config/topic-configs.ts'
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import { alterShareOffsets, type TopicStartOffsets } from '../../../groups/share/offsets.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'

@@ -2,8 +2,8 @@
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../base/format-level.ts'
 import { levelOf } from '../../../controller/metadata/metadata-image.ts'
-import { GroupError } from '../../../groups/group-batch.ts'
-import type { CoordinatedGroups } from '../../../groups/group-host.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
+import type { CoordinatedGroups } from '../../../groups/coordinated-groups.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import { AclResource, type AclOperation } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
@@ -17,7 +17,9 @@ export function shareGroupAccessError(
   groupId: string,
 ): GroupError | undefined {
   if (levelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
-    const message = `Share groups need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SHARE_GROUPS}: upgrade all nodes, and run "chronik cluster upgrade".`
+    const message =
+      `Share groups need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SHARE_GROUPS}: ` +
+      `upgrade all nodes, and run "chronik cluster upgrade".`
     return new GroupError(ErrorCode.UNSUPPORTED_VERSION, message)
   }
   if (authorizer.allows(context, operation, AclResource.group, groupId)) return undefined

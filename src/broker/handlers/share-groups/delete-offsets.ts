@@ -1,6 +1,6 @@
 // DeleteShareGroupOffsets: deletes a share group's state for whole topics.
 
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import { deleteShareOffsets } from '../../../groups/share/offsets.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'

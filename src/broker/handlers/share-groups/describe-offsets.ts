@@ -1,6 +1,6 @@
 // DescribeShareGroupOffsets: the start offsets and the lag of share groups, from the share coordinators and the partitions' leaders.
 
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { describeShareGroupOffsets } from '../../../protocol/messages/describe-share-group-offsets.ts'

@@ -1,6 +1,6 @@
 // ShareGroupDescribe: the members of share groups and their assignments.
 
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import { type DescribedShareGroup, describeShareGroup } from '../../../groups/share/describe.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'

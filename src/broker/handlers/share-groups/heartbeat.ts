@@ -1,6 +1,6 @@
 // ShareGroupHeartbeat: membership of share groups (KIP-932).
 
-import { GroupError } from '../../../groups/group-batch.ts'
+import { GroupError } from '../../../groups/group-write-batch.ts'
 import {
   heartbeatShareGroup,
   validateShareHeartbeat,

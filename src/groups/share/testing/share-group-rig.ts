@@ -8,8 +8,8 @@ import type {
   ShareStateResult,
   ShareTopicPartition,
 } from '../../../protocol/share-state-port.ts'
-import { GroupError } from '../../group-batch.ts'
-import type { CoordinatedGroups } from '../../group-host.ts'
+import { GroupError } from '../../group-write-batch.ts'
+import type { CoordinatedGroups } from '../../coordinated-groups.ts'
 import { GroupRig, type GroupRigOptions } from '../../testing/group-rig.ts'
 import { type DescribedShareGroup, describeShareGroup } from '../describe.ts'
 import { heartbeatShareGroup, type ShareHeartbeatResponse } from '../heartbeat.ts'

@@ -2,8 +2,8 @@
 
 import { OffsetCopier } from '../../../../src/link/copy/offset-copier.ts'
 import { WriteQueue } from '../../../../src/link/copy/write-queue.ts'
-import { PromotionCatchUp } from '../../../../src/link/switchover/drain.ts'
-import { SourceActivityMonitor } from '../../../../src/link/switchover/source-watch.ts'
+import { PromotionCatchUp } from '../../../../src/link/switchover/promotion-catch-up.ts'
+import { SourceActivityMonitor } from '../../../../src/link/switchover/source-activity-monitor.ts'
 import { LinkedLog } from '../../../../src/partition/linked-log.ts'
 import { ProducerState } from '../../../../src/partition/producers/producer-state.ts'
 import type { Bug } from '../../world/bug.ts'

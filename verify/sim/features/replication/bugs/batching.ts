@@ -1,7 +1,7 @@
 // Planted bugs in the frames that carry the appends and acknowledgements of many groups.
 
 import { FrameKind } from '../../../../../src/peers/frame-kinds.ts'
-import { UnsentBatches } from '../../../../../src/replication/batched/fresh-batches.ts'
+import { UnsentBatches } from '../../../../../src/replication/batched/unsent-batches.ts'
 import { GroupIndex } from '../../../../../src/replication/batched/group-index.ts'
 import { ReplicaServices } from '../../../../../src/replication/replica-services.ts'
 import type { Bug } from '../../../world/bug.ts'

@@ -2,7 +2,7 @@
 
 import { SUPPORTED_FEATURE_LEVELS } from '../../../../../src/base/format-level.ts'
 import { VERSION } from '../../../../../src/base/version.ts'
-import { PeerBuildTracker } from '../../../../../src/peers/peer-levels.ts'
+import { PeerBuildTracker } from '../../../../../src/peers/peer-build-tracker.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replaceMethod } from '../../../world/replace.ts'
 

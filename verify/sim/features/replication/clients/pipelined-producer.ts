@@ -6,7 +6,7 @@ import { ProduceBatch, type ProducedRecordMetadata } from '../../../../../src/cl
 import { ProduceSender, type SendOutcome } from '../../../../../src/client/producer/produce-sender.ts'
 import { ProducerIdSource } from '../../../../../src/client/producer/producer-identity.ts'
 import type { ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
-import type { ProducerRecord } from '../../../../../src/client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../../../../../src/client/producer/record-partitioner.ts'
 import { Pipeline, type ImitatedClient } from './pipeline.ts'
 import { attempt, type Client } from '../workload.ts'
 

@@ -2,7 +2,7 @@
 // straight to a segment.
 
 import { Producer } from '../../../../../src/client/producer/producer.ts'
-import type { ProducerRecord } from '../../../../../src/client/producer/producer-placement.ts'
+import type { ProducerRecord } from '../../../../../src/client/producer/record-partitioner.ts'
 import { ProduceError } from '../../../../../src/client/producer/produce-batch.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
 import type { CallOutcome, Produce, SentRecord } from '../../../../../src/chaos/history/history.ts'

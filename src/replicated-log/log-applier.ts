@@ -7,7 +7,7 @@ import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import type { Host, Timers } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import { StoreError } from '../storage/store.ts'
-import { StateSnapshotter, type SnapshotInterval } from './applied-snapshots.ts'
+import { StateSnapshotter, type SnapshotInterval } from './state-snapshotter.ts'
 import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
 export interface LogApplierHandlers<Entry> {

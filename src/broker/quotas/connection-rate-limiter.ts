@@ -5,7 +5,7 @@ import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { CONNECTION_RATE_QUOTA, normalizeQuotaAddress } from '../../security/client-quota.ts'
-import type { ThrottleMetrics } from './throttle-counts.ts'
+import type { ThrottleMetrics } from './throttle-metrics.ts'
 import { type BurstSeconds, TokenBucket } from './token-bucket.ts'
 
 export interface ConnectionRateLimiterOptions {

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import { at } from '../testing/fake-log.ts'
-import { UnsentBatches } from './fresh-batches.ts'
+import { UnsentBatches } from './unsent-batches.ts'
 
 const plan = (from: number, below: number): AppendPlan => ({
   kind: 'append',

@@ -1,7 +1,7 @@
 // A hook that re-renders a component when a `Observable` changes.
 
 import { useEffect, useState } from 'preact/hooks'
-import type { Observable } from './cell.ts'
+import type { Observable } from './observable.ts'
 
 export function useObservable<T>(cell: Observable<T>): T {
   const [, draw] = useState({})

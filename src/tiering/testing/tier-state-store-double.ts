@@ -3,7 +3,7 @@
 
 import type { LogId } from '../../base/brand.ts'
 import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
-import type { TierChangeOutcome, TierStateStore } from '../tier-register.ts'
+import type { TierChangeOutcome, TierStateStore } from '../tier-state-store.ts'
 
 /**
  * What happens to a change. `answered` is the normal case. The others get no response: `lost` is never applied, `unheard` is applied

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { scramUserWithPassword } from '../testing/logins.ts'
-import { PasswordVerifier } from './password-checks.ts'
+import { PasswordVerifier } from './password-verifier.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 

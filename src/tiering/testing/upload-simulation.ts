@@ -13,10 +13,10 @@ import { TierUploader } from '../copy/copying.ts'
 import { decodeManifest, decodeManifestPage } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { decodeSegmentExtras } from '../segment-extras.ts'
-import { type TierChangeDelivery, TierStateStoreDouble } from './tier-register-double.ts'
+import { type TierChangeDelivery, TierStateStoreDouble } from './tier-state-store-double.ts'
 import { InMemoryObjectStore, type InjectedStoreFailure } from './memory-objects.ts'
 import { type TieredReplica, TieredReplicas } from './tiered-replicas.ts'
-import { ManifestCache } from '../tier-list.ts'
+import { ManifestCache } from '../tiered-segment-list.ts'
 
 const LOG = asLogId('dG9waWMtaWQtb2YtMTZiIQ-0')
 /** Small limits, so that all of them are reached quickly. */

@@ -2,7 +2,7 @@
 // transaction, or to verify that it was added (KIP-890).
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorRoute } from '../replicated-log/partition-router.ts'
+import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
 import type {
   AddPartitionToTxn,
   AddPartitionToTxnPort,

@@ -11,7 +11,7 @@ import type { ChaosOptions } from '../options.ts'
 import type { LocalChaosCluster } from '../local-cluster.ts'
 import { CommandProcess } from '../processes/command-process.ts'
 import { count } from '../report/words.ts'
-import { NotRecovered, type ScenarioDependencies } from '../stage.ts'
+import { NotRecovered, type ScenarioDependencies } from '../scenario-context.ts'
 import { kafkaAddresses } from '../chaos-cluster.ts'
 
 const WAIT = ['--wait-seconds', '120']

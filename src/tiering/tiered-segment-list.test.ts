@@ -7,7 +7,7 @@ import { encodeManifest, encodeManifestPage } from './manifest-codec.ts'
 import type { ManifestPage, TieredSegment } from './manifest.ts'
 import { TIERED_FOLDER, tieredManifest, tieredSegment } from './testing/manifests.ts'
 import { InMemoryObjectStore } from './testing/memory-objects.ts'
-import { type TieredSegmentList, ManifestCache } from './tier-list.ts'
+import { type TieredSegmentList, ManifestCache } from './tiered-segment-list.ts'
 
 const NAME = `${TIERED_FOLDER}manifest-1-00.json`
 const SEGMENTS = Array.from({ length: 10 }, (_, i) => tieredSegment(i * 10, i * 10 + 10))

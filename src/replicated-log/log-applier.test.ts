@@ -7,7 +7,7 @@ import { FakeClock } from '../env/testing/fake-clock.ts'
 import { leaderEpochAt } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { fillerBatch } from '../records/filler.ts'
-import { LogApplier } from './applied-log.ts'
+import { LogApplier } from './log-applier.ts'
 import { readRecordBatches } from './record-batches.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { PendingGroupOffsets } from './held-offsets.ts'
+import { PendingGroupOffsets } from './pending-group-offsets.ts'
 
 const reading = (value: number) => ({ bytes: Uint8Array.of(value), hasShareGroups: false })
 

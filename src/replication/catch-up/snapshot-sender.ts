@@ -12,7 +12,7 @@ import type { Raft } from '../../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
-import type { RaftGroupServices } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-services.ts'
 import { isTransactionalSnapshot } from '../group/transaction-level.ts'
 
 const CHUNK_BYTES = 256 * 1024

@@ -5,7 +5,7 @@ import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import type { RaftGroupServices } from '../group/group-node.ts'
+import type { RaftGroupServices } from '../group/group-services.ts'
 
 interface PartialSnapshot {
   readonly from: NodeId

@@ -6,7 +6,7 @@ import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
 import { LinkRun } from '../link-run.ts'
 import { type LinkedTopic, type PromotionObstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
-import { groupOffsetsCopyError, type SourceOffsetsSample, stoppedObstacle } from './source-watch.ts'
+import { groupOffsetsCopyError, type SourceOffsetsSample, stoppedObstacle } from './source-activity-monitor.ts'
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000

@@ -7,7 +7,7 @@ import { isLeaving } from '../members/member-image.ts'
 import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
 import { addingReplicas, membershipOf, nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
-import type { BalanceNode, BalancePartition } from './layout.ts'
+import type { BalanceNode, BalancePartition } from './replica-layout.ts'
 import type { BalanceInput } from './planner.ts'
 
 export interface DiskUsage {

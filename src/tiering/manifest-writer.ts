@@ -13,9 +13,9 @@ import { type TierObjectNamer, partitionFolder } from './object-names.ts'
 import { inMemoryBody } from './copy/segment-upload.ts'
 import { objectsOfSegment, tierStateOf, withSegmentsMovedToPage } from './tier-drafts.ts'
 import type { TierLimits } from './tier-limits.ts'
-import type { TieredSegmentList, ManifestCache } from './tier-list.ts'
+import type { TieredSegmentList, ManifestCache } from './tiered-segment-list.ts'
 import type { TierIntervals } from './tier-intervals.ts'
-import type { TierStateStore } from './tier-register.ts'
+import type { TierStateStore } from './tier-state-store.ts'
 
 /**
  * A missing manifest is replaced only after this many deletion delays, so that pending deletions have finished, even after a store

@@ -7,10 +7,10 @@ import type { TierState } from '../base/tier-state.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import { objectBody } from '../objects/object-body.ts'
 import { DeletionGuard } from './clean/deletion-guard.ts'
-import { FencedObjectStore } from './guarded-store.ts'
+import { FencedObjectStore } from './fenced-object-store.ts'
 import type { Manifest } from './manifest.ts'
 import { InMemoryObjectStore } from './testing/memory-objects.ts'
-import { ManifestCache } from './tier-list.ts'
+import { ManifestCache } from './tiered-segment-list.ts'
 
 const TOPIC = 'A'.repeat(22)
 const named = (what: string, type: string): string => `topics/${TOPIC}/0/${what}-1-${'0'.repeat(16)}.${type}`

@@ -6,7 +6,7 @@ import type { CoordinatorPartition } from '../replicated-log/coordinator-partiti
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
-import { GroupWriteBatch, GroupError } from './group-batch.ts'
+import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 

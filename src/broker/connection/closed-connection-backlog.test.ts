@@ -8,7 +8,7 @@ import * as tls from 'node:tls'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
-import { BACKLOG_BYTES_MAX, ClosedConnectionBacklog } from './closed-backlog.ts'
+import { BACKLOG_BYTES_MAX, ClosedConnectionBacklog } from './closed-connection-backlog.ts'
 import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 import type { RigOptions } from '../testing/rig.ts'
 

@@ -9,7 +9,7 @@ import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { OngoingTransaction } from '../replicated-log/transaction-ports.ts'
 import type { LocalTransactionalPartition, TransactionCluster } from './transaction-cluster.ts'
-import { isOrphanTransactionCode, type TransactionLookupRpc } from './transaction-inquiries.ts'
+import { isOrphanTransactionCode, type TransactionLookupRpc } from './transaction-lookup-rpc.ts'
 
 export interface OrphanTransactionAborterOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>

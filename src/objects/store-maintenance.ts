@@ -3,7 +3,7 @@
 
 import { stackOfError } from '../base/error-text.ts'
 import type { Env, Timer } from '../env/env.ts'
-import type { SelfTestingObjectStore } from './checked-store.ts'
+import type { SelfTestingObjectStore } from './self-testing-store.ts'
 import { ObjectStoreError } from './object-store.ts'
 
 const RECHECK_MS = 60_000

@@ -6,7 +6,7 @@ import { asNodeId } from '../base/brand.ts'
 import { FakeClock, flushPromises } from '../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
-import { PeerBuildTracker } from './peer-levels.ts'
+import { PeerBuildTracker } from './peer-build-tracker.ts'
 
 const PEER = asNodeId(2)
 
