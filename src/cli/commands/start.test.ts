@@ -1,7 +1,7 @@
 // Tests `chronik start` on the real disk with a stub node: options, messages, signals and reset.
 
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -137,6 +137,21 @@ describe('starting', () => {
     assert.match(world.said[0] ?? '', /server\.properties: ignored num\.io\.threads: a node uses one event loop/)
     writeFileSync(join(folder, 'kafkas', 'chronik.json'), '{}')
     assert.equal((await run(world, '--config', 'server.properties')).code, 0)
+  })
+
+  test("refuses a development cluster's directory without writing to it, unless it also has a node's own data", async () => {
+    const path = join(folder, 'dev')
+    mkdirSync(join(path, 'node-1'), { recursive: true })
+    for (const name of ['dev.json', 'lock']) writeFileSync(join(path, name), '')
+    const world = new FakeWorld()
+    for (const more of [[], ['--shards', '2'], ['--reset', '--yes']]) {
+      const { code, errors } = await run(world, '--data-dir', 'dev', ...more)
+      assert.deepEqual([code, world.options], [1, undefined])
+      assert.match(errors, /dev holds a development cluster.*chronik dev --data-dir \S+dev\. .*another directory/)
+      assert.deepEqual(readdirSync(path).toSorted(), ['dev.json', 'lock', 'node-1'])
+    }
+    writeFileSync(join(path, 'chronik.json'), '{}')
+    assert.equal((await run(world, '--data-dir', 'dev')).code, 0)
   })
 
   test('flags override the environment, which overrides the config file', async () => {

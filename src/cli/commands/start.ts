@@ -17,7 +17,7 @@ import { CONFIG_FILE_ENV_VAR, settings } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '../../server/unauthenticated-listeners.ts'
 import { isSecurityPath } from '../../server/security-problems.ts'
-import { holdsData, directoryEntryNames, resetData, SHARD_DIRECTORY } from '../start/reset.ts'
+import { holdsData, directoryEntryNames, refuseDevCluster, resetData, SHARD_DIRECTORY } from '../start/reset.ts'
 import type { Container } from '../start/container.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
@@ -64,7 +64,7 @@ requires authentication; --first-user-file creates the first user. Without autho
 every client can do anything. Read docs/operations/security.md before you bind an address other than 127.0.0.1.
 
 Examples:
-  chronik start --data-dir ./data
+  chronik start --data-dir ./node-data
   chronik start --shards auto
   chronik start --kafka 127.0.0.1:9092 --kafka LAN://0.0.0.0:29092 --advertised-kafka LAN://192.168.1.7:29092
   chronik start --node-id 1 --peers 1@10.0.0.1:9192,2@10.0.0.2:9192,3@10.0.0.3:9192 --cluster-secret-file secret
@@ -176,6 +176,7 @@ async function prepare(
   { disk }: Env,
   world: StartCliContext,
 ): Promise<boolean> {
+  await refuseDevCluster(dataDir, disk)
   if (given.reset === true) await resetData(dataDir, disk, { ...world, sure: given.yes === true })
   return holdsData(dataDir, disk)
 }

@@ -1,7 +1,8 @@
 // Tests a development cluster's directory on the real disk: its data is never silently lost or ignored.
 
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
+import { execSync } from 'node:child_process'
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
@@ -57,6 +58,18 @@ test("a standalone node's data is not mistaken for a cluster, and the error says
   }
   writeFileSync(join(folder, 'file'), '')
   await assert.rejects(directory('file').nodeCount(1, 1), failure(1, /is a file; give a directory/))
+})
+
+test('if a standalone node was started beside a cluster, the suggested command keeps both', async () => {
+  const standalone = ['checkpoint', 'chronik.json', 'journal', 'logs', 'shard-1']
+  const mixed = directory('both kinds', 'node-1/checkpoint', 'node-2/checkpoint', 'lock', ...standalone)
+  const message = await mixed.nodeCount(undefined, 3).then(String, String)
+  const [cause = '', command = '', warning] = message.split('\n')
+  assert.match(cause, /both a development cluster \(in node-1, node-2\) and the data of a standalone node/)
+  assert.equal(warning, '--reset would delete the data of both')
+  execSync(command)
+  assert.equal(await mixed.nodeCount(undefined, 3), 2)
+  assert.deepEqual(readdirSync(`${mixed.path}-single`).toSorted(), standalone)
 })
 
 test('dev.json is readable only by its owner, and a corrupt one is reported', async () => {

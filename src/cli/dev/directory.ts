@@ -2,14 +2,20 @@
 // count and how to reach the running supervisor, which holds `lock`.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { quoteShellWord } from '../terminal/shell-words.ts'
+import { quoteShellCommand, quoteShellWord } from '../terminal/shell-words.ts'
 import { Failure, usageError } from '../../base/failure.ts'
-import { isNodeDataEntry, LOCK_FILE, type ResetPrompt, resetDirectories } from '../start/reset.ts'
+import {
+  DEV_NODE_DIRECTORY,
+  isNodeDataEntry,
+  isStandaloneEntry,
+  LOCK_FILE,
+  type ResetPrompt,
+  resetDirectories,
+} from '../start/reset.ts'
 import { SECURE_DIRECTORY } from './secured.ts'
 import type { SupervisorEndpoint } from './control.ts'
 
 const NOTE_FILE = 'dev.json'
-const NODE_DIRECTORY = /^node-\d+$/
 const OURS = /^(node-\d+|node-\d+\.log(\.1)?|dev\.json(\.tmp)?|lock|secure)$/
 /** Top-level entries of a standalone node's data directory, which a development cluster's directory never has. */
 const STANDALONE_NODE_ENTRY = /^(chronik\.json|checkpoint|journal|logs)$/
@@ -64,7 +70,7 @@ export class DevDirectory {
    */
   async nodeCount(asked: number | undefined, otherwise: number): Promise<number> {
     const names = await this.#names()
-    if (names.some((name) => STANDALONE_NODE_ENTRY.test(name))) throw this.#holdsOneNode()
+    if (names.some((name) => STANDALONE_NODE_ENTRY.test(name))) throw this.#holdsOneNode(names)
     const highest = highestOf(names)
     // A `dev.json` without node data is ignored, because that cluster never formed.
     const held = highest === undefined ? undefined : ((await this.readNote())?.nodes ?? highest)
@@ -86,9 +92,20 @@ export class DevDirectory {
     return highestOf(await this.#names()) !== undefined
   }
 
-  #holdsOneNode(): Failure {
+  #holdsOneNode(names: readonly string[]): Failure {
     const { path } = this
     const word = quoteShellWord(path)
+    const nodes = names.filter((name) => DEV_NODE_DIRECTORY.test(name)).toSorted()
+    if (nodes.length > 0) {
+      const entries = names.filter(isStandaloneEntry).toSorted()
+      const move = quoteShellCommand(['mv', ...entries.map((name) => `${path}/${name}`), `${path}-single`])
+      return new Failure(
+        `${path} holds both a development cluster (in ${nodes.join(', ')}) and the data of a standalone node. ` +
+          'To keep both, stop the standalone node if it is running, move its files away, and run this command again:\n' +
+          `  mkdir ${word}-single && ${move}\n` +
+          '--reset would delete the data of both',
+      )
+    }
     return new Failure(
       `${path} holds the data of a standalone node, which a development cluster can't take over. ` +
         `To use it as it is: ${this.#self} start --data-dir ${word}. To keep it and start over: mv ${word} ${word}-single. ` +
@@ -111,7 +128,7 @@ export class DevDirectory {
   /** Deletes the cluster's data, or a standalone node's, after asking for confirmation. */
   async reset(world: ResetPrompt): Promise<void> {
     const names = await this.#names()
-    const nodes = names.filter((name) => NODE_DIRECTORY.test(name))
+    const nodes = names.filter((name) => DEV_NODE_DIRECTORY.test(name))
     const parts = [
       { path: this.path, isOurs: (name: string) => OURS.test(name) || isNodeDataEntry(name) },
       ...nodes.map((name) => ({ path: `${this.path}/${name}`, isOurs: isNodeDataEntry })),
@@ -128,7 +145,7 @@ export class DevDirectory {
 }
 
 function highestOf(names: readonly string[]): number | undefined {
-  const ids = names.filter((name) => NODE_DIRECTORY.test(name)).map((name) => Number(name.slice(5)))
+  const ids = names.filter((name) => DEV_NODE_DIRECTORY.test(name)).map((name) => Number(name.slice(5)))
   return ids.length === 0 ? undefined : Math.max(...ids)
 }
 

@@ -3,6 +3,7 @@
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { Failure } from '../../base/failure.ts'
 import { WRONG_CLUSTER_FILE } from '../../server/members/wrong-cluster.ts'
+import { quoteShellWord } from '../terminal/shell-words.ts'
 
 /** The entries allowed at the top of a data directory. Any other entry means that it is not a data directory. */
 const NODE_DATA_ENTRY =
@@ -10,6 +11,9 @@ const NODE_DATA_ENTRY =
 
 /** The data directory of a shard, inside that of shard 0. */
 export const SHARD_DIRECTORY = /^shard-([1-9]\d?)$/
+
+/** The data directory of a node, inside the directory of a development cluster. */
+export const DEV_NODE_DIRECTORY = /^node-\d+$/
 
 /** The file that a running node holds locked. */
 export const LOCK_FILE = 'lock'
@@ -27,6 +31,22 @@ export async function holdsData(directory: string, disk: Disk): Promise<boolean>
     )
   }
   return names.some((name) => name !== LOCK_FILE)
+}
+
+/** Throws if the directory holds a development cluster and no data of a standalone node, which would start empty beside it. */
+export async function refuseDevCluster(directory: string, disk: Disk): Promise<void> {
+  const names = await directoryEntryNames(directory, disk)
+  if (!names.some((name) => DEV_NODE_DIRECTORY.test(name)) || names.some(isStandaloneEntry)) return
+  throw new Failure(
+    `${directory} holds a development cluster, which "chronik start" can't open. ` +
+      `To run that cluster: chronik dev --data-dir ${quoteShellWord(directory)}. ` +
+      'To start a new node, give another directory with --data-dir',
+  )
+}
+
+/** Whether `name` belongs to a standalone node. The lock file does not count, because a development cluster has one too. */
+export function isStandaloneEntry(name: string): boolean {
+  return name !== LOCK_FILE && (isNodeDataEntry(name) || SHARD_DIRECTORY.test(name))
 }
 
 export interface ResetPrompt {
