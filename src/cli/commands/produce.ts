@@ -16,6 +16,7 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
+import { MAJORITY_HINT } from '../connect/cluster-errors.ts'
 import type { CliContext } from '../cli-context.ts'
 import { formatOption, type FormatOptions, unescapeSeparator } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
@@ -252,6 +253,9 @@ async function produceLines(world: CliContext, cluster: Cluster, given: Given, f
   // Ctrl-C is a normal way to end terminal input. For a pipe or file it means that the input was cut short, so fail.
   else if (sender.isStopped && !sender.hasEnded && !world.inputIsTerminal)
     reasons.push('stopped before the input ended')
+  if (tally.first?.error === 'REQUEST_TIMED_OUT') {
+    reasons.push(`${MAJORITY_HINT} with ${suggestedCommand(world, given, 'cluster status')}`)
+  }
   if (reasons.length > 0) {
     throw new Failure([...reasons, tally.fates].join('\n'), { cause: tally.first })
   }

@@ -13,6 +13,8 @@ const FLAGS = {
   noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
 }
 
+export const MAJORITY_HINT = 'electing a leader needs a majority of the replicas; check whether nodes are down'
+
 export interface ClientErrorContext {
   /** The bootstrap addresses. */
   readonly where: string
@@ -97,7 +99,7 @@ function hintFor({ error, message }: KafkaError, { suggest }: ClientErrorContext
     case 'LEADER_NOT_AVAILABLE':
     case 'COORDINATOR_NOT_AVAILABLE':
     case 'NOT_CONTROLLER':
-      return 'electing a leader needs a majority of the replicas; check whether nodes are down'
+      return MAJORITY_HINT
     default:
       return undefined
   }
