@@ -58,6 +58,8 @@ function change({ nodes, node }: FaultTargets, chance: Prng, build: Build): void
 /** Upgrades all remaining nodes after the fault phase. The current build must start on whatever either build left on disk. */
 export async function upgradeAll(world: World): Promise<void> {
   const { simulation, cluster } = world
+  // A node that is away needs no restart: it returns with the current build.
+  for (const node of cluster.machines) if (node.service === 'away') node.build = 'today'
   const nodes = cluster.nodes.filter(({ build }) => build !== 'today')
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)
   const chance = simulation.chance.split('last upgrade')
