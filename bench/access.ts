@@ -5,10 +5,10 @@ import { type AclBinding, PatternType, Permission } from '../src/security/acl-bi
 import { AclIndex } from '../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../src/security/acl-operations.ts'
 import { AclAuthorizer } from '../src/security/acl-authorizer.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { formatMachineStatus } from './machine.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: { rules: { type: 'string', default: '10000' } },
 })
 

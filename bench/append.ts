@@ -24,11 +24,11 @@ import path from 'node:path'
 import { waitForProcessExit } from '../src/chaos/processes/process.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { prepareThreads } from '../src/env/node/threads.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { KeyedLoad } from './append/keyed-load.ts'
-import type { Command, WorkCounters } from './append/nodes.ts'
+import type { BenchServerCommand, WorkCounters } from './append/nodes.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     partitions: { type: 'string', default: '100' },
     'per-request': { type: 'string', default: '4' },
@@ -44,7 +44,7 @@ const { values: options } = commandLine(import.meta.filename, {
   },
 })
 
-async function ask(child: ChildProcess, command: Command): Promise<WorkCounters> {
+async function ask(child: ChildProcess, command: BenchServerCommand): Promise<WorkCounters> {
   const exited = new AbortController()
   const abort = (): void => exited.abort(new Error('a node exited'))
   child.once('exit', abort).send(command)
@@ -70,7 +70,7 @@ const config = Object.fromEntries(options.config.map((pair) => pair.split('=')))
 prepareThreads()
 const execArgv = ['--max-semi-space-size=8', ...process.execArgv]
 const children = idsByProcess.map(() => fork(path.join(import.meta.dirname, 'append/nodes.ts'), { execArgv }))
-const askAll = (command: (index: number) => Command): Promise<WorkCounters[]> =>
+const askAll = (command: (index: number) => BenchServerCommand): Promise<WorkCounters[]> =>
   Promise.all(children.map((child, index) => ask(child, command(index))))
 
 try {

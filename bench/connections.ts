@@ -18,11 +18,11 @@ import { FrameSplitter } from '../src/protocol/frames.ts'
 import { produce } from '../src/protocol/messages/produce.ts'
 import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { buildBatch } from '../src/records/build.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { formatMachineStatus, sampleProcess } from './machine.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     seconds: { type: 'string', default: '15' },
     rounds: { type: 'string', default: '3' },

@@ -8,13 +8,13 @@ import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Browser, Page } from 'playwright-core'
 import { waitFor } from '../harness/wait.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../harness/browser.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { formatMachineStatus, sampleProcess } from './machine.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     topics: { type: 'string', default: '1000' },
     partitions: { type: 'string', default: '3' },

@@ -1,15 +1,15 @@
 // The metrics that a benchmark round can report, with their formatting and whether higher or lower is better.
 
-export interface FigureKind {
+export interface BenchMetricDefinition {
   readonly title: string
   readonly unit: string
   readonly better: 'more' | 'less'
   readonly digits: number
 }
 
-const ms = (title: string): FigureKind => ({ title, unit: 'ms', better: 'less', digits: 1 })
+const ms = (title: string): BenchMetricDefinition => ({ title, unit: 'ms', better: 'less', digits: 1 })
 
-export const figureKinds = {
+export const benchMetricDefinitions = {
   megabytesPerSecond: { title: 'produce throughput', unit: 'MB/s', better: 'more', digits: 1 },
   recordsPerSecond: { title: 'produce throughput', unit: 'records/s', better: 'more', digits: 0 },
   diskPercent: { title: 'produce throughput relative to the raw disk', unit: '%', better: 'more', digits: 0 },
@@ -52,17 +52,17 @@ export const figureKinds = {
   peakMegabytes: { title: 'peak resident memory of all brokers', unit: 'MB', better: 'less', digits: 0 },
   serverCpuSeconds: { title: 'CPU time of all brokers', unit: 's', better: 'less', digits: 1 },
   serverCpuUsPerRecord: { title: 'broker CPU time', unit: 'µs/record', better: 'less', digits: 2 },
-} satisfies Record<string, FigureKind>
+} satisfies Record<string, BenchMetricDefinition>
 
-export type FigureName = keyof typeof figureKinds
-export type Figures = Readonly<Partial<Record<FigureName, number>>>
+export type BenchMetricName = keyof typeof benchMetricDefinitions
+export type BenchMetricValues = Readonly<Partial<Record<BenchMetricName, number>>>
 
-export function isFigureName(name: string): name is FigureName {
-  return Object.hasOwn(figureKinds, name)
+export function isBenchMetricName(name: string): name is BenchMetricName {
+  return Object.hasOwn(benchMetricDefinitions, name)
 }
 
-export function formatFigure(name: FigureName, value: number): string {
-  const { digits, unit } = figureKinds[name]
+export function formatBenchMetric(name: BenchMetricName, value: number): string {
+  const { digits, unit } = benchMetricDefinitions[name]
   return `${value.toFixed(digits)} ${unit}`
 }
 
@@ -74,6 +74,6 @@ export function median(values: readonly number[]): number {
 }
 
 /** Returns the factor by which `ours` is better. Above 1 is always better, also for metrics where lower is better. */
-export function improvementRatio(name: FigureName, ours: number, theirs: number): number {
-  return figureKinds[name].better === 'more' ? ours / theirs : theirs / ours
+export function improvementRatio(name: BenchMetricName, ours: number, theirs: number): number {
+  return benchMetricDefinitions[name].better === 'more' ? ours / theirs : theirs / ours
 }

@@ -14,14 +14,14 @@ import { findOffsets } from '../src/client/partition-offsets.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { startMirrorMaker } from '../harness/kafka/mirror-maker.ts'
 import { install } from '../harness/install/provide.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { runLoadDriver } from './clients/driver.ts'
-import { producerPerformance } from './clients/kafka-tools.ts'
+import { runProducerPerformance } from './clients/kafka-tools.ts'
 import { killChildren, formatMachineStatus, sampleProcess } from './machine.ts'
 import { BenchCluster } from './stage.ts'
 import type { SystemName } from './systems/systems.ts'
 
-const { values: given, positionals } = commandLine(import.meta.filename, {
+const { values: given, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: { megabytes: { type: 'string', default: '2000' }, seconds: { type: 'string', default: '20' } },
 })
@@ -74,7 +74,7 @@ async function backlog(source: BenchCluster): Promise<void> {
   const records = (Number(given.megabytes) * 1e6) / RECORD_BYTES
   await source.createTopic(topic, 12)
   const what = { access: source.access, topic, recordBytes: RECORD_BYTES, settings: ['acks=all'] }
-  await producerPerformance(what, records, TIMEOUT_MS)
+  await runProducerPerformance(what, records, TIMEOUT_MS)
   await runOrThrow('sync', [], { timeoutMs: TIMEOUT_MS })
   for (const copier of ['chronik link', 'MirrorMaker 2']) {
     await withSystem('chronik', async (destination) => {

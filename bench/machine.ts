@@ -67,7 +67,7 @@ const BLOCK_BYTES = 1_000_000
 const FILE_BYTES_MAX = 4_000_000_000
 
 /** Appends 1 MB blocks of random data with an fdatasync after each. Returns the median per-second rate in MB/s. */
-export function measureDisk(directory: string, seconds: number): number {
+export function measureDiskWriteThroughput(directory: string, seconds: number): number {
   const file = path.join(directory, 'disk.bin')
   const blocks = Array.from({ length: 16 }, () => randomFillSync(Buffer.alloc(BLOCK_BYTES)))
   const rates: number[] = []
@@ -94,7 +94,7 @@ export function measureDisk(directory: string, seconds: number): number {
 }
 
 /** Returns the throughput of one loopback connection in MB/s, with each end in its own thread. */
-export async function measureLoopback(seconds: number): Promise<number> {
+export async function measureLoopbackThroughput(seconds: number): Promise<number> {
   const server = createServer((socket) => socket.on('data', (chunk) => (received += chunk.length)))
   let received = 0
   await once(server.listen(0, '127.0.0.1'), 'listening')

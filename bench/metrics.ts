@@ -8,14 +8,14 @@
 
 import { createTopic } from '../src/client/admin/topics.ts'
 import { Coordinator } from '../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../src/client/consumer/group-offsets.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../src/client/consumer/group-offsets.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { runLoadDriver } from './clients/driver.ts'
 import { formatMachineStatus } from './machine.ts'
 import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
-const { values: options, positionals } = commandLine(import.meta.filename, {
+const { values: options, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
     seconds: { type: 'string', default: '15' },
@@ -106,7 +106,7 @@ async function scrape(): Promise<void> {
       await createTopic(cluster, { name: 'many', partitions })
       // A group with offsets on every partition adds per-partition metrics too.
       const offsets = Array.from({ length: partitions }, (_, partition) => ({ topic: 'many', partition, offset: 0 }))
-      await commitOffsets(new Coordinator(cluster, 'readers'), 'readers', offsets, NO_MEMBER, 60_000)
+      await commitOffsets(new Coordinator(cluster, 'readers'), 'readers', offsets, NON_MEMBER_COMMITTER, 60_000)
     })
     await sleep(5_000)
     const quiet = await node.turns(() => sleep(10_000))

@@ -4,18 +4,18 @@
 import { fork } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { asNodeId } from '../src/base/brand.ts'
-import type { Encryption } from '../src/peers/transport/encryption.ts'
+import type { PeerEncryptionMode } from '../src/peers/transport/encryption.ts'
 import { Transport, type TransportHandlers } from '../src/peers/transport/transport.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { formatMachineStatus } from './machine.ts'
 
 const MIB = 1024 * 1024
 const FRAMES_BYTES = [16 * 1024, MIB]
 const PENDING_BYTES_MAX = 4 * MIB
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     megabytes: { type: 'string', default: '256' },
     // Internal, for the receiving process: its port, the sender's port, and whether to encrypt.
@@ -31,7 +31,7 @@ const cpuMs = (): number => {
 
 function open(
   [id, port, peerPort]: readonly [number, number, number],
-  encryption: Encryption,
+  encryption: PeerEncryptionMode,
   handlers: Partial<TransportHandlers>,
 ): Promise<Transport> {
   const nothing = { onFrame() {}, onPeerUp() {}, onPeerDown() {}, onDrain() {} }
@@ -48,7 +48,7 @@ function open(
 }
 
 /** Receives all the data, then reports its CPU time to the sender. */
-async function receive(port: number, peerPort: number, encryption: Encryption): Promise<void> {
+async function receive(port: number, peerPort: number, encryption: PeerEncryptionMode): Promise<void> {
   let received = 0
   let beganMs = 0
   const transport = await open([2, port, peerPort], encryption, {
@@ -61,7 +61,7 @@ async function receive(port: number, peerPort: number, encryption: Encryption): 
   })
 }
 
-async function measure(frameBytes: number, encryption: Encryption): Promise<string> {
+async function measure(frameBytes: number, encryption: PeerEncryptionMode): Promise<string> {
   const port = await freePorts(2)
   const up = Promise.withResolvers<void>()
   const done = Promise.withResolvers<number>()

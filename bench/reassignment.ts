@@ -11,19 +11,23 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { alterConfig } from '../src/client/admin/configs.ts'
-import { listReassignments, type PartitionTarget, reassignPartitions } from '../src/client/admin/reassignments.ts'
+import {
+  listReassignments,
+  type PartitionReassignmentTarget,
+  reassignPartitions,
+} from '../src/client/admin/reassignments.ts'
 import { createTopic, describeTopics } from '../src/client/admin/topics.ts'
 import type { Cluster } from '../src/client/cluster.ts'
 import { install } from '../harness/install/provide.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import type { Latency } from './clients/driver.ts'
-import { producerPerformance } from './clients/kafka-tools.ts'
+import { runProducerPerformance } from './clients/kafka-tools.ts'
 import { startProducer } from './clients/phases.ts'
-import { formatMachineStatus, measureDisk } from './machine.ts'
+import { formatMachineStatus, measureDiskWriteThroughput } from './machine.ts'
 import { type ResourceUsage, BenchCluster } from './stage.ts'
 import { isSystem, type SystemName, systems } from './systems/systems.ts'
 
-const { values: given } = commandLine(import.meta.filename, {
+const { values: given } = parseProgramArguments(import.meta.filename, {
   options: {
     parts: { type: 'string', default: 'evacuate,copy' },
     systems: { type: 'string', default: 'chronik,kafka' },
@@ -78,7 +82,7 @@ async function replicasOf(cluster: Cluster): Promise<(readonly number[])[]> {
 }
 
 /** Resolves with the seconds that the moves took. */
-async function move(cluster: Cluster, targets: readonly PartitionTarget[]): Promise<number> {
+async function move(cluster: Cluster, targets: readonly PartitionReassignmentTarget[]): Promise<number> {
   const startedMs = performance.now()
   await reassignPartitions(cluster, TOPIC, targets)
   while (performance.now() - startedMs < WAIT_MS_MAX) {
@@ -130,11 +134,11 @@ async function evacuate(stage: BenchCluster, cluster: Cluster): Promise<void> {
 
 async function copy(stage: BenchCluster, cluster: Cluster): Promise<void> {
   const megabytes = stage.options.backlogMegabytes
-  const diskRate = measureDisk(directory, seconds / 2)
+  const diskRate = measureDiskWriteThroughput(directory, seconds / 2)
   await createTopic(cluster, { name: TOPIC, partitions: 1, replicationFactor: 1 })
   const settings = ['batch.size=1000000', 'linger.ms=5']
   const load = { access: stage.access, topic: TOPIC, recordBytes: 1000, settings }
-  await producerPerformance(load, megabytes * 1000, WAIT_MS_MAX)
+  await runProducerPerformance(load, megabytes * 1000, WAIT_MS_MAX)
   const measure = async (limit: string, rateMax: number): Promise<void> => {
     const [replicas = []] = await replicasOf(cluster)
     const targets = [{ partition: 0, replicas: [spareNode(stage, replicas)] }]

@@ -19,10 +19,10 @@ import { buildBatch } from '../src/records/build.ts'
 import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
 import { markRestored, createRestoreTopics } from '../src/restore/target-topics.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { formatMachineStatus, sampleProcess } from './machine.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     schemas: { type: 'string', default: '100000' },
     kills: { type: 'string', default: '3' },

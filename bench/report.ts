@@ -3,9 +3,16 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type FigureName, figureKinds, formatFigure, isFigureName, median, improvementRatio } from './figures.ts'
+import {
+  type BenchMetricName,
+  benchMetricDefinitions,
+  formatBenchMetric,
+  isBenchMetricName,
+  median,
+  improvementRatio,
+} from './figures.ts'
 import { renderBarChart } from './plot.ts'
-import { type MachineLimits, type BenchResults, type BenchRound, figureValuesOf } from './results.ts'
+import { type MachineThroughputLimits, type BenchResults, type BenchRound, benchMetricValuesOf } from './results.ts'
 import { isSecured, type SystemName, systems } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 
@@ -39,10 +46,10 @@ export function writeReport(results: BenchResults, workloads: readonly Workload[
 
 function writePlot({ name, headline }: Workload, results: BenchResults): void {
   const bySystem = Map.groupBy(results.rounds(name), ({ system }) => system)
-  const { title, unit } = figureKinds[headline]
+  const { title, unit } = benchMetricDefinitions[headline]
   const bars = systemNames.flatMap((system) => {
     const rounds = bySystem.get(system)
-    return rounds === undefined ? [] : { name: systems[system].title, values: figureValuesOf(rounds, headline) }
+    return rounds === undefined ? [] : { name: systems[system].title, values: benchMetricValuesOf(rounds, headline) }
   })
   writeFileSync(path.join(results.directory, `${name}.svg`), renderBarChart(`${title}, ${unit}`, bars))
 }
@@ -52,7 +59,7 @@ export function workloadTable({ name, headline }: Workload, results: BenchResult
   const rounds = results.rounds(name)
   const present = systemNames.filter((system) => rounds.some((round) => round.system === system))
   const of = (system: SystemName) => rounds.filter((round) => round.system === system)
-  const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isFigureName)
+  const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isBenchMetricName)
   const ordered = [headline, ...names.filter((figure) => figure !== headline)]
   const versus = present.filter((one) => one !== oursBeside(one) && present.includes(oursBeside(one)))
   const head = [
@@ -61,8 +68,8 @@ export function workloadTable({ name, headline }: Workload, results: BenchResult
     ...versus.map((system) => `× ${systems[system].title}`),
   ]
   const rows = ordered.map((figure) => [
-    `${figureKinds[figure].title}, ${figureKinds[figure].unit}`,
-    ...present.map((system) => spread(figure, figureValuesOf(of(system), figure))),
+    `${benchMetricDefinitions[figure].title}, ${benchMetricDefinitions[figure].unit}`,
+    ...present.map((system) => spread(figure, benchMetricValuesOf(of(system), figure))),
     ...versus.map((system) => ratio(figure, of(oursBeside(system)), of(system))),
   ])
   const counts = present.map((system) => of(system).length)
@@ -76,22 +83,26 @@ export function workloadTable({ name, headline }: Workload, results: BenchResult
 /** Returns the Chronik variant with the same security settings as `system`. */
 const oursBeside = (system: SystemName): SystemName => (isSecured(system) ? 'chronik-secured' : 'chronik')
 
-function spread(figure: FigureName, values: readonly number[]): string {
+function spread(figure: BenchMetricName, values: readonly number[]): string {
   if (values.length === 0) return ''
-  const { digits } = figureKinds[figure]
+  const { digits } = benchMetricDefinitions[figure]
   const middle = median(values).toFixed(digits)
   if (values.length === 1) return middle
   return `${middle} (${Math.min(...values).toFixed(digits)} to ${Math.max(...values).toFixed(digits)})`
 }
 
 /** A ratio above 1 means that Chronik is better. */
-function ratio(figure: FigureName, ours: readonly BenchRound[], theirs: readonly BenchRound[]): string {
-  const value = improvementRatio(figure, median(figureValuesOf(ours, figure)), median(figureValuesOf(theirs, figure)))
+function ratio(figure: BenchMetricName, ours: readonly BenchRound[], theirs: readonly BenchRound[]): string {
+  const value = improvementRatio(
+    figure,
+    median(benchMetricValuesOf(ours, figure)),
+    median(benchMetricValuesOf(theirs, figure)),
+  )
   return Number.isFinite(value) ? value.toFixed(2) : ''
 }
 
 function limitsText(rounds: readonly BenchRound[]): string {
-  const of = (limit: keyof MachineLimits): string => {
+  const of = (limit: keyof MachineThroughputLimits): string => {
     const values = rounds.map(({ limits }) => limits[limit])
     return `${median(values).toFixed(0)} MB/s (${Math.min(...values).toFixed(0)} to ${Math.max(...values).toFixed(0)})`
   }
@@ -100,7 +111,7 @@ function limitsText(rounds: readonly BenchRound[]): string {
 
 export function formatRound({ system, figures, limits, busyCores }: BenchRound): string {
   const known = Object.entries(figures).flatMap(([name, value]) =>
-    isFigureName(name) ? `${figureKinds[name].title} ${formatFigure(name, value)}` : [],
+    isBenchMetricName(name) ? `${benchMetricDefinitions[name].title} ${formatBenchMetric(name, value)}` : [],
   )
   const disk = `disk ${limits.diskMegabytesPerSecond.toFixed(0)} MB/s`
   return `  ${system.padEnd(11)} ${[...known, disk, `${busyCores.toFixed(1)} cores busy`].join('; ')}`

@@ -9,12 +9,12 @@ import { createTopics } from '../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../src/protocol/messages/delete-topics.ts'
 import { incrementalAlterConfigs } from '../src/protocol/messages/incremental-alter-configs.ts'
 import { ZERO_UUID } from '../src/protocol/schema.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { formatMachineStatus } from './machine.ts'
 import { MeasuredNode, formatEventLoopStats, withCluster } from './measured-node.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     partitions: { type: 'string', default: '5000' },
     topics: { type: 'string', default: '2000' },

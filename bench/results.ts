@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type FigureName, type Figures, median } from './figures.ts'
+import { type BenchMetricName, type BenchMetricValues, median } from './figures.ts'
 import type { SystemName } from './systems/systems.ts'
 
 /** The conditions that must be equal for results to be comparable. */
@@ -13,7 +13,7 @@ export interface RunConditions {
   readonly backlogMegabytes: number
 }
 
-export interface MachineLimits {
+export interface MachineThroughputLimits {
   /** The disk's throughput for 1 MB writes of random data, with an fdatasync after each. */
   readonly diskMegabytesPerSecond: number
   readonly loopbackMegabytesPerSecond: number
@@ -25,9 +25,9 @@ export interface BenchRound {
   /** The commit that was measured. */
   readonly commit: string
   readonly at: string
-  readonly figures: Figures
+  readonly figures: BenchMetricValues
   /** Disk and loopback throughput, measured just before the round. */
-  readonly limits: MachineLimits
+  readonly limits: MachineThroughputLimits
   /** The average number of busy cores on the whole machine, including clients and servers. */
   readonly busyCores: number
 }
@@ -77,14 +77,14 @@ export class BenchResults {
   }
 
   /** Returns the lowest median among the systems. */
-  slowest(workload: string, figure: FigureName): number {
+  slowest(workload: string, figure: BenchMetricName): number {
     const bySystem = Map.groupBy(this.rounds(workload), ({ system }) => system)
-    const medians = [...bySystem.values()].map((rounds) => median(figureValuesOf(rounds, figure)))
+    const medians = [...bySystem.values()].map((rounds) => median(benchMetricValuesOf(rounds, figure)))
     if (medians.length === 0) throw new Error(`measure ${workload} first`)
     return Math.min(...medians)
   }
 }
 
-export function figureValuesOf(rounds: readonly BenchRound[], figure: FigureName): number[] {
+export function benchMetricValuesOf(rounds: readonly BenchRound[], figure: BenchMetricName): number[] {
   return rounds.flatMap(({ figures }) => figures[figure] ?? [])
 }

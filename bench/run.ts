@@ -12,25 +12,25 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { install } from '../harness/install/provide.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { runOrThrow } from '../src/chaos/processes/process.ts'
-import type { Figures } from './figures.ts'
+import type { BenchMetricValues } from './figures.ts'
 import {
   systemCpuSeconds,
   describeHardware,
   killChildren,
   formatMachineStatus,
-  measureDisk,
-  measureLoopback,
+  measureDiskWriteThroughput,
+  measureLoopbackThroughput,
 } from './machine.ts'
 import { formatRound, workloadTable, writeReport } from './report.ts'
-import { type MachineLimits, BenchResults, type BenchRound } from './results.ts'
+import { type MachineThroughputLimits, BenchResults, type BenchRound } from './results.ts'
 import { BenchCluster } from './stage.ts'
 import { isSecured, isSystem, type SystemName } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
 import { STANDARD_WORKLOADS, workloads } from './workloads/workloads.ts'
 
-const { values: given, positionals } = commandLine(import.meta.filename, {
+const { values: given, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
     quick: { type: 'boolean', default: false },
@@ -79,10 +79,10 @@ function chosenWorkloads(): readonly Workload[] {
   return workloads.filter(({ name, quick }) => (given.quick ? quick === true : STANDARD_WORKLOADS.includes(name)))
 }
 
-async function measureLimits(): Promise<MachineLimits> {
+async function measureLimits(): Promise<MachineThroughputLimits> {
   return {
-    diskMegabytesPerSecond: measureDisk(directory, limitSeconds),
-    loopbackMegabytesPerSecond: await measureLoopback(LOOPBACK_SECONDS),
+    diskMegabytesPerSecond: measureDiskWriteThroughput(directory, limitSeconds),
+    loopbackMegabytesPerSecond: await measureLoopbackThroughput(LOOPBACK_SECONDS),
   }
 }
 
@@ -112,7 +112,10 @@ async function measure(workload: Workload, system: SystemName, results: BenchRes
   }
 }
 
-function withDiskShare(figures: Figures, { diskMegabytesPerSecond }: MachineLimits): Figures {
+function withDiskShare(
+  figures: BenchMetricValues,
+  { diskMegabytesPerSecond }: MachineThroughputLimits,
+): BenchMetricValues {
   const { megabytesPerSecond } = figures
   if (megabytesPerSecond === undefined) return figures
   return { ...figures, diskPercent: (100 * megabytesPerSecond) / diskMegabytesPerSecond }

@@ -21,12 +21,12 @@ import { produce } from '../src/protocol/messages/produce.ts'
 import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { ZERO_UUID } from '../src/protocol/schema.ts'
 import { buildBatch } from '../src/records/build.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 import { median } from './figures.ts'
 import { formatMachineStatus, sampleProcess } from './machine.ts'
 import { withCluster } from './measured-node.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     shards: { type: 'string', default: '2' },
     partitions: { type: 'string', default: '200' },

@@ -11,12 +11,12 @@ import { asLeaderEpoch, asLogId } from '../src/base/brand.ts'
 import { tuneGarbageCollector } from '../src/env/node/garbage-collector.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { prepareThreads } from '../src/env/node/threads.ts'
-import { stampBatches } from '../src/records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../src/records/batch-header.ts'
 import { openStore } from '../src/storage/open-store.ts'
 import { testBatch } from '../src/storage/testing/batches.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: {
     logs: { type: 'string', default: '1000' },
     bytes: { type: 'string', default: '1024' },
@@ -46,7 +46,7 @@ async function pass(): Promise<void> {
     for (let i = Number(values.group); i > 0; i--, done++) {
       log = logs[env.random.below(logs.length)]!
       const from = log.end.offset
-      log.append(batch, stampBatches(batch, from, EPOCH))
+      log.append(batch, assignBatchOffsetsAndEpoch(batch, from, EPOCH))
       const read = log.read({ from, below: log.end.offset, maxBytes: MIB })
       if (!(read instanceof Promise)) read.release?.()
     }

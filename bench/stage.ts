@@ -9,10 +9,10 @@ import type { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import type { FigureName, Figures } from './figures.ts'
+import type { BenchMetricName, BenchMetricValues } from './figures.ts'
 import { sampleProcess } from './machine.ts'
 import { type BenchClientConfig, createBenchUser, makeCertificate } from './systems/secured.ts'
-import { isSecured, type Processes, type SystemName, systems } from './systems/systems.ts'
+import { isSecured, type BenchSystemProcesses, type SystemName, systems } from './systems/systems.ts'
 
 export interface BenchClusterOptions {
   readonly system: SystemName
@@ -24,7 +24,7 @@ export interface BenchClusterOptions {
   /** The size of the backlog that a workload reads or recovers. */
   readonly backlogMegabytes: number
   /** Returns the lowest median among the systems in another workload. */
-  slowest(workload: string, figure: FigureName): number
+  slowest(workload: string, figure: BenchMetricName): number
 }
 
 export interface ResourceUsage {
@@ -38,7 +38,7 @@ const SETTLE_MS = 2_000
 
 export class BenchCluster {
   readonly options: BenchClusterOptions
-  readonly processes: Processes
+  readonly processes: BenchSystemProcesses
   readonly #home: string
   #access: BenchClientConfig | undefined
 
@@ -108,7 +108,7 @@ export class BenchCluster {
     return { result, costs: { serverCpuSeconds, peakMegabytes } }
   }
 
-  perRecord({ serverCpuSeconds }: ResourceUsage, records: number): Figures {
+  perRecord({ serverCpuSeconds }: ResourceUsage, records: number): BenchMetricValues {
     return { serverCpuUsPerRecord: (serverCpuSeconds * 1e6) / records }
   }
 

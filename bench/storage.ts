@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os'
 import { asLeaderEpoch, asLogId, asOffset } from '../src/base/brand.ts'
 import type { DiskFile } from '../src/env/disk.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
-import { stampBatches } from '../src/records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../src/records/batch-header.ts'
 import { openStore } from '../src/storage/open-store.ts'
 import type { Store, StoredLog } from '../src/storage/store.ts'
 import { testBatch } from '../src/storage/testing/batches.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: {
     seconds: { type: 'string', default: '5' },
     directory: { type: 'string', default: `${tmpdir()}/chronik-bench-storage` },
@@ -43,7 +43,7 @@ function pump(
     const sent: { readonly end: number; readonly atMs: number }[] = []
     const send = (): void => {
       const bytes = template.slice()
-      const summary = stampBatches(bytes, log.end.offset, EPOCH)
+      const summary = assignBatchOffsetsAndEpoch(bytes, log.end.offset, EPOCH)
       log.append(bytes, summary)
       sent.push({ end: log.end.offset, atMs: nowMs() })
     }

@@ -27,13 +27,16 @@ export async function openBrowser(): Promise<Browser> {
   })
 }
 
-export interface OpenPage {
+export interface MonitoredBrowserPage {
   readonly page: Page
   /** Errors and warnings of the page's scripts, and what its content security policy refused. */
   readonly complaints: string[]
 }
 
-export async function openPage(browser: Browser, options: Parameters<Browser['newPage']>[0] = {}): Promise<OpenPage> {
+export async function openPage(
+  browser: Browser,
+  options: Parameters<Browser['newPage']>[0] = {},
+): Promise<MonitoredBrowserPage> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 860 }, ...options })
   page.setDefaultTimeout(SHOWN_MS_MAX)
   const complaints: string[] = []

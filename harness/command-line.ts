@@ -7,7 +7,10 @@ import { parseArgs, type ParseArgsConfig } from 'node:util'
  * Parses the process's arguments like `parseArgs`. `file` is the calling program, whose header comment --help prints. Invalid
  * arguments print an error and exit with 2. An option must be numeric if the help shows it as `--name N` or its default is a number.
  */
-export function commandLine<const T extends ParseArgsConfig>(file: string, config: T): ReturnType<typeof parseArgs<T>> {
+export function parseProgramArguments<const T extends ParseArgsConfig>(
+  file: string,
+  config: T,
+): ReturnType<typeof parseArgs<T>> {
   const given = process.argv.slice(2)
   const help = headerCommentOf(readFileSync(file, 'utf8'))
   if (given.includes('--help') || given.includes('-h')) {

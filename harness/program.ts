@@ -9,7 +9,7 @@ import { ROOT } from './paths.ts'
 import { type Probe, waitFor } from './wait.ts'
 
 export interface ProgramOptions extends Pick<SpawnOptions, 'cwd' | 'uid' | 'gid' | 'timeout'> {
-  /** The whole environment. Default: `userEnvironment()`. */
+  /** The whole environment. Default: `childProcessEnvironment()`. */
   readonly env?: NodeJS.ProcessEnv
   /** Signals go to the whole process group, as from a terminal. */
   readonly group?: boolean
@@ -37,7 +37,7 @@ export function killAll(): void {
 }
 
 /** Our environment with the pinned Node, and without the test runner's variables, which would change how a child behaves. */
-export function userEnvironment(added: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
+export function childProcessEnvironment(added: NodeJS.ProcessEnv = {}): NodeJS.ProcessEnv {
   const PATH = `${ROOT}/node_modules/.bin:${process.env['PATH'] ?? ''}`
   return { ...process.env, PATH, NODE_TEST_CONTEXT: undefined, NODE_COMPILE_CACHE: undefined, ...added }
 }
@@ -54,7 +54,7 @@ export class Program {
   readonly #options: ProgramOptions
 
   constructor(command: string, args: readonly string[], options: ProgramOptions = {}) {
-    const { group = false, logFile, echo, env = userEnvironment(), ...rest } = options
+    const { group = false, logFile, echo, env = childProcessEnvironment(), ...rest } = options
     const out = logFile === undefined ? 'pipe' : openSync(logFile, 'a')
     this.#options = options
     this.child = spawn(command, args, { ...rest, env, detached: group, stdio: ['pipe', out, out] })

@@ -1,6 +1,6 @@
 // Waits for a condition in real time.
 
-import { realTime } from '../src/chaos/processes/process.ts'
+import { realClockAndTimers } from '../src/chaos/processes/process.ts'
 import { poll } from '../src/env/retry.ts'
 
 export type Probe<T> = () => Promise<T | false | undefined> | T | false | undefined
@@ -16,7 +16,9 @@ export async function waitFor<T>(
   pollMs = 50,
 ): Promise<T> {
   const holds = (result: T | false | undefined): result is T => result !== undefined && result !== false
-  const result = await poll<T | false | undefined>(realTime, { delay: pollMs, timeoutMs, until: holds }, () => probe())
+  const result = await poll<T | false | undefined>(realClockAndTimers, { delay: pollMs, timeoutMs, until: holds }, () =>
+    probe(),
+  )
   if (holds(result)) return result
   throw new Error(`waited ${timeoutMs} ms for: ${typeof what === 'string' ? what : what()}`)
 }

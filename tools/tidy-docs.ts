@@ -51,7 +51,10 @@ function linksIn({ path, text }: SourceFile): Reference[] {
 }
 
 /** Returns why the reference is broken, or undefined if its target and anchor exist. */
-export function whyBroken({ target, anchor }: Reference, files: readonly SourceFile[]): string | undefined {
+export function explainBrokenReference(
+  { target, anchor }: Reference,
+  files: readonly SourceFile[],
+): string | undefined {
   const folder = `${target.replace(/\/$/, '')}/`
   const found = files.find(({ path }) => path === target || path.startsWith(folder))
   if (found === undefined) return `there is no ${target}`
@@ -75,7 +78,7 @@ export const docLinksRule: Rule = {
         (file.path.endsWith('.md') ? linksIn(file) : findDocReferences(file.text)).flatMap((reference): Problem[] => {
           const detail = forwarding.has(reference.target)
             ? `${reference.target} has moved`
-            : whyBroken(reference, files)
+            : explainBrokenReference(reference, files)
           return detail === undefined ? [] : [{ rule: 'doc-links', path: file.path, line: 0, detail }]
         }),
       )

@@ -29,8 +29,8 @@ export interface Rule {
 }
 
 /** The hard line length limit, for comments and long strings. Code is formatted to 120 columns. */
-export const columnsMax = 140
-export const linesMax = 500
+export const SOURCE_LINE_LENGTH_MAX = 140
+export const FILE_LINES_MAX = 500
 
 const isCode = (path: string): boolean => /\.(ts|tsx|mts|mjs|js)$/.test(path)
 const isTest = (path: string): boolean => path.endsWith('.test.ts')
@@ -170,13 +170,13 @@ const fileLength: Rule = {
       .filter((file) => isCode(file.path))
       .flatMap((file) => {
         const lines = file.text.split('\n').length - 1
-        if (lines <= linesMax) return []
-        return [{ rule: 'file-length', path: file.path, line: 0, detail: `${lines} lines, at most ${linesMax}` }]
+        if (lines <= FILE_LINES_MAX) return []
+        return [{ rule: 'file-length', path: file.path, line: 0, detail: `${lines} lines, at most ${FILE_LINES_MAX}` }]
       }),
 }
 
 const columns = lineRule('columns', 'lines can be read side by side', isCode, (line) =>
-  line.length > columnsMax ? `${line.length} columns, at most ${columnsMax}` : undefined,
+  line.length > SOURCE_LINE_LENGTH_MAX ? `${line.length} columns, at most ${SOURCE_LINE_LENGTH_MAX}` : undefined,
 )
 
 // The marker words are split, so that this rule does not flag its own source.

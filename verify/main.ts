@@ -13,13 +13,13 @@
 
 import path from 'node:path'
 import { ROOT } from '../harness/paths.ts'
-import { commandLine } from '../harness/command-line.ts'
-import { type Command, type VerifyPart, PARTS } from './parts.ts'
+import { parseProgramArguments } from '../harness/command-line.ts'
+import { type Command, type VerifyCommandGroup, VERIFY_COMMAND_GROUPS } from './parts.ts'
 import { ReportFile } from './runner/report-file.ts'
 import type { Result, Step } from './runner/report.ts'
 import { type Outcome, runCommand } from './runner/run-command.ts'
 
-const { values: options, positionals: names } = commandLine(import.meta.filename, {
+const { values: options, positionals: names } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
     sample: { type: 'boolean', default: false },
@@ -29,19 +29,19 @@ const { values: options, positionals: names } = commandLine(import.meta.filename
   },
 })
 
-const commandsOf = (part: VerifyPart): readonly Command[] => (options.sample ? part.sample : part.full)
+const commandsOf = (part: VerifyCommandGroup): readonly Command[] => (options.sample ? part.sample : part.full)
 
 const textOf = (command: Command): string =>
   command.join(' ').replace(/node tools\/run\.mjs (\S+)( ?)/, (_, task: string, more: string) => {
     return `npm run ${task}${more && ' -- '}`
   })
 
-const stepOf = (part: VerifyPart, command: Command): Step => ({ suite: part.name, command: textOf(command) })
+const stepOf = (part: VerifyCommandGroup, command: Command): Step => ({ suite: part.name, command: textOf(command) })
 
 const report = new ReportFile({
   root: ROOT,
   file: path.resolve(options.report),
-  steps: PARTS.flatMap((part) => part.full.map((command) => stepOf(part, command))),
+  steps: VERIFY_COMMAND_GROUPS.flatMap((part) => part.full.map((command) => stepOf(part, command))),
 })
 
 async function outcomeOf(step: Step, command: Command): Promise<Outcome> {
@@ -60,7 +60,7 @@ async function outcomeOf(step: Step, command: Command): Promise<Outcome> {
   return outcome
 }
 
-async function runParts(parts: readonly VerifyPart[]): Promise<number> {
+async function runParts(parts: readonly VerifyCommandGroup[]): Promise<number> {
   const lines: string[] = []
   const counts: Record<Result, number> = { passed: 0, failed: 0, 'not runnable': 0 }
   for (const part of parts) {
@@ -79,7 +79,7 @@ async function runParts(parts: readonly VerifyPart[]): Promise<number> {
   return counts.failed === 0 ? 0 : 1
 }
 
-function list(parts: readonly VerifyPart[]): number {
+function list(parts: readonly VerifyCommandGroup[]): number {
   for (const part of parts) {
     console.log(`${part.name}: ${part.what}`)
     for (const command of commandsOf(part)) console.log(`    ${textOf(command)}`)
@@ -87,9 +87,9 @@ function list(parts: readonly VerifyPart[]): number {
   return 0
 }
 
-const known = PARTS.map(({ name }) => name)
+const known = VERIFY_COMMAND_GROUPS.map(({ name }) => name)
 const unknown = names.filter((name) => !known.includes(name))
-const chosen = PARTS.filter(({ name }) => names.length === 0 || names.includes(name))
+const chosen = VERIFY_COMMAND_GROUPS.filter(({ name }) => names.length === 0 || names.includes(name))
 if (unknown.length > 0) {
   console.error(`no such part: ${unknown.join(', ')}. The parts are: ${known.join(', ')}`)
   process.exitCode = 2

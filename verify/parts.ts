@@ -3,7 +3,7 @@
 /** A program and its arguments, run in the repository's root. */
 export type Command = readonly [program: string, ...args: string[]]
 
-export interface VerifyPart {
+export interface VerifyCommandGroup {
   readonly name: string
   readonly what: string
   readonly full: readonly Command[]
@@ -32,7 +32,7 @@ const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures
 const LINK_CASES: Command = ['node', 'verify/sim/features/link/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
-export const PARTS: readonly VerifyPart[] = [
+export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
   {
     name: 'long-tests',
     what: 'the longest tests of whole nodes and commands, which `npm test` leaves out',

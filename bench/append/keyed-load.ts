@@ -17,7 +17,7 @@ const TOPIC = 'keyed'
 const TIMEOUT_MS = 120_000
 const IN_FLIGHT_MAX = 5
 
-export interface LoadOptions {
+export interface KeyedLoadOptions {
   readonly port: number
   readonly nodes: number
   readonly partitions: number
@@ -27,7 +27,7 @@ export interface LoadOptions {
   readonly rate: number
 }
 
-export interface LoadResult {
+export interface KeyedLoadResult {
   appends: number
   fetches: number
   seconds: number
@@ -40,7 +40,7 @@ interface Leader {
 }
 
 export class KeyedLoad {
-  readonly #options: LoadOptions
+  readonly #options: KeyedLoadOptions
   readonly #cluster: Cluster
   readonly #topic: TopicInfo
   readonly #producerId: number
@@ -54,7 +54,7 @@ export class KeyedLoad {
   #isClosed = false
   readonly #failure = Promise.withResolvers<never>()
 
-  private constructor(options: LoadOptions, cluster: Cluster, topic: TopicInfo, id: number) {
+  private constructor(options: KeyedLoadOptions, cluster: Cluster, topic: TopicInfo, id: number) {
     this.#options = options
     this.#cluster = cluster
     this.#topic = topic
@@ -64,7 +64,7 @@ export class KeyedLoad {
     for (let i = 0; i < options.records; i++) this.#batch.append(record)
   }
 
-  static async open(options: LoadOptions): Promise<KeyedLoad> {
+  static async open(options: KeyedLoadOptions): Promise<KeyedLoad> {
     const bootstrap = [{ host: '127.0.0.1', port: options.port }]
     const cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: TIMEOUT_MS })
     const topic = await createSettledTopic(cluster, options)
@@ -85,11 +85,11 @@ export class KeyedLoad {
     return load
   }
 
-  run(appends: number): Promise<LoadResult> {
+  run(appends: number): Promise<KeyedLoadResult> {
     return Promise.race([this.#run(appends), this.#failure.promise])
   }
 
-  async #run(appends: number): Promise<LoadResult> {
+  async #run(appends: number): Promise<KeyedLoadResult> {
     const result = (this.#result = emptyResult())
     const startMs = performance.now()
     if (this.#options.rate > 0) {
@@ -181,10 +181,10 @@ export class KeyedLoad {
   }
 }
 
-const emptyResult = (): LoadResult => ({ appends: 0, fetches: 0, seconds: 0, latenciesMs: [] })
+const emptyResult = (): KeyedLoadResult => ({ appends: 0, fetches: 0, seconds: 0, latenciesMs: [] })
 
 /** Waits until the preferred replicas lead, so that no leadership moves during the run. */
-async function createSettledTopic(cluster: Cluster, options: LoadOptions): Promise<TopicInfo> {
+async function createSettledTopic(cluster: Cluster, options: KeyedLoadOptions): Promise<TopicInfo> {
   const { partitions, nodes } = options
   await createTopic(cluster, { name: TOPIC, partitions, replicationFactor: nodes })
   for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += 500) {

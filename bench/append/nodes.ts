@@ -27,7 +27,7 @@ interface Measure {
   readonly allocations?: boolean
 }
 
-export type Command = Start | Measure | { readonly kind: 'report' }
+export type BenchServerCommand = Start | Measure | { readonly kind: 'report' }
 export type WorkCounters = Readonly<Record<string, number>>
 
 const host = '127.0.0.1'
@@ -91,7 +91,7 @@ async function measure({ profile, allocations }: Measure): Promise<() => Promise
 
 let report: (() => Promise<WorkCounters>) | undefined
 
-async function execute(command: Command): Promise<WorkCounters> {
+async function execute(command: BenchServerCommand): Promise<WorkCounters> {
   if (command.kind === 'start') await start(command)
   else if (command.kind === 'measure') report = await measure(command)
   else if (report !== undefined) return report()
@@ -105,7 +105,7 @@ countCalls(Socket.prototype, '_writeGeneric', () => 'socket writes')
 countCalls(DiskPool.prototype, 'run', (args) => `thread pool trips: ${String(args[1])}`)
 countCalls(NodeTimers.prototype, 'after', () => 'timers')
 countCalls(NodeTimers.prototype, 'soon', () => 'immediates')
-process.on('message', (command: Command) => {
+process.on('message', (command: BenchServerCommand) => {
   void execute(command).then((counts) => process.send?.(counts))
 })
 process.on('disconnect', () => process.exit(1))

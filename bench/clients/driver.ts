@@ -1,6 +1,6 @@
 // Runs driver.c, the open-loop client.
 
-import { buildDriver } from '../../harness/install/compile.ts'
+import { buildLoadDriver } from '../../harness/install/compile.ts'
 import { run } from '../../src/chaos/processes/process.ts'
 
 export interface Latency {
@@ -59,7 +59,7 @@ const AFTER_SECONDS_MAX = 150
 
 /** Runs the load client. Throws if a record failed, or was acknowledged but not consumed. */
 export async function runLoadDriver(what: LoadDriverOptions): Promise<LoadDriverResult> {
-  const program = await buildDriver()
+  const program = await buildLoadDriver()
   const { bootstrap, topic, settings = [], recordBytes, warmupSeconds, ...others } = what
   const named = { bytes: recordBytes, warmup: warmupSeconds, ...others }
   const numbers = Object.entries(named).map(([name, value]) => `${name}=${value}`)

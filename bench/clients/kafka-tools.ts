@@ -35,7 +35,7 @@ function producing(what: ProducerToolOptions, records: number): string[] {
 }
 
 /** Runs ProducerPerformance for `seconds`, then kills it. */
-export async function produceFor(what: ProducerToolOptions, seconds: number): Promise<void> {
+export async function runProducerPerfForSeconds(what: ProducerToolOptions, seconds: number): Promise<void> {
   const timeout = (seconds + SILENT_SECONDS_MAX) * 1000
   const producer = new Program('java', producing(what, 2_000_000_000), { echo: true, timeout })
   let reports = 0
@@ -46,7 +46,7 @@ export async function produceFor(what: ProducerToolOptions, seconds: number): Pr
   if (reports === 0) throw new Error('ProducerPerformance sent nothing')
 }
 
-export async function producerPerformance(
+export async function runProducerPerformance(
   what: ProducerToolOptions,
   records: number,
   timeoutMs: number,
@@ -59,7 +59,7 @@ export async function producerPerformance(
 }
 
 /** Consumes `records` records from the beginning and returns MB/s. Throws if the topic has fewer. */
-export async function consumerPerformance(
+export async function runConsumerPerformance(
   { access, topic, recordBytes }: Omit<ProducerToolOptions, 'settings'>,
   records: number,
   timeoutMs: number,
@@ -81,7 +81,7 @@ export async function consumerPerformance(
 const END_TO_END_MS_MAX = 900_000
 
 /** Measures latency one record at a time: each is sent after the previous one was consumed. */
-export async function endToEndLatency(
+export async function runEndToEndLatency(
   { access: { bootstrap }, topic, recordBytes }: Omit<ProducerToolOptions, 'settings'>,
   records: number,
 ): Promise<{ readonly meanMs: number; readonly p99Ms: number }> {

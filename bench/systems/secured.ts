@@ -5,9 +5,9 @@ import { addAcls } from '../../src/client/admin/acls.ts'
 import { setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
-import { ALL_OPERATIONS, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
+import { ACL_OPERATION_ALL, PatternType, Permission, ACL_WILDCARD } from '../../src/security/acl-binding.ts'
 import { AclResource } from '../../src/security/acl-operations.ts'
-import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
+import { NODE_PEM_FILE_NAMES, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 
 /** The connection settings for the measured clients. */
 export interface BenchClientConfig {
@@ -24,7 +24,7 @@ const PORT_AT = 60
 export const securedPort = (portBase: number): number => portBase + PORT_AT
 
 /** Broker configs for the secured listener. The harness administers the system over the plaintext listener. */
-export const securedSettings = (certificate: string): readonly string[] => [
+export const securedListenerConfigs = (certificate: string): readonly string[] => [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
   'sasl.enabled.mechanisms=SCRAM-SHA-512',
@@ -34,7 +34,7 @@ export const securedSettings = (certificate: string): readonly string[] => [
 
 /** Where `makeCertificate` puts the certificate of the node. */
 export const nodeCertificatePath = (directory: string): string =>
-  path.join(directory, 'secure', 'node-1', NODE_FILE.certificate)
+  path.join(directory, 'secure', 'node-1', NODE_PEM_FILE_NAMES.certificate)
 
 /** Creates the node's certificate. Call it before the node starts. */
 export async function makeCertificate(directory: string): Promise<void> {
@@ -56,7 +56,7 @@ export async function createBenchUser(
       ...about,
       resourceType,
       resourceName: ACL_WILDCARD,
-      operation: ALL_OPERATIONS,
+      operation: ACL_OPERATION_ALL,
       permission: Permission.allow,
     })),
   )

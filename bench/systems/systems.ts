@@ -5,10 +5,10 @@ import { KAFKA_JVM_FLAGS } from '../../harness/kafka/kafka-server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
-import { nodeCertificatePath, securedPort, securedSettings } from './secured.ts'
+import { nodeCertificatePath, securedPort, securedListenerConfigs } from './secured.ts'
 
 /** The processes of one freshly created system, addressed by node id. */
-export type Processes = Pick<
+export type BenchSystemProcesses = Pick<
   ClusterProcesses,
   'ids' | 'bootstrap' | 'pidOf' | 'open' | 'start' | 'kill' | 'close' | 'tail'
 >
@@ -24,7 +24,7 @@ export interface BenchmarkedSystem {
   readonly title: string
   /** A description of how the system is run, including its non-default configs. */
   readonly configuration: readonly string[]
-  make(place: SystemLocation): Processes
+  make(place: SystemLocation): BenchSystemProcesses
   /** Measured clients use TLS, SASL and ACLs. Single node only. */
   readonly secured?: true
 }
@@ -50,7 +50,7 @@ const asKafkaSecured = (settings: readonly string[]): Omit<BenchmarkedSystem, 't
       settings: [
         ...settings,
         'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
-        ...securedSettings(nodeCertificatePath(place.directory)),
+        ...securedListenerConfigs(nodeCertificatePath(place.directory)),
       ],
     }),
 })
@@ -81,7 +81,7 @@ export const systems = {
         ...place,
         settings: [
           ...['--kafka', securedListeners(place)],
-          ...securedSettings(nodeCertificatePath(place.directory)).flatMap(flag),
+          ...securedListenerConfigs(nodeCertificatePath(place.directory)).flatMap(flag),
         ],
       }),
   },

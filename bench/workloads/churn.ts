@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { goProgram } from '../../harness/install/compile.ts'
 import { Program } from '../../harness/program.ts'
-import { type Figures, median } from '../figures.ts'
+import { type BenchMetricValues, median } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
@@ -12,7 +12,7 @@ const TIMEOUT_MS = 900_000
 /** How many member departures to measure. One sample is too noisy, because a rebalance waits for a member's next heartbeat. */
 const LEAVES = 3
 
-type Step = (command: string) => Promise<Figures>
+type Step = (command: string) => Promise<BenchMetricValues>
 
 export const groupChurnWorkload: Workload = {
   name: 'w12',
@@ -30,7 +30,7 @@ export const groupChurnWorkload: Workload = {
     const nextLine = members.lineReader()
     const step: Step = async (command) => {
       members.write(`${command}\n`)
-      return JSON.parse(await nextLine()) as Figures
+      return JSON.parse(await nextLine()) as BenchMetricValues
     }
     try {
       const joined = await step('join')
@@ -43,7 +43,7 @@ export const groupChurnWorkload: Workload = {
   },
 }
 
-async function leaves(stage: BenchCluster, step: Step): Promise<Figures> {
+async function leaves(stage: BenchCluster, step: Step): Promise<BenchMetricValues> {
   const times: number[] = []
   const cpu: number[] = []
   for (let i = 0; i < LEAVES; i++) {

@@ -1,10 +1,10 @@
 // W9: how long a client waits when the leader of its partition is killed, and when all nodes are.
 
 import assert from 'node:assert/strict'
-import { buildDriver } from '../../harness/install/compile.ts'
+import { buildLoadDriver } from '../../harness/install/compile.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { type LoadDriverOptions, runLoadDriver } from '../clients/driver.ts'
-import { produceFor } from '../clients/kafka-tools.ts'
+import { runProducerPerfForSeconds } from '../clients/kafka-tools.ts'
 import { dropPageCache, type BenchCluster } from '../stage.ts'
 import { createBacklog } from './fill.ts'
 import type { Workload } from './workload.ts'
@@ -80,7 +80,7 @@ export const failoverWorkloads: readonly Workload[] = [
       await stage.createTopic(topic, 1)
       const settings = ['acks=all', 'batch.size=16384', 'linger.ms=5']
       const what = { access: stage.access, topic, recordBytes: eager.recordBytes, settings }
-      await produceFor(what, warmupSeconds + seconds)
+      await runProducerPerfForSeconds(what, warmupSeconds + seconds)
       await killAll(stage)
       dropPageCache()
       return { recoveryMs: await startAll(stage, topic) }
@@ -94,7 +94,7 @@ async function killAll({ processes }: BenchCluster): Promise<void> {
 
 /** Resolves with the milliseconds from the start of the nodes' processes to the first acknowledgement. */
 async function startAll({ processes, bootstrap }: BenchCluster, topic: string): Promise<number> {
-  await buildDriver()
+  await buildLoadDriver()
   const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
   const restart = async (): Promise<number> => {
     await sleep(CLIENT_LOAD_MS)

@@ -1,6 +1,6 @@
 // Creates a backlog: a single-partition topic of the configured size, written in large batches.
 
-import { producerPerformance } from '../clients/kafka-tools.ts'
+import { runProducerPerformance } from '../clients/kafka-tools.ts'
 import type { BenchCluster } from '../stage.ts'
 
 const RECORD_BYTES = 1000
@@ -18,6 +18,6 @@ export async function createBacklog(stage: BenchCluster): Promise<Backlog> {
   const settings = ['acks=all', 'batch.size=1000000', 'linger.ms=5']
   const records = (stage.options.backlogMegabytes * 1e6) / RECORD_BYTES
   const what = { access: stage.access, topic, recordBytes: RECORD_BYTES, settings }
-  await producerPerformance(what, records, FILL_MS_MAX)
+  await runProducerPerformance(what, records, FILL_MS_MAX)
   return { topic, records, recordBytes: RECORD_BYTES }
 }

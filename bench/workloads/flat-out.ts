@@ -1,8 +1,8 @@
 // One Java producer sends as fast as it can. Kafka's ConsumerPerformance must then find every record that was acknowledged.
 
 import { startJavaClient } from '../clients/java-client.ts'
-import { consumerPerformance } from '../clients/kafka-tools.ts'
-import type { Figures } from '../figures.ts'
+import { runConsumerPerformance } from '../clients/kafka-tools.ts'
+import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
@@ -72,7 +72,7 @@ export function maxThroughputWorkloads(nodes: NodeCount): Workload[] {
   }))
 }
 
-async function runFlatOut(stage: BenchCluster, kind: FlatOut): Promise<Figures> {
+async function runFlatOut(stage: BenchCluster, kind: FlatOut): Promise<BenchMetricValues> {
   const { partitions, recordBytes } = kind
   const { seconds, warmupSeconds } = stage.options
   await stage.open()
@@ -88,7 +88,7 @@ async function runFlatOut(stage: BenchCluster, kind: FlatOut): Promise<Figures> 
   const { costs } = await stage.measured(() => client.lineStarting('measured'))
   const { measured, acknowledged, ...result } = JSON.parse(await client.lineStarting('{')) as Produced
   await client.program.ended
-  const readMegabytesPerSecond = await consumerPerformance({ access, topic, recordBytes }, acknowledged, READ_MS_MAX)
+  const readMegabytesPerSecond = await runConsumerPerformance({ access, topic, recordBytes }, acknowledged, READ_MS_MAX)
   return {
     ...result,
     megabytesPerSecond: (result.recordsPerSecond * recordBytes) / 1e6,

@@ -1,7 +1,7 @@
 // W11 and W13: transactions and share groups, each measured by a program on Kafka's Java client (bench/clients/java).
 
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import type { Figures } from '../figures.ts'
+import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 import { compileJavaClients } from '../clients/java-client.ts'
@@ -35,7 +35,7 @@ interface JavaProgram {
   readonly size: number
 }
 
-async function measure(stage: BenchCluster, { main, partitions, size }: JavaProgram): Promise<Figures> {
+async function measure(stage: BenchCluster, { main, partitions, size }: JavaProgram): Promise<BenchMetricValues> {
   const classPath = await compileJavaClients()
   await stage.open()
   await stage.createTopic(TOPIC, partitions)
@@ -44,6 +44,6 @@ async function measure(stage: BenchCluster, { main, partitions, size }: JavaProg
   const args = ['-Xmx512M', '-cp', classPath, main, stage.bootstrap, TOPIC, ...numbers]
   const { result, costs } = await stage.measured(() => runOrThrow('java', args, { timeoutMs: TIMEOUT_MS }))
   const lastLine = result.stdout.toString().trim().split('\n').at(-1) ?? ''
-  const { records, ...figures } = JSON.parse(lastLine) as Figures & { readonly records: number }
+  const { records, ...figures } = JSON.parse(lastLine) as BenchMetricValues & { readonly records: number }
   return { ...figures, ...stage.perRecord(costs, records) }
 }

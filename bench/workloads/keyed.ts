@@ -2,7 +2,7 @@
 // few, and the cost per append dominates the cost per byte.
 
 import { startJavaClient } from '../clients/java-client.ts'
-import type { Figures } from '../figures.ts'
+import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
@@ -23,7 +23,7 @@ export const keyedWorkloads: readonly Workload[] = [100, 1000].map((partitions) 
   run: (stage) => runKeyed(stage, partitions),
 }))
 
-async function runKeyed(stage: BenchCluster, partitions: number): Promise<Figures> {
+async function runKeyed(stage: BenchCluster, partitions: number): Promise<BenchMetricValues> {
   await stage.open()
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options

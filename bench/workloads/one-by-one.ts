@@ -1,6 +1,6 @@
 // W3: end-to-end latency of one record at a time, measured with Kafka's EndToEndLatency.
 
-import { endToEndLatency } from '../clients/kafka-tools.ts'
+import { runEndToEndLatency } from '../clients/kafka-tools.ts'
 import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 const RECORD_BYTES = 1000
@@ -19,8 +19,10 @@ export function endToEndLatencyWorkload(nodes: NodeCount): Workload {
       await stage.createTopic('bench', 1)
       const what = { access: stage.access, topic: 'bench', recordBytes: RECORD_BYTES }
       // The tool has no warm-up of its own.
-      await endToEndLatency(what, options.warmupSeconds * RECORDS_PER_SECOND)
-      const { result, costs } = await stage.measured(() => endToEndLatency(what, options.seconds * RECORDS_PER_SECOND))
+      await runEndToEndLatency(what, options.warmupSeconds * RECORDS_PER_SECOND)
+      const { result, costs } = await stage.measured(() =>
+        runEndToEndLatency(what, options.seconds * RECORDS_PER_SECOND),
+      )
       return { ...result, ...costs }
     },
   }

@@ -2,7 +2,7 @@
 // behind, because batches are smaller at a steady rate.
 
 import { type LoadDriverOptions, type LoadDriverResult, runLoadDriver } from '../clients/driver.ts'
-import type { Figures } from '../figures.ts'
+import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
@@ -46,7 +46,7 @@ export function openLoopWorkloads(nodes: NodeCount): Workload[] {
 async function runOpenLoop(
   stage: BenchCluster,
   pace: Pick<LoadDriverOptions, 'rate' | 'patience'>,
-): Promise<{ readonly driven: LoadDriverResult; readonly costs: Figures }> {
+): Promise<{ readonly driven: LoadDriverResult; readonly costs: BenchMetricValues }> {
   const { warmupSeconds, seconds } = stage.options
   await stage.open()
   await stage.createTopic('bench', PARTITIONS)

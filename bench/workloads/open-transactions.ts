@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { throwIfError } from '../../src/client/client-error.ts'
-import type { Cluster, RequestLane } from '../../src/client/cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { findTransaction } from '../../src/client/transactions/admin-transactions.ts'
 import { initProducerId } from '../../src/protocol/messages/init-producer-id.ts'
@@ -54,7 +54,7 @@ async function begin(cluster: Cluster, from: number, to: number): Promise<void> 
 }
 
 /** Opens a transaction with raw requests, because a producer per transactional id would open its own connections. */
-async function beginOne(cluster: Cluster, lane: RequestLane, index: number): Promise<void> {
+async function beginOne(cluster: Cluster, lane: ConnectionPoolKey, index: number): Promise<void> {
   const transactionalId = idOf(index)
   const coordinator = new Coordinator(cluster, transactionalId, lane, 'transaction')
   const { producerId, producerEpoch } = await coordinator.call(LIMITS, async (connection) => {

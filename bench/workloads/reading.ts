@@ -2,7 +2,7 @@
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { runLoadDriver } from '../clients/driver.ts'
-import { consumerPerformance } from '../clients/kafka-tools.ts'
+import { runConsumerPerformance } from '../clients/kafka-tools.ts'
 import { dropPageCache } from '../stage.ts'
 import { createBacklog } from './fill.ts'
 import type { Workload } from './workload.ts'
@@ -24,7 +24,7 @@ export const readWorkloads: readonly Workload[] = [
       const { topic, records, recordBytes } = await createBacklog(stage)
       dropPageCache()
       const where = { access: stage.access, topic, recordBytes }
-      const { result, costs } = await stage.measured(() => consumerPerformance(where, records, READ_MS_MAX))
+      const { result, costs } = await stage.measured(() => runConsumerPerformance(where, records, READ_MS_MAX))
       return { readMegabytesPerSecond: result, ...costs, ...stage.perRecord(costs, records) }
     },
   },
@@ -49,7 +49,7 @@ export const readWorkloads: readonly Workload[] = [
         settings: ['producer.acks=all', 'producer.queue.buffering.max.kbytes=65536'],
       })
       const draining = sleep(warmupSeconds * 1000).then(() =>
-        consumerPerformance({ ...backlog, access: stage.access }, backlog.records, READ_MS_MAX),
+        runConsumerPerformance({ ...backlog, access: stage.access }, backlog.records, READ_MS_MAX),
       )
       const [{ recordsPerSecond }, readMegabytesPerSecond] = await Promise.all([writing, draining])
       return { readMegabytesPerSecond, recordsPerSecond }

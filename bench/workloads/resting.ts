@@ -1,7 +1,7 @@
 // W8: startup time, and idle cost with one partition and with many.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
-import type { Figures } from '../figures.ts'
+import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import type { Workload } from './workload.ts'
 
@@ -35,7 +35,7 @@ export const idleWorkloads: readonly Workload[] = [
   },
 ]
 
-async function idle(stage: BenchCluster): Promise<Figures> {
+async function idle(stage: BenchCluster): Promise<BenchMetricValues> {
   await sleep(CALM_DOWN_MS)
   const { seconds } = stage.options
   const { costs } = await stage.measured(() => sleep(seconds * 1000))

@@ -1,7 +1,7 @@
 // W4: many concurrent producers that send one record per request.
 
 import { runLoadDriver } from '../clients/driver.ts'
-import { consumerPerformance } from '../clients/kafka-tools.ts'
+import { runConsumerPerformance } from '../clients/kafka-tools.ts'
 import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
 const PARTITIONS = 32
@@ -40,7 +40,7 @@ export function singleRecordWorkload(nodes: NodeCount): Workload {
         }),
       )
       const where = { access: stage.access, topic: 'bench', recordBytes: RECORD_BYTES }
-      await consumerPerformance(where, result.acknowledged, READ_MS_MAX)
+      await runConsumerPerformance(where, result.acknowledged, READ_MS_MAX)
       const { p50Ms, p99Ms, p999Ms } = result.acknowledgement
       return {
         recordsPerSecond: result.recordsPerSecond,

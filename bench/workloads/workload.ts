@@ -1,6 +1,6 @@
 // The interface of a benchmark workload. `run` receives a system that has not been started yet.
 
-import type { FigureName, Figures } from '../figures.ts'
+import type { BenchMetricName, BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 
 export type NodeCount = 1 | 3
@@ -11,12 +11,12 @@ export interface Workload {
   readonly what: string
   readonly nodes: NodeCount
   /** The metric by which the systems are compared. */
-  readonly headline: FigureName
+  readonly headline: BenchMetricName
   /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
   /** Set if `--quick` runs this workload. */
   readonly quick?: true
-  run(stage: BenchCluster): Promise<Figures>
+  run(stage: BenchCluster): Promise<BenchMetricValues>
 }
 
 /** The three-node variants of the single-node workloads are called W7. */

@@ -1,8 +1,8 @@
 // The HTTP API client for the node that served this page. It prompts for a login when the node requires one.
 
-import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
+import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY_PLACEHOLDER } from '../../src/admin/api-path.ts'
 import type { OperationResponse, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
-import type { OperationAt, PathOf } from '../../src/admin/api/operations.ts'
+import type { OperationForRoute, PathOf } from '../../src/admin/api/operations.ts'
 import { Observable } from '../live/observable.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
@@ -21,12 +21,12 @@ export class ApiError extends Error {
 }
 
 /** A form validation error, displayed like an error from the node. */
-export function invalidInput(message: string): ApiError {
+export function invalidInputError(message: string): ApiError {
   return new ApiError(400, 'BAD_REQUEST', message)
 }
 
 /** The arguments of a GET request: path parameters and query parameters. Empty values are omitted. */
-export type GetParams<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationAt<'GET', Path>>
+export type GetRequestParams<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationForRoute<'GET', Path>>
 type Values = Readonly<Record<string, unknown>>
 
 export class Api {
@@ -50,24 +50,24 @@ export class Api {
 
   async get<Path extends PathOf<'GET'>>(
     path: Path,
-    asked: GetParams<Path>,
+    asked: GetRequestParams<Path>,
     signal?: AbortSignal,
-  ): Promise<OperationResponse<OperationAt<'GET', Path>>> {
+  ): Promise<OperationResponse<OperationForRoute<'GET', Path>>> {
     const { target, others } = expandPath(path, asked as Values)
     const answer = await this.request('GET', withQuery(target, others), undefined, signal)
-    return (await answer.json()) as OperationResponse<OperationAt<'GET', Path>>
+    return (await answer.json()) as OperationResponse<OperationForRoute<'GET', Path>>
   }
 
   /** Sends a mutating request. Values that are not path parameters form the body. Returns undefined for an empty response. */
   async send<M extends Exclude<Method, 'GET'>, Path extends PathOf<M>>(
     method: M,
     path: Path,
-    asked: ParamsOf<Path> & BodyOf<OperationAt<M, Path>>,
-  ): Promise<OperationResponse<OperationAt<M, Path>>> {
+    asked: ParamsOf<Path> & BodyOf<OperationForRoute<M, Path>>,
+  ): Promise<OperationResponse<OperationForRoute<M, Path>>> {
     const { target, others } = expandPath(path, asked as Values)
     const body = Object.keys(others).length === 0 ? undefined : others
     const answer = await this.request(method, target, body)
-    return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationAt<M, Path>>
+    return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationForRoute<M, Path>>
   }
 
   /** Reads from the schema registry. */
@@ -125,7 +125,7 @@ export function expandPath(path: PathOf<Method>, values: Values): { readonly tar
     const place = `{${name}}`
     if (!path.includes(place)) others[name] = value
     else if (NO_SEGMENTS.includes(String(value))) {
-      target = target.replace(place, NAME_IN_QUERY)
+      target = target.replace(place, NAME_IN_QUERY_PLACEHOLDER)
       query.set(name, String(value))
     } else target = target.replace(place, () => encodeURIComponent(String(value)))
   }

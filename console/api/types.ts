@@ -28,7 +28,7 @@ export type ConfigChange = BodyOf<Operations['changeTopicConfigs']>
 export type RecordPage = Answer<'records'>
 export type RecordRow = RecordPage['records'][number]
 /** The bytes of a key or value: text if they are valid text, otherwise base64. */
-export type RecordData = RecordRow['value']
+export type KeyOrValueData = RecordRow['value']
 
 export type GroupPage = Answer<'groups'>
 export type GroupRow = GroupPage['groups'][number]
@@ -37,7 +37,7 @@ export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
 export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
-export type LinkPage = Answer<'links'>
+export type LinkedTopicPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>
 export type TransactionRow = TransactionPage['transactions'][number]
 export type TransactionDetail = Answer<'transaction'>

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { NodeStats, LiveNodeStats } from '../api/types.ts'
-import { maxSeries, latestSample, rateSeries, statsByNode, withSamples } from './history.ts'
+import { maxSeries, latestSample, rateSeries, statsByNode, appendStatsSamples } from './history.ts'
 
 const none = { p50: null, p99: null, max: null }
 
@@ -33,7 +33,7 @@ function sample(second: number, producedBytes: number, p99: number | null = null
   }
 }
 
-const of = (...samples: NodeStats[]) => withSamples(new Map(), samples, 1000)
+const of = (...samples: NodeStats[]) => appendStatsSamples(new Map(), samples, 1000)
 const produced = ({ producedBytes }: LiveNodeStats): number => producedBytes
 
 test('a constant rate is a flat line, however it was sampled', () => {
@@ -65,12 +65,12 @@ test('a latency curve shows the slowest node', () => {
 
 test('samples are kept for the requested time, and a node that is down has no latest sample', () => {
   const before = of(sample(100, 0), sample(150, 0))
-  const after = withSamples(before, [sample(200, 7)], 60)
+  const after = appendStatsSamples(before, [sample(200, 7)], 60)
   assert.deepEqual(
     after.get(1)?.map(({ atMs }) => atMs),
     [150_000, 200_000],
   )
   assert.equal(latestSample(after, 1)?.producedBytes, 7)
-  assert.equal(latestSample(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
+  assert.equal(latestSample(appendStatsSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
   assert.deepEqual(rateSeries(new Map(), [1], produced), { times: [], lines: [[]] })
 })

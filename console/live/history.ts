@@ -13,7 +13,7 @@ export interface ChartSeries {
   readonly lines: readonly (readonly (number | null)[])[]
 }
 
-export const STEP_SECONDS = 5
+export const CHART_STEP_SECONDS = 5
 /** Samples that are further apart than this are not interpolated and leave a gap. */
 const GAP_SECONDS_MAX = 15
 
@@ -21,7 +21,11 @@ export function statsByNode({ nodes }: StatsHistory): StatsByNode {
   return new Map(nodes.map(({ nodeId, samples }) => [nodeId, samples]))
 }
 
-export function withSamples(history: StatsByNode, samples: readonly NodeStats[], keepSeconds: number): StatsByNode {
+export function appendStatsSamples(
+  history: StatsByNode,
+  samples: readonly NodeStats[],
+  keepSeconds: number,
+): StatsByNode {
   const next = new Map(history)
   for (const sample of samples) {
     const oldestMs = sample.atMs - keepSeconds * 1000
@@ -44,11 +48,11 @@ export function rateSeries(
   counter: (sample: LiveNodeStats) => number,
 ): ChartSeries {
   return curves(history, nodes, (samples, second) => {
-    const before = countAt(samples, second - STEP_SECONDS, counter)
+    const before = countAt(samples, second - CHART_STEP_SECONDS, counter)
     const after = countAt(samples, second, counter)
     // A counter that decreased means that the node restarted.
     if (before === null || after === null || after < before) return null
-    return (after - before) / STEP_SECONDS
+    return (after - before) / CHART_STEP_SECONDS
   })
 }
 
@@ -96,8 +100,8 @@ function times(history: StatsByNode): number[] {
   const last = Math.min(...ends.filter((end) => end > newest - GAP_SECONDS_MAX))
   const seconds: number[] = []
   if (!Number.isFinite(first) || !Number.isFinite(last)) return seconds
-  const start = Math.ceil(first / STEP_SECONDS) * STEP_SECONDS + STEP_SECONDS
-  for (let second = start; second <= last; second += STEP_SECONDS) seconds.push(second)
+  const start = Math.ceil(first / CHART_STEP_SECONDS) * CHART_STEP_SECONDS + CHART_STEP_SECONDS
+  for (let second = start; second <= last; second += CHART_STEP_SECONDS) seconds.push(second)
   return seconds
 }
 

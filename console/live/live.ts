@@ -5,7 +5,7 @@ import { EventStreamParser, type StreamEvent } from '../api/event-stream.ts'
 import type { ClusterEvent, ClusterStatus, NodeStats } from '../api/types.ts'
 import { Observable } from './observable.ts'
 import { failOverToOtherNode } from './failover.ts'
-import { type StatsByNode, statsByNode, withSamples } from './history.ts'
+import { type StatsByNode, statsByNode, appendStatsSamples } from './history.ts'
 
 const HISTORY_SECONDS = 900
 const EVENTS_KEPT = 2000
@@ -98,7 +98,7 @@ export class LiveCluster {
     }
     if (event === 'stats') {
       const { nodes } = value as { nodes: readonly NodeStats[] }
-      this.history.set(withSamples(this.history.value, nodes, HISTORY_SECONDS))
+      this.history.set(appendStatsSamples(this.history.value, nodes, HISTORY_SECONDS))
     }
     if (event === 'event') this.events.set(merged(this.events.value, [value as ClusterEvent]))
   }

@@ -1,9 +1,9 @@
 // Reads the records of a topic page by page, forwards or backwards, and follows new ones as they arrive.
 
-import { ApiError, type Api, type GetParams } from '../api/client.ts'
+import { ApiError, type Api, type GetRequestParams } from '../api/client.ts'
 import type { RecordPage, RecordRow } from '../api/types.ts'
 import type { PrimitiveFormat } from '../../src/base/primitive-formats.ts'
-import { NO_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
+import { EMPTY_SCAN_COUNTS, type ScanCounts, addScanCounts } from './scan-counts.ts'
 import { parseLocalTime } from '../words/when.ts'
 import { Observable } from './observable.ts'
 
@@ -40,7 +40,7 @@ export interface RecordListState extends ScanCounts {
   readonly waiting: number
 }
 
-type Start = Omit<GetParams<'/topics/{name}/records'>, 'name'>
+type Start = Omit<GetRequestParams<'/topics/{name}/records'>, 'name'>
 
 /** A contiguous run of the newest records. `older` maps each partition to the offset below which more may exist. */
 interface Tail {
@@ -73,7 +73,7 @@ export class RecordReader {
     records: [],
     busy: true,
     hasMore: false,
-    ...NO_COUNTS,
+    ...EMPTY_SCAN_COUNTS,
     error: undefined,
     paused: false,
     waiting: 0,
@@ -188,7 +188,7 @@ export class RecordReader {
 
   #restart(page: RecordPage): void {
     this.#next = page.next
-    this.#change({ ...addScanCounts(NO_COUNTS, page), error: undefined })
+    this.#change({ ...addScanCounts(EMPTY_SCAN_COUNTS, page), error: undefined })
     this.#keep({ records: page.records.toReversed(), older: offsetsOf(page.older) })
     if (!page.atEnd) throw new ApiError(0, 'INCOMPLETE', INCOMPLETE)
   }

@@ -10,7 +10,7 @@ export interface ScanCounts {
   readonly field: RecordPage['field']
 }
 
-export const NO_COUNTS: ScanCounts = { scanned: 0, undecoded: 0, untested: undefined, field: undefined }
+export const EMPTY_SCAN_COUNTS: ScanCounts = { scanned: 0, undecoded: 0, untested: undefined, field: undefined }
 
 export function addScanCounts(before: ScanCounts, page: RecordPage): ScanCounts {
   return {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Api, GetParams } from '../api/client.ts'
+import type { Api, GetRequestParams } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
 import { loadAllTopics, type TopicList } from './topic-list.ts'
 
 /** A fake API of a node with `count` topics. */
 function nodeWith(count: number) {
   const topics = Array.from({ length: count }, (_, i) => ({ name: String(1000 + i) }) as TopicRow)
-  const asked: GetParams<'/topics'>[] = []
-  const get = (_path: string, query: GetParams<'/topics'>): Promise<never> => {
+  const asked: GetRequestParams<'/topics'>[] = []
+  const get = (_path: string, query: GetRequestParams<'/topics'>): Promise<never> => {
     asked.push(query)
     const rest = topics.filter(({ name }) => name > String(query.after ?? ''))
     const page = rest.slice(0, Number(query.limit))

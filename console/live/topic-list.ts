@@ -1,6 +1,6 @@
 // Loads all topics page by page, so that the first ones appear immediately.
 
-import type { Api, GetParams } from '../api/client.ts'
+import type { Api, GetRequestParams } from '../api/client.ts'
 import type { TopicRow } from '../api/types.ts'
 
 /** The first page is small so that it loads quickly. Later pages stay small so that they do not delay a search. */
@@ -15,7 +15,7 @@ export interface TopicList {
   readonly next: string | null
 }
 
-type Query = GetParams<'/topics'>
+type Query = GetRequestParams<'/topics'>
 type Asking = Pick<Api, 'get'>
 
 export async function loadAllTopics(

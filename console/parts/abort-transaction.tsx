@@ -3,7 +3,7 @@
 import type { TransactionRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { duration } from '../words/format.ts'
-import { visibleName } from '../words/visible.ts'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { FormDialog } from './dialog.tsx'
 
 export function AbortTransaction(props: {
@@ -13,7 +13,7 @@ export function AbortTransaction(props: {
 }) {
   const { transactionalId, startTimeMs, openMs, timeoutMs } = props.transaction
   const { api, done } = useApp()
-  const name = visibleName(transactionalId)
+  const name = escapeInvisibleCharacters(transactionalId)
   const act = async (): Promise<void> => {
     await api.send('POST', '/transactions/{transactionalId}/abort', { transactionalId, startTimeMs: startTimeMs ?? 0 })
     done.say(`Aborted the transaction of ${name}.`)

@@ -1,7 +1,7 @@
 // Creates, replaces and deletes ACLs. An ACL holds one operation, so a form with several creates one ACL for each.
 
 import { useState } from 'preact/hooks'
-import { type Api, ApiError, invalidInput } from '../api/client.ts'
+import { type Api, ApiError, invalidInputError } from '../api/client.ts'
 import type { Acl } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { ACL_RESOURCES, aclKey, aclLabel, describeAcl, CLUSTER_RESOURCE_NAME } from '../words/acl.ts'
@@ -30,7 +30,7 @@ export function AclDialog(props: DialogProps & { readonly existing: Acl | undefi
     setOperations(operations.filter((one) => ACL_RESOURCES[next.resource].operations.includes(one)))
   }
   const act = async (): Promise<void> => {
-    if (form.principal === 'User:') throw invalidInput('Add the user name to the principal: User:alice.')
+    if (form.principal === 'User:') throw invalidInputError('Add the user name to the principal: User:alice.')
     const pattern = form.resource === 'cluster' ? { name: CLUSTER_RESOURCE_NAME, prefix: false } : {}
     const acls = operations.map((operation) => ({ ...form, ...pattern, operation }))
     await replace(api, existing, acls).finally(onChanged)

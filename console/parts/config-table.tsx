@@ -4,9 +4,9 @@ import { useState } from 'preact/hooks'
 import type { ConfigChange, ConfigEntry } from '../api/types.ts'
 import { formatConfigValue } from '../words/amount.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 import { Search } from './search.tsx'
-import { Empty } from './state.tsx'
+import { EmptyPlaceholder } from './state.tsx'
 
 const sources = {
   default: '',
@@ -36,7 +36,7 @@ export function ConfigTable(props: {
           Hide defaults
         </label>
       </div>
-      {found.length === 0 && <Empty title="No config matches" />}
+      {found.length === 0 && <EmptyPlaceholder title="No config matches" />}
       {found.length > 0 && (
         <ul class="configs">
           {found.map((config) => (
@@ -63,7 +63,7 @@ function Config({ config, edit }: { readonly config: ConfigEntry; readonly edit:
           <span>not set, or secret</span>
         ) : (
           <strong>
-            <Name text={value} />
+            <ClientSuppliedName text={value} />
           </strong>
         )}
         {amount !== undefined && <span>{amount}</span>}

@@ -1,11 +1,11 @@
 // Creates a topic. Fields that are left empty take the cluster's defaults.
 
 import { useState } from 'preact/hooks'
-import { invalidInput } from '../api/client.ts'
+import { invalidInputError } from '../api/client.ts'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { type Pair, KeyValueEditor } from './pairs.tsx'
+import { type KeyValueEditorRow, KeyValueEditor } from './pairs.tsx'
 
 /** Config names suggested while the user types. Other topic configs are accepted too. */
 const COMMON_CONFIGS = [
@@ -23,10 +23,10 @@ const COMMON_CONFIGS = [
   'segment.ms',
 ]
 
-function configsOf(pairs: readonly Pair[]): Record<string, string> {
+function configsOf(pairs: readonly KeyValueEditorRow[]): Record<string, string> {
   const entries = pairs.map(({ key, value }) => [key.trim(), value] as const)
   const twice = entries.find(([name], i) => entries.findIndex(([other]) => other === name) !== i)
-  if (twice !== undefined) throw invalidInput(`${twice[0]} is set twice. Remove one of them.`)
+  if (twice !== undefined) throw invalidInputError(`${twice[0]} is set twice. Remove one of them.`)
   return Object.fromEntries(entries)
 }
 
@@ -35,7 +35,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
   const [name, setName] = useState('')
   const [partitions, setPartitions] = useState('')
   const [replicas, setReplicas] = useState('')
-  const [configs, setConfigs] = useState<readonly Pair[]>([])
+  const [configs, setConfigs] = useState<readonly KeyValueEditorRow[]>([])
   const create = async (): Promise<void> => {
     await api.send('POST', '/topics', {
       name: name.trim(),

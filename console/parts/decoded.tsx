@@ -2,7 +2,7 @@
 
 import type { RecordRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 
 export function SchemaNote(props: { readonly label: string; readonly decoded: RecordRow['valueDecoded'] }) {
   if (props.decoded === undefined) return null
@@ -17,7 +17,7 @@ export function SchemaNote(props: { readonly label: string; readonly decoded: Re
         {subject !== undefined && (
           <>
             <a href={href(['schemas', subject], { version: String(version) })}>
-              <Name text={subject} />, version {version}
+              <ClientSuppliedName text={subject} />, version {version}
             </a>
             {', '}
           </>

@@ -2,7 +2,7 @@
 
 import type { ClusterEvent } from '../api/types.ts'
 import { formatTimeOfDay, count, formatDateTime } from '../words/format.ts'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 
 export function EventList(props: {
   readonly events: readonly ClusterEvent[]
@@ -36,7 +36,7 @@ function Fields({ of }: { readonly of: ClusterEvent }) {
   const text = fields.map(([name, value]) => `${name} ${String(value)}`).join(', ')
   return (
     <small>
-      <Name text={text} />
+      <ClientSuppliedName text={text} />
     </small>
   )
 }

@@ -1,6 +1,6 @@
 // Selects the format for keys and values that were written by one of Kafka's standard serializers.
 
-import { formatsOfSize, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
+import { formatsWithByteLength, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import type { RecordRow } from '../api/types.ts'
 import type { RecordSearch } from '../live/records.ts'
 
@@ -19,9 +19,9 @@ export const FORMAT_NAMES: Readonly<Record<PrimitiveFormat, string>> = {
   hex: 'hex',
 }
 
-export const PART_NAMES: Readonly<Record<KeyOrValue, string>> = { key: 'Key', value: 'Value' }
+export const KEY_OR_VALUE_LABELS: Readonly<Record<KeyOrValue, string>> = { key: 'Key', value: 'Value' }
 
-export const formatOf = (text: string | undefined): '' | PrimitiveFormat =>
+export const parsePrimitiveFormat = (text: string | undefined): '' | PrimitiveFormat =>
   PRIMITIVE_FORMATS.find((format) => format === text) ?? ''
 
 interface Props {
@@ -30,18 +30,18 @@ interface Props {
   readonly find: (changed: Partial<RecordSearch>) => void
 }
 
-export function FormatSelect({ part, search, find }: Props) {
+export function SerializerFormatSelect({ part, search, find }: Props) {
   return (
     <select
       class="format"
-      aria-label={`${PART_NAMES[part]} format`}
+      aria-label={`${KEY_OR_VALUE_LABELS[part]} format`}
       value={search[`${part}Format`]}
-      onChange={(event) => find({ [`${part}Format`]: formatOf(event.currentTarget.value) })}
+      onChange={(event) => find({ [`${part}Format`]: parsePrimitiveFormat(event.currentTarget.value) })}
     >
-      <option value="">{PART_NAMES[part]}s: auto</option>
+      <option value="">{KEY_OR_VALUE_LABELS[part]}s: auto</option>
       {PRIMITIVE_FORMATS.map((format) => (
         <option key={format} value={format}>
-          {PART_NAMES[part]}s: {FORMAT_NAMES[format]}
+          {KEY_OR_VALUE_LABELS[part]}s: {FORMAT_NAMES[format]}
         </option>
       ))}
     </select>
@@ -49,21 +49,21 @@ export function FormatSelect({ part, search, find }: Props) {
 }
 
 /** Guesses the serializer formats if all keys (or values) have the same size, some are binary, and none was decoded. */
-export function likelyFormats(records: readonly RecordRow[], part: KeyOrValue): PrimitiveFormat[] {
+export function guessSerializerFormats(records: readonly RecordRow[], part: KeyOrValue): PrimitiveFormat[] {
   const given = records.filter((record) => record[part] !== null)
   const [size, otherSize] = new Set(given.map((record) => record[`${part}Bytes`]))
   const isRaw =
     given.some((record) => 'base64' in record[part]!) &&
     given.every((record) => record[`${part}Decoded`]?.json === undefined)
-  return isRaw && size !== undefined && otherSize === undefined ? formatsOfSize(size) : []
+  return isRaw && size !== undefined && otherSize === undefined ? formatsWithByteLength(size) : []
 }
 
 /** Offers the likely formats, or says how many messages do not have the selected one. */
-export function FormatNote(props: Props & { readonly records: readonly RecordRow[] }) {
+export function SerializerFormatHint(props: Props & { readonly records: readonly RecordRow[] }) {
   const { part, search, find, records } = props
   const format = search[`${part}Format`]
   const unfit = records.filter((record) => record[`${part}Decoded`]?.error !== undefined).length
-  const likely = likelyFormats(records, part)
+  const likely = guessSerializerFormats(records, part)
   if (format === '' ? likely.length === 0 : unfit === 0) return null
   return (
     <p class="found">

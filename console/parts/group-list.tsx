@@ -5,7 +5,7 @@ import type { GroupRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
 import { count, pluralize, UNKNOWN } from '../words/format.ts'
 import { GroupState } from './group-state.tsx'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
 import { WarningBanner } from './state.tsx'
 
@@ -15,7 +15,7 @@ const columns: readonly Column<GroupRow>[] = [
     value: ({ id }) => id,
     show: ({ id }) => (
       <a href={href(['groups', id])}>
-        <Name text={id} />
+        <ClientSuppliedName text={id} />
       </a>
     ),
   },

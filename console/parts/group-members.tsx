@@ -2,7 +2,7 @@
 
 import type { GroupMember } from '../api/types.ts'
 import { assignmentText } from '../words/assignment.ts'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 import { Panel } from './page.tsx'
 import { type Column, SortedTable } from './sorting.tsx'
 
@@ -12,16 +12,16 @@ const columns: readonly Column<GroupMember>[] = [
     value: ({ clientId }) => clientId,
     show: ({ clientId, instanceId }) => (
       <>
-        <Name text={clientId} />{' '}
+        <ClientSuppliedName text={clientId} />{' '}
         {instanceId !== null && (
           <span class="badge">
-            static: <Name text={instanceId} />
+            static: <ClientSuppliedName text={instanceId} />
           </span>
         )}
       </>
     ),
   },
-  { title: 'Member ID', value: ({ id }) => id, show: ({ id }) => <Name text={id} />, minor: true },
+  { title: 'Member ID', value: ({ id }) => id, show: ({ id }) => <ClientSuppliedName text={id} />, minor: true },
   { title: 'Host', value: ({ host }) => host },
   { title: 'Partitions', value: ({ partitions }) => partitions.length, number: true },
   {

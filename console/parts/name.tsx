@@ -2,7 +2,7 @@
 
 import { splitInvisibleCharacters } from '../words/visible.ts'
 
-export function Name({ text }: { readonly text: string }) {
+export function ClientSuppliedName({ text }: { readonly text: string }) {
   return (
     <bdi>
       {splitInvisibleCharacters(text).map((piece, i) =>

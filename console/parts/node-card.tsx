@@ -5,7 +5,7 @@ import { useApp } from '../live/app.ts'
 import { latestSample, rateSeries } from '../live/history.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { bytes, count, duration, pluralize } from '../words/format.ts'
-import { machinesOf } from '../words/quorum.ts'
+import { groupNodesByMachine } from '../words/quorum.ts'
 import { DrainNodeButton } from './drain.tsx'
 import { Icon } from './icons.tsx'
 
@@ -19,7 +19,7 @@ export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatu
     </div>
   )
   if (cluster.nodes.every(({ machine }) => machine === undefined)) return cards(cluster.nodes)
-  const machines = machinesOf(cluster.nodes)
+  const machines = groupNodesByMachine(cluster.nodes)
   const sections = machines.map((shards) => {
     const node = shards.find(({ draining }) => draining) ?? shards[0]!
     const up = shards.filter((shard) => shard.up).length

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from 'preact'
 import { useEffect } from 'preact/hooks'
-import { visibleName } from '../words/visible.ts'
-import { Name } from './name.tsx'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
+import { ClientSuppliedName } from './name.tsx'
 
 export function Page(props: {
   readonly title: string
@@ -14,7 +14,7 @@ export function Page(props: {
 }) {
   const { title, above } = props
   useEffect(() => {
-    document.title = `${visibleName(title)} · Chronik`
+    document.title = `${escapeInvisibleCharacters(title)} · Chronik`
   }, [title])
   return (
     <>
@@ -26,7 +26,7 @@ export function Page(props: {
               <span class="slash">/</span>
             </>
           )}
-          <Name text={title} />
+          <ClientSuppliedName text={title} />
         </h1>
         <div class="actions">{props.actions}</div>
       </header>

@@ -1,6 +1,6 @@
 // An editable list of names with values, such as headers or configs. Both are taken exactly as typed.
 
-export interface Pair {
+export interface KeyValueEditorRow {
   readonly key: string
   readonly value: string
 }
@@ -9,9 +9,9 @@ export function KeyValueEditor(props: {
   /** The lower-case noun for one pair, such as `header`. */
   readonly noun: string
   readonly title: string
-  readonly pairs: readonly Pair[]
+  readonly pairs: readonly KeyValueEditorRow[]
   readonly suggestions?: readonly string[]
-  readonly onChange: (pairs: readonly Pair[]) => void
+  readonly onChange: (pairs: readonly KeyValueEditorRow[]) => void
 }) {
   const { noun, title, pairs, suggestions = [], onChange } = props
   return (

@@ -7,7 +7,13 @@ import { ApiError, type Api } from '../api/client.ts'
 import type { RecordSearch } from '../live/records.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Field } from './dialog.tsx'
-import { FORMAT_NAMES, formatOf, likelyFormats, PART_NAMES, type KeyOrValue } from './formats.tsx'
+import {
+  FORMAT_NAMES,
+  parsePrimitiveFormat,
+  guessSerializerFormats,
+  KEY_OR_VALUE_LABELS,
+  type KeyOrValue,
+} from './formats.tsx'
 import { WarningBanner } from './state.tsx'
 
 type Encoding = 'schema' | PrimitiveFormat
@@ -95,7 +101,7 @@ async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<R
     return {
       subject: subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject,
       message: newest?.message,
-      binaryFormats: likelyFormats(records, part),
+      binaryFormats: guessSerializerFormats(records, part),
       isComplete: subjects !== undefined && page !== undefined,
     }
   }
@@ -125,8 +131,8 @@ function EncodingField(props: {
 }) {
   const { part, expected, value, onChange } = props
   return (
-    <Field label={`${PART_NAMES[part]} encoding`}>
-      <select value={value} onChange={(event) => onChange(formatOf(event.currentTarget.value) || 'schema')}>
+    <Field label={`${KEY_OR_VALUE_LABELS[part]} encoding`}>
+      <select value={value} onChange={(event) => onChange(parsePrimitiveFormat(event.currentTarget.value) || 'schema')}>
         {expected?.subject !== undefined && (
           <option value="schema">
             JSON, with the schema {expected.subject}

@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import type { RecordSearch } from '../live/records.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { type Pair, KeyValueEditor } from './pairs.tsx'
+import { type KeyValueEditorRow, KeyValueEditor } from './pairs.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { EncodingFields, useEncodings } from './produce-encoding.tsx'
 
@@ -19,7 +19,7 @@ export function ProduceDialog(props: {
   const [key, setKey] = useState('')
   const [value, setValue] = useState('')
   const [chosen, setChosen] = useState('')
-  const [headers, setHeaders] = useState<readonly Pair[]>([])
+  const [headers, setHeaders] = useState<readonly KeyValueEditorRow[]>([])
   const [isTombstone, setTombstone] = useState(false)
   const encodings = useEncodings(search)
   const produce = async (): Promise<void> => {

@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks'
 import type { QuotaRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import { ENTITY_NOUNS, entityText, type EntityType, QUOTA_TYPES } from '../words/quota.ts'
+import { QUOTA_ENTITY_LABELS, entityText, type EntityType, QUOTA_TYPES } from '../words/quota.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
 type Entity = QuotaRow['entity']
@@ -98,7 +98,7 @@ function EntityChoice({ entity, onChange }: { readonly entity: Entity; readonly 
               checked={entity[type] === null}
               onChange={(event) => onChange({ ...entity, [type]: event.currentTarget.checked ? null : '' })}
             />
-            Default: every {ENTITY_NOUNS[type]} that has no quota of its own
+            Default: every {QUOTA_ENTITY_LABELS[type]} that has no quota of its own
           </label>
         </div>
       ))}

@@ -4,7 +4,7 @@ import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count, duration, UNKNOWN } from '../words/format.ts'
 import { type PartitionReassignmentRow, formatReassignmentProgress } from '../words/moves.ts'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 import { Panel } from './page.tsx'
 import { ErrorPanel } from './state.tsx'
 
@@ -62,7 +62,7 @@ function Row({ move }: { readonly move: PartitionReassignmentRow }) {
           'Metadata voters'
         ) : (
           <a href={href(['topics', topic])}>
-            <Name text={`${topic}-${partition}`} />
+            <ClientSuppliedName text={`${topic}-${partition}`} />
           </a>
         )}
       </td>

@@ -1,11 +1,17 @@
 // An expanded record with its full key, headers and value.
 
 import { useMemo, useState } from 'preact/hooks'
-import type { RecordData, RecordRow } from '../api/types.ts'
-import { bestDisplayFormat, type DisplayFormat, decodedOrRaw, formatData, formatUntruncated } from '../words/data.ts'
+import type { KeyOrValueData, RecordRow } from '../api/types.ts'
+import {
+  bestDisplayFormat,
+  type DisplayFormat,
+  decodedOrRaw,
+  formatKeyOrValue,
+  formatFullKeyOrValue,
+} from '../words/data.ts'
 import { bytes } from '../words/format.ts'
 import { SchemaNote } from './decoded.tsx'
-import { Name } from './name.tsx'
+import { ClientSuppliedName } from './name.tsx'
 
 const forms: readonly (readonly [DisplayFormat, string])[] = [
   ['json', 'JSON'],
@@ -18,7 +24,7 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
   const [form, setForm] = useState(() => bestDisplayFormat(decodedOrRaw(record.value, valueDecoded)))
   const key = form === 'hex' ? record.key : decodedOrRaw(record.key, keyDecoded)
   const value = form === 'hex' ? record.value : decodedOrRaw(record.value, valueDecoded)
-  const text = useMemo(() => formatData(value, form), [record, form])
+  const text = useMemo(() => formatKeyOrValue(value, form), [record, form])
   return (
     <>
       <dl class="headers">
@@ -27,7 +33,7 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           <dd>
             <Bytes data={key} asHex={form === 'hex'} />
           </dd>
-          {key !== null && <Copy key={form} label="Copy key" text={formatUntruncated(key, form === 'hex')} />}
+          {key !== null && <Copy key={form} label="Copy key" text={formatFullKeyOrValue(key, form === 'hex')} />}
         </div>
         <SchemaNote label="Key" decoded={keyDecoded} />
         <SchemaNote label="Value" decoded={valueDecoded} />
@@ -67,12 +73,14 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
 
 function HeaderKey({ header }: { readonly header: RecordRow['headers'][number] }) {
   const { key, keyBase64 } = header
-  return <b>{keyBase64 === undefined ? <Name text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}</b>
+  return (
+    <b>{keyBase64 === undefined ? <ClientSuppliedName text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}</b>
+  )
 }
 
-function Bytes({ data, asHex }: { readonly data: RecordData; readonly asHex: boolean }) {
+function Bytes({ data, asHex }: { readonly data: KeyOrValueData; readonly asHex: boolean }) {
   if (data === null) return <i class="quiet">null</i>
-  const text = formatUntruncated(data, asHex)
+  const text = formatFullKeyOrValue(data, asHex)
   if (text === '') return <i class="quiet">empty</i>
   return (
     <>

@@ -1,8 +1,8 @@
 // A table of records. Each row expands to show the full record.
 
 import { useState } from 'preact/hooks'
-import type { RecordData, RecordRow } from '../api/types.ts'
-import { preview, decodedOrRaw } from '../words/data.ts'
+import type { KeyOrValueData, RecordRow } from '../api/types.ts'
+import { previewKeyOrValue, decodedOrRaw } from '../words/data.ts'
 import { count, formatDateTime } from '../words/format.ts'
 import { Icon } from './icons.tsx'
 import { RecordDetail } from './record-detail.tsx'
@@ -97,9 +97,9 @@ function Time({ record }: { readonly record: RecordRow }) {
   )
 }
 
-function Short({ data, none }: { readonly data: RecordData; readonly none: string }) {
+function Short({ data, none }: { readonly data: KeyOrValueData; readonly none: string }) {
   if (data === null) return <i class="quiet">{none}</i>
-  const text = preview(data)
+  const text = previewKeyOrValue(data)
   if (text === '') return <i class="quiet">empty</i>
   return (
     <>

@@ -5,10 +5,10 @@ import type { GroupDetail, OffsetReset } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { pluralize } from '../words/format.ts'
-import { visibleName } from '../words/visible.ts'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { parseLocalTime } from '../words/when.ts'
 import { Field, FormDialog } from './dialog.tsx'
-import { OffsetInput, type OffsetResetSelection, ResetTable } from './reset-table.tsx'
+import { OffsetInput, type OffsetResetSelection, OffsetResetTable } from './reset-table.tsx'
 import { TimeInput } from './time-input.tsx'
 
 type Target = 'earliest' | 'latest' | 'time' | 'offset'
@@ -55,7 +55,7 @@ export function ResetOffsets(props: {
   const problem = detail.error ?? preview.error
   return (
     <FormDialog
-      title={`Reset offsets of ${visibleName(group.id)}`}
+      title={`Reset offsets of ${escapeInvisibleCharacters(group.id)}`}
       action="Reset"
       wide
       ready={preview.data !== undefined}
@@ -80,7 +80,7 @@ export function ResetOffsets(props: {
       </Field>
       <TargetFields goal={goal} onChange={setGoal} />
       {partitions.length > 0 && (
-        <ResetTable
+        <OffsetResetTable
           partitions={partitions}
           committed={group.offsets.filter((one) => one.topic === topic)}
           isShare={group.type === 'share'}

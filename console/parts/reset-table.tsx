@@ -9,7 +9,7 @@ export interface OffsetResetSelection {
   readonly offsets: ReadonlyMap<number, string>
 }
 
-export function ResetTable(props: {
+export function OffsetResetTable(props: {
   readonly partitions: readonly PartitionDetail[]
   readonly committed: readonly GroupOffset[]
   readonly isShare: boolean

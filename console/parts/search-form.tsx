@@ -3,7 +3,7 @@
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { RecordSearch } from '../live/records.ts'
 import { parseLocalTime } from '../words/when.ts'
-import { FormatSelect } from './formats.tsx'
+import { SerializerFormatSelect } from './formats.tsx'
 import { PartitionSelect } from './partition-select.tsx'
 import { Search as SearchField } from './search.tsx'
 import { TimeInput } from './time-input.tsx'
@@ -84,8 +84,8 @@ export function SearchForm(props: {
             <option value="key">Field of the key</option>
           </select>
         )}
-        <FormatSelect part="key" search={search} find={find} />
-        <FormatSelect part="value" search={search} find={find} />
+        <SerializerFormatSelect part="key" search={search} find={find} />
+        <SerializerFormatSelect part="value" search={search} find={find} />
       </div>
     </>
   )

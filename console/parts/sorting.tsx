@@ -3,7 +3,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { count } from '../words/format.ts'
-import { type Order, sorted } from '../words/order.ts'
+import { type TableSortOrder, sorted } from '../words/order.ts'
 
 export interface Column<T> {
   readonly title: string
@@ -28,7 +28,7 @@ export function SortedTable<T>(props: {
   readonly down?: boolean
 }) {
   const { columns, rows } = props
-  const [order, setOrder] = useState<Order>({ column: 0, down: props.down === true })
+  const [order, setOrder] = useState<TableSortOrder>({ column: 0, down: props.down === true })
   const [at, setAt] = useState({ page: 0, first: props.first })
   const pages = Math.max(1, Math.ceil(rows.length / PAGE_ROWS))
   const page = at.first === props.first ? Math.min(at.page, pages - 1) : 0
@@ -71,8 +71,8 @@ function classOf<T>({ number = false, minor = false }: Column<T>): string {
 function Heading<T>(props: {
   readonly column: Column<T>
   readonly index: number
-  readonly order: Order
-  readonly sort: (order: Order) => void
+  readonly order: TableSortOrder
+  readonly sort: (order: TableSortOrder) => void
 }) {
   const { column, index, order, sort } = props
   if (column.value === undefined)

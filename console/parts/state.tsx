@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact'
 import type { ApiError } from '../api/client.ts'
 import type { ApiQueryResult } from '../live/use-api-query.ts'
 
-export function Empty(props: { readonly title: string; readonly children?: ComponentChildren }) {
+export function EmptyPlaceholder(props: { readonly title: string; readonly children?: ComponentChildren }) {
   return (
     <div class="empty">
       <strong>{props.title}</strong>

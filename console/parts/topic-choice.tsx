@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { bytes, count } from '../words/format.ts'
 import { Search } from './search.tsx'
-import { Empty, QueryResultView } from './state.tsx'
+import { EmptyPlaceholder, QueryResultView } from './state.tsx'
 
 const SHOWN = 50
 
@@ -20,9 +20,9 @@ export function TopicPicker({ choose }: { readonly choose: (name: string) => voi
       <QueryResultView answer={topics}>
         {({ topics: found, total }) =>
           found.length === 0 ? (
-            <Empty title={search === '' ? 'There are no topics yet' : 'No topic matches'}>
+            <EmptyPlaceholder title={search === '' ? 'There are no topics yet' : 'No topic matches'}>
               {search === '' ? 'Create one on the Topics page.' : undefined}
-            </Empty>
+            </EmptyPlaceholder>
           ) : (
             <ul class="choices">
               {found.map(({ name, records, bytes: size }) => (

@@ -2,13 +2,13 @@
 
 import type { TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
-import { visibleName } from '../words/visible.ts'
-import { Name } from './name.tsx'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
+import { ClientSuppliedName } from './name.tsx'
 
 export function TransactionLink({ id }: { readonly id: string }) {
   return (
     <a href={href(['transactions', id])}>
-      <Name text={id} />
+      <ClientSuppliedName text={id} />
     </a>
   )
 }
@@ -29,7 +29,7 @@ export function AbortButton(props: {
     <span class="row-actions">
       <button
         type="button"
-        aria-label={`Abort: ${visibleName(transaction.transactionalId)}`}
+        aria-label={`Abort: ${escapeInvisibleCharacters(transaction.transactionalId)}`}
         onClick={() => onAbort(transaction)}
       >
         Abort

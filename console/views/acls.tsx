@@ -5,12 +5,12 @@ import type { Acl } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { AclDialog, DeleteAcl } from '../parts/acl-dialogs.tsx'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { ACL_RESOURCES, aclKey, aclLabel, describeAcl } from '../words/acl.ts'
 import { sorted } from '../words/order.ts'
 import type { ViewProps } from './views.ts'
@@ -21,7 +21,7 @@ const EVERY_USER = 'User:*'
 type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'; readonly acl: Acl }
 
 const columns: readonly Column<Acl>[] = [
-  { title: 'Principal', value: (acl) => acl.principal, show: (acl) => <Name text={acl.principal} /> },
+  { title: 'Principal', value: (acl) => acl.principal, show: (acl) => <ClientSuppliedName text={acl.principal} /> },
   {
     title: 'Permission',
     value: ({ permission }) => permission,
@@ -31,9 +31,9 @@ const columns: readonly Column<Acl>[] = [
   },
   { title: 'Operation', value: ({ operation }) => aclLabel(operation) },
   { title: 'Resource type', value: ({ resource }) => ACL_RESOURCES[resource].label },
-  { title: 'Resource name', value: ({ name }) => name, show: ({ name }) => <Name text={name} /> },
+  { title: 'Resource name', value: ({ name }) => name, show: ({ name }) => <ClientSuppliedName text={name} /> },
   { title: 'Pattern', value: ({ prefix }) => (prefix ? 'Prefixed' : 'Literal') },
-  { title: 'Host', value: ({ host }) => host, show: ({ host }) => <Name text={host} /> },
+  { title: 'Host', value: ({ host }) => host, show: ({ host }) => <ClientSuppliedName text={host} /> },
 ]
 
 /** The tie-breaking sort key for ACLs that are equal in the sorted column. */
@@ -70,7 +70,7 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
         {principal !== '' && (
           <>
             <span>
-              ACLs for <Name text={principal} /> and {EVERY_USER}
+              ACLs for <ClientSuppliedName text={principal} /> and {EVERY_USER}
             </span>
             <button type="button" onClick={() => changeQuery(['acls'], { principal: '' })}>
               Show all
@@ -82,7 +82,7 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
         {({ acls: all }) => {
           const found = sorted(all.filter(matches), byResource, false)
           if (found.length === 0) {
-            return <Empty title={all.length === 0 ? 'There are no ACLs yet' : 'No ACL matches'} />
+            return <EmptyPlaceholder title={all.length === 0 ? 'There are no ACLs yet' : 'No ACL matches'} />
           }
           return <SortedTable label="ACLs" columns={[...columns, actions]} rows={found} keyOf={aclKey} first={search} />
         }}
@@ -97,10 +97,10 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
 function Disabled() {
   return (
     <Page title="ACLs">
-      <Empty title="Authorization is disabled">
+      <EmptyPlaceholder title="Authorization is disabled">
         Every client that can connect may do everything. To use ACLs, set <code>authorizer.class.name</code> on all
         nodes.
-      </Empty>
+      </EmptyPlaceholder>
     </Page>
   )
 }

@@ -8,7 +8,7 @@ import { download } from '../live/download.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Page } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { count, duration, formatDateTime } from '../words/format.ts'
 
 const moods = { passed: 'good', failed: 'bad', inconclusive: 'warn' } as const
@@ -60,16 +60,16 @@ export function Chaos() {
 function Nothing({ directory }: { readonly directory: string | null }) {
   if (directory === null) {
     return (
-      <Empty title="No report directory is configured">
+      <EmptyPlaceholder title="No report directory is configured">
         Start the node with <code>--set chaos.reports.dir=DIR</code>, and run{' '}
         <code>chronik chaos leader-kill --report DIR</code>.
-      </Empty>
+      </EmptyPlaceholder>
     )
   }
   return (
-    <Empty title="There are no reports yet">
+    <EmptyPlaceholder title="There are no reports yet">
       Create one: <code>chronik chaos leader-kill --report {directory}</code>
-    </Empty>
+    </EmptyPlaceholder>
   )
 }
 

@@ -8,8 +8,8 @@ import { useObservable } from '../live/use-observable.ts'
 import { EventList } from '../parts/event-list.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
-import { Empty } from '../parts/state.tsx'
-import { count, day } from '../words/format.ts'
+import { EmptyPlaceholder } from '../parts/state.tsx'
+import { count, formatDay } from '../words/format.ts'
 import type { ViewProps } from './views.ts'
 
 const SHOWN = 200
@@ -61,12 +61,12 @@ export function Events({ query }: ViewProps) {
         </label>
       </div>
       {found.length === 0 && (
-        <Empty title={events.length === 0 ? 'No events yet' : 'No event matches'}>
+        <EmptyPlaceholder title={events.length === 0 ? 'No events yet' : 'No event matches'}>
           Each node keeps its recent events in memory until it restarts.
-        </Empty>
+        </EmptyPlaceholder>
       )}
-      {[...Map.groupBy(found.slice(0, shown), ({ atMs }) => day(atMs))].map(([date, ofDay]) => (
-        <Panel key={date} title={date === day(Date.now()) ? 'Today' : date}>
+      {[...Map.groupBy(found.slice(0, shown), ({ atMs }) => formatDay(atMs))].map(([date, ofDay]) => (
+        <Panel key={date} title={date === formatDay(Date.now()) ? 'Today' : date}>
           <EventList events={ofDay} fields />
         </Panel>
       ))}

@@ -11,14 +11,14 @@ import { FormDialog } from '../parts/dialog.tsx'
 import { GroupConfigs } from '../parts/group-configs.tsx'
 import { GroupMembers } from '../parts/group-members.tsx'
 import { GroupState } from '../parts/group-state.tsx'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { shareGroupColumns, ShareGroupTotals } from '../parts/queue.tsx'
 import { ResetOffsets } from '../parts/reset-offsets.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
+import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { count, pluralize } from '../words/format.ts'
-import { visibleName } from '../words/visible.ts'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 
 const REFRESH_MS = 2000
 
@@ -75,7 +75,7 @@ function About({ group }: { readonly group: GroupDetail }) {
         <span class="badge">{TYPE_NAMES[type]}</span>{' '}
         {queue === null && protocol !== '' && (
           <span class="badge">
-            assignor: <Name text={protocol} />
+            assignor: <ClientSuppliedName text={protocol} />
           </span>
         )}
       </p>
@@ -84,7 +84,7 @@ function About({ group }: { readonly group: GroupDetail }) {
       <LagChart id={id} lag={lag} />
       <Panel title="Offsets">
         {offsets.length === 0 ? (
-          <Empty title={`No ${offsetsName} yet`}>They appear once the group consumes.</Empty>
+          <EmptyPlaceholder title={`No ${offsetsName} yet`}>They appear once the group consumes.</EmptyPlaceholder>
         ) : (
           <SortedTable
             label="Offsets"
@@ -135,7 +135,7 @@ const placeColumns: readonly Column<GroupOffset>[] = [
     value: ({ topic, partition }) => `${topic} ${partition}`,
     show: ({ topic }) => (
       <a href={href(['topics', topic])}>
-        <Name text={topic} />
+        <ClientSuppliedName text={topic} />
       </a>
     ),
   },
@@ -156,7 +156,7 @@ function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<Gr
     { title: 'Lag', value: (o) => o.lag, show: (o) => count(o.lag), number: true },
     {
       title: 'Assigned to',
-      value: ({ member }) => (member === null ? null : visibleName(clients.get(member) ?? member)),
+      value: ({ member }) => (member === null ? null : escapeInvisibleCharacters(clients.get(member) ?? member)),
       minor: true,
     },
   ]
@@ -167,11 +167,17 @@ function DeleteGroup(props: { readonly id: string; readonly isShare: boolean; re
   const { api, done } = useApp()
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/groups/{id}', { id })
-    done.say(`Deleted group ${visibleName(id)}.`)
+    done.say(`Deleted group ${escapeInvisibleCharacters(id)}.`)
     location.hash = href(['groups'])
   }
   return (
-    <FormDialog title={`Delete group ${visibleName(id)}?`} action="Delete" danger act={act} onClose={onClose}>
+    <FormDialog
+      title={`Delete group ${escapeInvisibleCharacters(id)}?`}
+      action="Delete"
+      danger
+      act={act}
+      onClose={onClose}
+    >
       <p>
         {isShare
           ? 'Its start offsets, acknowledgements and delivery counts are deleted in every topic. ' +

@@ -9,7 +9,7 @@ import { useApiQuery } from '../live/use-api-query.ts'
 import { GroupTable } from '../parts/group-list.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { Group } from './group.tsx'
 import type { ViewProps } from './views.ts'
 
@@ -43,11 +43,11 @@ function Found({ list, search }: { readonly list: AllGroups; readonly search: st
   const found = list.groups.filter(({ id }) => id.toLowerCase().includes(search.toLowerCase()))
   const none =
     list.groups.length === 0 ? (
-      <Empty title="There are no consumer groups yet">
+      <EmptyPlaceholder title="There are no consumer groups yet">
         A group appears here when a consumer with a group.id joins it or commits an offset.
-      </Empty>
+      </EmptyPlaceholder>
     ) : (
-      <Empty title="No group matches" />
+      <EmptyPlaceholder title="No group matches" />
     )
   return <GroupTable groups={found} complete={list.complete} search={search} none={none} />
 }

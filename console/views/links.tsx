@@ -1,17 +1,17 @@
 // The topics that a cluster link copies into this cluster, with their lag.
 
-import type { LinkPage } from '../api/types.ts'
+import type { LinkedTopicPage } from '../api/types.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
+import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { count, duration, pluralize, UNKNOWN } from '../words/format.ts'
 import type { ViewProps } from './views.ts'
 
-type Row = LinkPage['topics'][number]
+type Row = LinkedTopicPage['topics'][number]
 
 const REFRESH_MS = 2000
 const ROWS_MAX = 1000
@@ -44,7 +44,7 @@ const COLUMNS: readonly Column<Row>[] = [
     value: (t) => t.topic,
     show: (t) => (
       <a href={href(['topics', t.topic])}>
-        <Name text={t.topic} />
+        <ClientSuppliedName text={t.topic} />
       </a>
     ),
   },
@@ -60,12 +60,12 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     title: 'Source cluster',
     value: (t) => t.sourceClusterId,
-    show: (t) => <Name text={t.sourceClusterId} />,
+    show: (t) => <ClientSuppliedName text={t.sourceClusterId} />,
     minor: true,
   },
 ]
 
-export function Links({ query }: ViewProps) {
+export function LinkedTopicsView({ query }: ViewProps) {
   const search = query['search'] ?? ''
   const page = useApiQuery(
     `links ${search}`,
@@ -89,17 +89,17 @@ export function Links({ query }: ViewProps) {
             ))}
             {data.unreportedSources.map((id) => (
               <WarningBanner key={id}>
-                It is not known whether the group offsets and metadata of cluster <Name text={id} /> are complete: its
-                link has not reported yet, or needs an upgrade.
+                It is not known whether the group offsets and metadata of cluster <ClientSuppliedName text={id} /> are
+                complete: its link has not reported yet, or needs an upgrade.
               </WarningBanner>
             ))}
             {data.topics.length > 0 ? (
               <Found page={data} />
             ) : (
-              <Empty title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}>
+              <EmptyPlaceholder title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}>
                 To copy a Kafka or Chronik cluster with all offsets, begin with{' '}
                 <code>chronik link check --from HOST:PORT</code>.
-              </Empty>
+              </EmptyPlaceholder>
             )}
           </>
         )}
@@ -108,7 +108,7 @@ export function Links({ query }: ViewProps) {
   )
 }
 
-function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }) {
+function Problem({ problem }: { readonly problem: LinkedTopicPage['problems'][number] }) {
   const { kind, severity, message } = problem
   const names = problem.names.slice(0, NAMES_MAX)
   const more = problem.count - names.length
@@ -118,7 +118,7 @@ function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }
       {names.map((name, i) => (
         <span key={name}>
           {i > 0 && ', '}
-          <Name text={name} />
+          <ClientSuppliedName text={name} />
         </span>
       ))}
       {more > 0 && ` and ${count(more)} more`}
@@ -128,7 +128,7 @@ function Problem({ problem }: { readonly problem: LinkPage['problems'][number] }
   )
 }
 
-function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
+function Found({ page: { topics, next, total } }: { readonly page: LinkedTopicPage }) {
   const inactive = topics.filter(({ state }) => state === 'inactive').length
   const problems = topics
     .filter(({ state }) => state !== 'promoted')

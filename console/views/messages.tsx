@@ -6,13 +6,13 @@ import { isFiltered, RecordReader, type RecordSearch } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { ExportRecords } from '../parts/export-records.tsx'
-import { FormatNote, formatOf } from '../parts/formats.tsx'
+import { SerializerFormatHint, parsePrimitiveFormat } from '../parts/formats.tsx'
 import { BlockedPartitionsNotice } from '../parts/held-back.tsx'
 import { Page } from '../parts/page.tsx'
 import { ProduceDialog } from '../parts/produce.tsx'
 import { RecordTable } from '../parts/record-table.tsx'
 import { SearchForm } from '../parts/search-form.tsx'
-import { WarningBanner, Empty, ErrorPanel } from '../parts/state.tsx'
+import { WarningBanner, EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TopicPicker } from '../parts/topic-choice.tsx'
 import { count, pluralize } from '../words/format.ts'
 import { unevaluatedFilterNotes } from '../words/untested.ts'
@@ -37,7 +37,10 @@ export function Messages({ path, query }: ViewProps) {
   const start = starts.find((one) => one === from) ?? 'newest'
   const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
   const jsonIn = query['jsonIn'] === 'key' ? 'key' : ''
-  const formats = { keyFormat: formatOf(query['keyFormat']), valueFormat: formatOf(query['valueFormat']) }
+  const formats = {
+    keyFormat: parsePrimitiveFormat(query['keyFormat']),
+    valueFormat: parsePrimitiveFormat(query['valueFormat']),
+  }
   const search: RecordSearch = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
   const find = (changed: Partial<RecordSearch>): void => changeQuery(['messages', topic], changed)
   return (
@@ -110,8 +113,8 @@ function Found(props: { readonly search: RecordSearch; readonly find: (changed: 
       {unevaluatedFilterNotes(search, reading).map((note, i) => (
         <WarningBanner key={i}>{note}</WarningBanner>
       ))}
-      <FormatNote part="key" search={search} find={find} records={records} />
-      <FormatNote part="value" search={search} find={find} records={records} />
+      <SerializerFormatHint part="key" search={search} find={find} records={records} />
+      <SerializerFormatHint part="value" search={search} find={find} records={records} />
       {records.length > 0 && (
         <div
           onPointerEnter={({ pointerType }) => reader.hold(newest && pointerType === 'mouse')}
@@ -143,7 +146,7 @@ function Nothing(props: {
   const { filtered, newest, hasMore, example } = props
   if (filtered) {
     return (
-      <Empty title={hasMore ? 'None of the newest messages matches' : 'No message matches'}>
+      <EmptyPlaceholder title={hasMore ? 'None of the newest messages matches' : 'No message matches'}>
         Keys, headers and JSON fields must match exactly. The text search is case-sensitive, and covers keys and values.
         {example !== undefined && (
           <>
@@ -151,12 +154,12 @@ function Nothing(props: {
             In one message, the JSON field is <bdi>{example}</bdi>.
           </>
         )}
-      </Empty>
+      </EmptyPlaceholder>
     )
   }
   return (
-    <Empty title={hasMore ? 'The newest offsets hold no messages' : 'There are no messages here'}>
+    <EmptyPlaceholder title={hasMore ? 'The newest offsets hold no messages' : 'There are no messages here'}>
       {newest ? 'New messages appear here as they are produced.' : 'Start earlier, or from the newest.'}
-    </Empty>
+    </EmptyPlaceholder>
   )
 }

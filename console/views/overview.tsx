@@ -8,7 +8,7 @@ import { EventList } from '../parts/event-list.tsx'
 import { NodeCards } from '../parts/node-card.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Reassignments } from '../parts/reassignments.tsx'
-import { Empty, ErrorPanel } from '../parts/state.tsx'
+import { EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TrafficCharts } from '../parts/traffic.tsx'
 import { pluralize } from '../words/format.ts'
 import { clusterProblems, summarizeHealth } from '../words/quorum.ts'
@@ -74,7 +74,9 @@ function Latest() {
   return (
     <Panel title="Latest events" note={<a href={href(['events'])}>All events</a>}>
       {events.length === 0 ? (
-        <Empty title="No events yet">Elections, restarts and topic changes are listed here.</Empty>
+        <EmptyPlaceholder title="No events yet">
+          Elections, restarts and topic changes are listed here.
+        </EmptyPlaceholder>
       ) : (
         <EventList events={events.slice(-EVENTS_SHOWN).toReversed()} />
       )}

@@ -4,13 +4,13 @@ import { useState } from 'preact/hooks'
 import type { QuotaRow } from '../api/types.ts'
 import { changeQuery } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DeleteQuotas, QuotaDialog } from '../parts/quota-dialogs.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { entityText, QUOTA_TYPES, quotaText } from '../words/quota.ts'
 import type { ViewProps } from './views.ts'
 
@@ -24,7 +24,7 @@ const nameOf = ({ entity }: QuotaRow): string => entityText(entity)
 function columnsOf(rows: readonly QuotaRow[]): readonly Column<QuotaRow>[] {
   const used = QUOTA_TYPES.filter(({ name }) => rows.some(({ values }) => name in values))
   return [
-    { title: 'Applies to', value: nameOf, show: (row) => <Name text={nameOf(row)} /> },
+    { title: 'Applies to', value: nameOf, show: (row) => <ClientSuppliedName text={nameOf(row)} /> },
     ...used.map((type) => ({
       title: type.label,
       value: ({ values }: QuotaRow) => values[type.name] ?? null,
@@ -65,7 +65,7 @@ export function Quotas({ query: { search = '' } }: ViewProps) {
         {({ quotas: all }) => {
           const found = all.filter((row) => nameOf(row).toLowerCase().includes(search.toLowerCase()))
           if (found.length === 0) {
-            return <Empty title={all.length === 0 ? 'There are no quotas yet' : 'No quota matches'} />
+            return <EmptyPlaceholder title={all.length === 0 ? 'There are no quotas yet' : 'No quota matches'} />
           }
           return (
             <SortedTable

@@ -3,11 +3,11 @@
 import type { SchemaVersion } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
+import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { count, formatDateTime, UNKNOWN } from '../words/format.ts'
 import { SCHEMA_TYPE_NAMES, Subject } from './subject.tsx'
 import type { ViewProps } from './views.ts'
@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<SchemaVersion>[] = [
     value: (one) => one.subject,
     show: (one) => (
       <a href={href(['schemas', one.subject])}>
-        <Name text={one.subject} />
+        <ClientSuppliedName text={one.subject} />
       </a>
     ),
   },
@@ -62,10 +62,10 @@ function List({ prefix }: { readonly prefix: string }) {
       <QueryResultView answer={latest}>
         {(rows) =>
           rows.length === 0 ? (
-            <Empty title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}>
+            <EmptyPlaceholder title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}>
               Point your serializers at <code>{location.origin}/schema-registry</code>, or run{' '}
               <code>chronik schema register</code>.
-            </Empty>
+            </EmptyPlaceholder>
           ) : (
             <>
               {rows.length > ROWS_MAX && (

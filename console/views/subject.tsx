@@ -3,7 +3,7 @@
 import { type SchemaVersion, subjectSegment } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { QueryResultView } from '../parts/state.tsx'
 import { lineDiff } from '../words/line-diff.ts'
@@ -111,9 +111,9 @@ function Version(props: { readonly subject: string; readonly version: number; re
           <div class="schema">
             {shown.references?.map((one) => (
               <p key={one.name}>
-                <Name text={one.name} /> is{' '}
+                <ClientSuppliedName text={one.name} /> is{' '}
                 <a href={href(['schemas', qualified(one.subject, subject)], { version: String(one.version) })}>
-                  <Name text={one.subject} />, version {one.version}
+                  <ClientSuppliedName text={one.subject} />, version {one.version}
                 </a>
               </p>
             ))}

@@ -11,7 +11,7 @@ import { BlockedPartitionsPanel } from '../parts/held-back.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { Replicas } from '../parts/replicas.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { TieredStoragePanel } from '../parts/tier.tsx'
 import { AddPartitions, DeleteTopic, PurgeTopicDialog } from '../parts/topic-dialogs.tsx'
 import { bytes, count } from '../words/format.ts'
@@ -110,9 +110,9 @@ function Readers({ topic }: { readonly topic: string }) {
             groups={rows}
             complete={complete}
             none={
-              <Empty title="No group consumes this topic">
+              <EmptyPlaceholder title="No group consumes this topic">
                 A group appears here when it is assigned a partition or commits an offset.
-              </Empty>
+              </EmptyPlaceholder>
             }
           />
         )}

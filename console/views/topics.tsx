@@ -6,11 +6,11 @@ import { changeQuery, href } from '../live/route.ts'
 import { loadAllTopics, loadTopicPage, type TopicList } from '../live/topic-list.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { CreateTopic } from '../parts/create-topic.tsx'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { bytes, count } from '../words/format.ts'
 import { Topic } from './topic.tsx'
 import type { ViewProps } from './views.ts'
@@ -29,7 +29,7 @@ const columns: readonly Column<TopicRow>[] = [
     value: ({ name }) => name,
     show: ({ name }) => (
       <a href={href(['topics', name])}>
-        <Name text={name} />
+        <ClientSuppliedName text={name} />
       </a>
     ),
   },
@@ -86,15 +86,15 @@ function List({ query }: { readonly query: ViewProps['query'] }) {
 function Found({ rows, search }: { readonly rows: readonly TopicRow[]; readonly search: string }) {
   if (rows.length === 0 && search === '') {
     return (
-      <Empty title="There are no topics yet">
+      <EmptyPlaceholder title="There are no topics yet">
         Create one here. If auto.create.topics.enable is true, producing to a topic also creates it.
-      </Empty>
+      </EmptyPlaceholder>
     )
   }
   const wanted = search.toLowerCase()
   const found = rows.filter(({ name }) => name.toLowerCase().includes(wanted))
   if (found.length === 0) {
-    return <Empty title={`No topic has “${search}” in its name`} />
+    return <EmptyPlaceholder title={`No topic has “${search}” in its name`} />
   }
   return <SortedTable label="Topics" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
 }

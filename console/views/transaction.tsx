@@ -5,10 +5,10 @@ import type { TransactionDetail, TransactionRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { AbortTransaction } from '../parts/abort-transaction.tsx'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { TransactionState } from '../parts/transaction-cells.tsx'
 import { count, duration, UNKNOWN } from '../words/format.ts'
 
@@ -56,7 +56,7 @@ function About({ transaction }: { readonly transaction: TransactionDetail }) {
       </p>
       <Panel title="Partitions">
         {partitionsDetail.length === 0 ? (
-          <Empty title="No partition is waiting for this transaction" />
+          <EmptyPlaceholder title="No partition is waiting for this transaction" />
         ) : (
           <SortedTable
             label="Partitions"
@@ -83,7 +83,7 @@ const columns: readonly Column<TransactionDetail['partitionsDetail'][number]>[] 
     value: ({ topic, partition }) => `${topic} ${partition}`,
     show: ({ topic }) => (
       <a href={href(['topics', topic])}>
-        <Name text={topic} />
+        <ClientSuppliedName text={topic} />
       </a>
     ),
   },

@@ -8,7 +8,7 @@ import { AbortTransaction } from '../parts/abort-transaction.tsx'
 import { Page } from '../parts/page.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { WarningBanner, Empty, QueryResultView } from '../parts/state.tsx'
+import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { AbortButton, TransactionLink, TransactionState } from '../parts/transaction-cells.tsx'
 import { count, duration, UNKNOWN } from '../words/format.ts'
 import { Transaction } from './transaction.tsx'
@@ -103,7 +103,9 @@ function Found(props: {
         />
       )}
       {transactions.length === 0 && complete && (
-        <Empty title={props.none}>A producer with a transactional.id appears here while its transaction is open.</Empty>
+        <EmptyPlaceholder title={props.none}>
+          A producer with a transactional.id appears here while its transaction is open.
+        </EmptyPlaceholder>
       )}
     </>
   )

@@ -1,19 +1,19 @@
 // The SCRAM user view: lists, creates and deletes users, and changes passwords.
 
 import { useState } from 'preact/hooks'
-import { invalidInput } from '../api/client.ts'
+import { invalidInputError } from '../api/client.ts'
 import type { UserRow } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { Field, FormDialog } from '../parts/dialog.tsx'
-import { Name } from '../parts/name.tsx'
+import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
 import { actionsColumn } from '../parts/row-actions.tsx'
 import { Search } from '../parts/search.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
-import { Empty, QueryResultView } from '../parts/state.tsx'
-import { visibleName } from '../words/visible.ts'
+import { EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 import type { ViewProps } from './views.ts'
 
 const REFRESH_MS = 15_000
@@ -25,10 +25,10 @@ export function Users({ query: { search = '' } }: ViewProps) {
   const [open, setOpen] = useState<Open>()
   const dialogProps = { onDone: users.again, onClose: () => setOpen(undefined) }
   const columns: readonly Column<UserRow>[] = [
-    { title: 'User', value: ({ name }) => name, show: ({ name }) => <Name text={name} /> },
+    { title: 'User', value: ({ name }) => name, show: ({ name }) => <ClientSuppliedName text={name} /> },
     { title: 'SASL mechanisms', value: ({ mechanisms }) => mechanisms.join(', '), minor: true },
     { title: 'ACLs', show: ({ name }) => <a href={href(['acls'], { principal: `User:${name}` })}>Show ACLs</a> },
-    actionsColumn(({ name }) => visibleName(name), {
+    actionsColumn(({ name }) => escapeInvisibleCharacters(name), {
       'Change password': ({ name }) => setOpen({ dialog: 'password', name }),
       Delete: ({ name }) => setOpen({ dialog: 'delete', name }),
     }),
@@ -52,7 +52,7 @@ export function Users({ query: { search = '' } }: ViewProps) {
         {({ users: all }) => {
           const found = all.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
           if (found.length === 0) {
-            return <Empty title={all.length === 0 ? 'There are no users yet' : 'No user matches'} />
+            return <EmptyPlaceholder title={all.length === 0 ? 'There are no users yet' : 'No user matches'} />
           }
           return <SortedTable label="Users" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
         }}
@@ -77,10 +77,10 @@ function PasswordDialog({ existing, onDone, onClose }: DialogProps & { readonly 
   const [repeated, setRepeated] = useState('')
   const isNew = existing === undefined
   const act = async (): Promise<void> => {
-    if (password !== repeated) throw invalidInput('The two passwords do not match.')
+    if (password !== repeated) throw invalidInputError('The two passwords do not match.')
     if (isNew) await api.send('POST', '/users', { name, password })
     else await api.send('PATCH', '/users/{name}', { name, password })
-    done.say(`${isNew ? 'Created user' : 'Changed the password of'} ${visibleName(name)}.`)
+    done.say(`${isNew ? 'Created user' : 'Changed the password of'} ${escapeInvisibleCharacters(name)}.`)
     onDone()
   }
   const passwordInput = (value: string, set: (value: string) => void) => (
@@ -94,7 +94,7 @@ function PasswordDialog({ existing, onDone, onClose }: DialogProps & { readonly 
   )
   return (
     <FormDialog
-      title={isNew ? 'Create user' : `Change the password of ${visibleName(name)}`}
+      title={isNew ? 'Create user' : `Change the password of ${escapeInvisibleCharacters(name)}`}
       action={isNew ? 'Create' : 'Save'}
       act={act}
       onClose={onClose}
@@ -124,11 +124,17 @@ function DeleteUser({ name, onDone, onClose }: DialogProps & { readonly name: st
   const { api, login, done } = useApp()
   const act = async (): Promise<void> => {
     await api.send('DELETE', '/users/{name}', { name })
-    done.say(`Deleted user ${visibleName(name)}.`)
+    done.say(`Deleted user ${escapeInvisibleCharacters(name)}.`)
     onDone()
   }
   return (
-    <FormDialog title={`Delete user ${visibleName(name)}?`} action="Delete" danger act={act} onClose={onClose}>
+    <FormDialog
+      title={`Delete user ${escapeInvisibleCharacters(name)}?`}
+      action="Delete"
+      danger
+      act={act}
+      onClose={onClose}
+    >
       <p>
         The user can no longer authenticate, and its delegation tokens are deleted. Its ACLs and quotas are kept, and
         apply to a new user with the same name.

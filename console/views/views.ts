@@ -7,7 +7,7 @@ import { Chaos } from './chaos.tsx'
 import { Configs } from './configs.tsx'
 import { Events } from './events.tsx'
 import { Groups } from './groups.tsx'
-import { Links } from './links.tsx'
+import { LinkedTopicsView } from './links.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
 import { Quotas } from './quotas.tsx'
@@ -33,7 +33,7 @@ export const views: readonly View[] = [
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
   { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
   { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
-  { path: 'links', name: 'Cluster links', key: 'l', View: Links },
+  { path: 'links', name: 'Cluster links', key: 'l', View: LinkedTopicsView },
   { path: 'users', name: 'Users', key: 'u', View: Users },
   { path: 'acls', name: 'ACLs', key: 'a', View: Acls },
   { path: 'quotas', name: 'Quotas', key: 'q', View: Quotas },

@@ -1,7 +1,7 @@
 // The resource types and operations of ACLs, under the names that Kafka's documentation uses.
 
 import type { Acl } from '../api/types.ts'
-import { visibleName } from './visible.ts'
+import { escapeInvisibleCharacters } from './visible.ts'
 
 export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
@@ -36,7 +36,7 @@ export function aclKey({ principal, host, permission, operation, resource, name,
 /** Describes an ACL, for example `Allow Read on Topic orders for User:alice`. */
 export function describeAcl(acl: Acl): string {
   const { principal, host, permission, operation, resource, name, prefix } = acl
-  const what = `${ACL_RESOURCES[resource].label} ${prefix ? 'prefix ' : ''}${visibleName(name)}`
-  const from = host === '*' ? '' : ` from ${visibleName(host)}`
-  return `${aclLabel(permission)} ${aclLabel(operation)} on ${what} for ${visibleName(principal)}${from}`
+  const what = `${ACL_RESOURCES[resource].label} ${prefix ? 'prefix ' : ''}${escapeInvisibleCharacters(name)}`
+  const from = host === '*' ? '' : ` from ${escapeInvisibleCharacters(host)}`
+  return `${aclLabel(permission)} ${aclLabel(operation)} on ${what} for ${escapeInvisibleCharacters(principal)}${from}`
 }

@@ -1,35 +1,35 @@
 // Formats a record's bytes as text, JSON or hex.
 
-import type { RecordData, RecordRow } from '../api/types.ts'
+import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { indentedJson } from './pretty-json.ts'
 
 export type DisplayFormat = 'json' | 'text' | 'hex'
 
 /** Returns the decoded JSON of a key or value, or the raw data if it was not decoded. */
-export function decodedOrRaw(data: RecordData, decoded: RecordRow['valueDecoded']): RecordData {
+export function decodedOrRaw(data: KeyOrValueData, decoded: RecordRow['valueDecoded']): KeyOrValueData {
   return decoded?.json === undefined ? data : { text: decoded.json }
 }
 
 /** The most readable format: JSON for an object or array, hex for binary data, otherwise text. */
-export function bestDisplayFormat(data: RecordData): DisplayFormat {
+export function bestDisplayFormat(data: KeyOrValueData): DisplayFormat {
   if (data === null || 'base64' in data) return data === null ? 'text' : 'hex'
   return prettyJson(data) === undefined ? 'text' : 'json'
 }
 
-export function formatData(data: RecordData, form: DisplayFormat): string {
+export function formatKeyOrValue(data: KeyOrValueData, form: DisplayFormat): string {
   if (data === null) return ''
   if (form === 'hex') return hexadecimal(bytesOf(data))
-  if (form === 'json') return prettyJson(data) ?? formatData(data, 'text')
+  if (form === 'json') return prettyJson(data) ?? formatKeyOrValue(data, 'text')
   return 'text' in data ? data.text : new TextDecoder().decode(bytesOf(data))
 }
 
 /** Returns undefined if the data is not a JSON object or array. */
-export function prettyJson(data: RecordData): string | undefined {
+export function prettyJson(data: KeyOrValueData): string | undefined {
   return data !== null && 'text' in data ? indentedJson(data.text) : undefined
 }
 
 /** The untruncated key or header value, as text or hex. */
-export function formatUntruncated(data: NonNullable<RecordData>, asHex: boolean): string {
+export function formatFullKeyOrValue(data: NonNullable<KeyOrValueData>, asHex: boolean): string {
   return 'text' in data && !asHex ? data.text : hexOf(bytesOf(data)).join(' ')
 }
 
@@ -37,7 +37,7 @@ const PREVIEW_CHARACTERS = 300
 const PREVIEW_BYTES = 32
 
 /** A one-line preview for lists. It ends in `…` if truncated. */
-export function preview(data: NonNullable<RecordData>): string {
+export function previewKeyOrValue(data: NonNullable<KeyOrValueData>): string {
   if ('text' in data) {
     const start = data.text.slice(0, PREVIEW_CHARACTERS).replace(/\s+/g, ' ')
     return data.text.length > PREVIEW_CHARACTERS ? `${start}…` : start
@@ -48,7 +48,7 @@ export function preview(data: NonNullable<RecordData>): string {
   return bytes.length > PREVIEW_BYTES ? `${start} …` : start
 }
 
-export function bytesOf(data: NonNullable<RecordData>): Uint8Array {
+export function bytesOf(data: NonNullable<KeyOrValueData>): Uint8Array {
   if ('text' in data) return new TextEncoder().encode(data.text)
   return Uint8Array.from(atob(data.base64), (char) => char.charCodeAt(0))
 }

@@ -1,6 +1,6 @@
 // Records as a file: JSON lines, which `chronik produce` reads, and CSV, which is safe to open in a spreadsheet.
 
-import type { RecordData, RecordRow } from '../api/types.ts'
+import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { bytesOf } from './data.ts'
 
 type Part = 'key' | 'value'
@@ -37,7 +37,7 @@ function partMembers(record: RecordRow, part: Part): string {
   return `"${part}":${json},${membersOf(about)}`
 }
 
-function contentField(name: string, data: RecordData): Readonly<Record<string, string | null>> {
+function contentField(name: string, data: KeyOrValueData): Readonly<Record<string, string | null>> {
   if (data === null) return { [name]: null }
   return 'text' in data ? { [name]: data.text } : { [`${name}Base64`]: data.base64 }
 }
@@ -53,7 +53,7 @@ function headersField(headers: RecordRow['headers']): object {
   return { [isText ? 'headers' : 'headersBase64']: pairs }
 }
 
-function base64Of(data: NonNullable<RecordData>): string {
+function base64Of(data: NonNullable<KeyOrValueData>): string {
   if ('base64' in data) return data.base64
   return btoa(Array.from(bytesOf(data), (byte) => String.fromCharCode(byte)).join(''))
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ago, bytes, bytesPerSecond, count, duration, pluralize, milliseconds, perSecond } from './format.ts'
+import { formatTimeAgo, bytes, bytesPerSecond, count, duration, pluralize, milliseconds, perSecond } from './format.ts'
 
 test('numbers have three significant digits and a unit', () => {
   const sizes = [0, 999, 1000, 1234, 999_499, 999_500, 12_345_678, 3.4e15, 5e18]
@@ -38,8 +38,8 @@ test('durations use their two largest units', () => {
     seconds.map((second) => duration(second * 1000)),
     ['3.21 s', '59 s', '1 min 1 s', '1 h', '1 h 2 min', '1 d 1 h', '3 d'],
   )
-  assert.equal(ago(1000, 2000), 'just now')
-  assert.equal(ago(0, 125_000), '2 min ago')
-  assert.equal(ago(0, 30_000), '30 s ago')
+  assert.equal(formatTimeAgo(1000, 2000), 'just now')
+  assert.equal(formatTimeAgo(0, 125_000), '2 min ago')
+  assert.equal(formatTimeAgo(0, 30_000), '30 s ago')
   assert.deepEqual([pluralize(1, 'topic'), pluralize(1500, 'topic')], ['1 topic', '1,500 topics'])
 })

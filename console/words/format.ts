@@ -62,7 +62,7 @@ export function duration(ms: number): string {
   return parts.join(' ')
 }
 
-export function ago(atMs: number, nowMs: number): string {
+export function formatTimeAgo(atMs: number, nowMs: number): string {
   const passedMs = Math.max(0, nowMs - atMs)
   if (passedMs < 5000) return 'just now'
   return `${duration(passedMs).replace(/ \d+ s$/, '')} ago`
@@ -79,10 +79,10 @@ export function formatTimeOfDay(atMs: number): string {
 /** Formats the local date and time: `2026-12-18 14:03:59.120`. */
 export function formatDateTime(atMs: number): string {
   const at = new Date(atMs)
-  return `${day(atMs)} ${formatTimeOfDay(atMs)}.${pad(at.getMilliseconds(), 3)}`
+  return `${formatDay(atMs)} ${formatTimeOfDay(atMs)}.${pad(at.getMilliseconds(), 3)}`
 }
 
-export function day(atMs: number): string {
+export function formatDay(atMs: number): string {
   const at = new Date(atMs)
   return `${at.getFullYear()}-${pad(at.getMonth() + 1)}-${pad(at.getDate())}`
 }

@@ -1,6 +1,6 @@
 // The order of rows in a table.
 
-export interface Order {
+export interface TableSortOrder {
   readonly column: number
   readonly down: boolean
 }

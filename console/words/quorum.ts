@@ -12,13 +12,13 @@ export interface HealthSummary {
 }
 
 /** Groups the nodes by machine. Without shards, each node is its own group. */
-export function machinesOf(nodes: readonly NodeStatus[]): NodeStatus[][] {
+export function groupNodesByMachine(nodes: readonly NodeStatus[]): NodeStatus[][] {
   const names = nodes.map(({ machine, nodeId }) => machine ?? nodeId)
   return [...new Set(names)].map((name) => nodes.filter((_, i) => names[i] === name))
 }
 
 export function summarizeHealth({ nodes, partitions, controller, spareNodes }: ClusterStatus): HealthSummary {
-  const machines = machinesOf(nodes)
+  const machines = groupNodesByMachine(nodes)
   const unit = machines.length < nodes.length ? 'machine' : 'node'
   const up = machines.filter((shards) => shards.every((node) => node.up)).length
   const voters = nodes.filter(({ role }) => role !== 'learner')

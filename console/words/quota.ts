@@ -1,7 +1,7 @@
 // Display names for client quota types and quota entities.
 
 import type { QuotaRow } from '../api/types.ts'
-import { visibleName } from './visible.ts'
+import { escapeInvisibleCharacters } from './visible.ts'
 
 export interface QuotaType {
   /** Kafka's config name for the quota. */
@@ -35,7 +35,7 @@ export const QUOTA_TYPES: readonly QuotaType[] = [
 
 export type EntityType = keyof QuotaRow['entity']
 
-export const ENTITY_NOUNS: Readonly<Record<EntityType, string>> = {
+export const QUOTA_ENTITY_LABELS: Readonly<Record<EntityType, string>> = {
   user: 'user',
   clientId: 'client ID',
   ip: 'IP address',
@@ -47,7 +47,9 @@ export function entityText(entity: QuotaRow['entity']): string {
     .flatMap((type) => {
       const name = entity[type]
       if (name === undefined) return []
-      return name === null ? `default ${ENTITY_NOUNS[type]}` : `${ENTITY_NOUNS[type]} ${visibleName(name)}`
+      return name === null
+        ? `default ${QUOTA_ENTITY_LABELS[type]}`
+        : `${QUOTA_ENTITY_LABELS[type]} ${escapeInvisibleCharacters(name)}`
     })
     .join(', ')
 }

@@ -19,7 +19,7 @@ export function splitInvisibleCharacters(name: string): NameSegment[] {
 }
 
 /** Returns the name with placeholders for invisible characters, as plain text for titles and sentences. */
-export function visibleName(name: string): string {
+export function escapeInvisibleCharacters(name: string): string {
   return splitInvisibleCharacters(name)
     .map(({ text }) => text)
     .join('')

@@ -26,4 +26,4 @@ export const clientAuthSupport = {
   sarama: { client: 'Sarama', ways: CLIENT_AUTH_METHODS, again: true },
 } as const satisfies Readonly<Record<string, ClientAuthSupport>>
 
-export type LoginClientName = keyof typeof clientAuthSupport
+export type AuthTestedClientName = keyof typeof clientAuthSupport

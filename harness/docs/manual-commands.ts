@@ -15,7 +15,7 @@ export function commandLines(page: string): string[] {
       // A block without a language may have a second column that explains the command.
       return language === '' ? lines.map((line) => line.replace(/ {2}.*/, '')) : []
     })
-    .filter((line) => chronikCalls(line).length > 0)
+    .filter((line) => extractChronikArguments(line).length > 0)
 }
 
 /** The commands that the page's prose quotes. They may leave out arguments. */
@@ -23,11 +23,11 @@ export function quotedCommands(page: string): string[] {
   const prose = page.replaceAll(/^ *```[^]*?^ *```/gm, '')
   return [...prose.matchAll(/`([^`]+)`/g)]
     .map(([, code = '']) => code.replaceAll(/\s+/g, ' ').replaceAll('\\|', '|'))
-    .filter((code) => chronikCalls(code).length > 0)
+    .filter((code) => extractChronikArguments(code).length > 0)
 }
 
 /** The arguments of each call of `chronik` in a shell line, also behind a pipe, `sudo` or `kubectl exec`. */
-export function chronikCalls(line: string): string[][] {
+export function extractChronikArguments(line: string): string[][] {
   const commands: string[][] = [[]]
   for (const [word] of line.matchAll(/(?:'[^']*'|"[^"]*"|\S)+/g)) {
     const isProgram = word === '--' && commands.at(-1)?.at(-1) === '--exec'
@@ -42,7 +42,7 @@ export function chronikCalls(line: string): string[][] {
 }
 
 /** The commands of the page's `console` examples, each with the output that the page shows for it. */
-export function transcript(page: string): { command: string; output: string }[] {
+export function extractConsoleExamples(page: string): { command: string; output: string }[] {
   return [...page.matchAll(/^```console\n([^]*?)^```/gm)].flatMap(([, block = '']) =>
     [...block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)].map(([, command = '', output = '']) => ({ command, output })),
   )

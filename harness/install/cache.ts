@@ -15,7 +15,10 @@ export function buildCachePath(what: string, sources: readonly string[]): string
 }
 
 /** Creates the file or directory `target` atomically, unless it exists, and returns it. `create` writes it to `staging`. */
-export async function createOnce(target: string, create: (staging: string) => Promise<unknown>): Promise<string> {
+export async function createCacheEntryIfMissing(
+  target: string,
+  create: (staging: string) => Promise<unknown>,
+): Promise<string> {
   if (existsSync(target)) return target
   mkdirSync(path.dirname(target), { recursive: true })
   const staging = `${target}.${process.pid}`

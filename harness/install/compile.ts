@@ -3,8 +3,15 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import { buildCachePath, createOnce } from './cache.ts'
-import { install, KAFKA_POM, kafkaClassPath, aptInstallIfMissing, throwIfMissing, runsSuccessfully } from './provide.ts'
+import { buildCachePath, createCacheEntryIfMissing } from './cache.ts'
+import {
+  install,
+  KAFKA_POM,
+  kafkaClassPath,
+  aptInstallIfMissing,
+  throwIfInstallFailed,
+  runsSuccessfully,
+} from './provide.ts'
 
 export interface CompiledProgram {
   /** The program, or for Java the class path. It exists once `build` has resolved. */
@@ -23,10 +30,10 @@ const filesIn = (directory: string): string[] =>
 export function goProgram(name: string, module: string): CompiledProgram {
   const program = buildCachePath(name, filesIn(module))
   const compile = async (staging: string) => {
-    throwIfMissing(await aptInstallIfMissing(() => runsSuccessfully('go', ['version']), ['golang-go']))
+    throwIfInstallFailed(await aptInstallIfMissing(() => runsSuccessfully('go', ['version']), ['golang-go']))
     await runOrThrow('go', ['build', '-trimpath', '-o', staging, '.'], { cwd: module, timeoutMs })
   }
-  return { path: program, build: () => createOnce(program, compile) }
+  return { path: program, build: () => createCacheEntryIfMissing(program, compile) }
 }
 
 /** Classes that use Kafka's jars. They need `install('java')`. */
@@ -36,16 +43,16 @@ export function javaClasses(name: string, directory: string): CompiledProgram {
   const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-cp', kafkaClassPath]
   const compile = (staging: string) => runOrThrow('javac', [...options, '-d', staging, ...sources], { timeoutMs })
   const classPath = `${classes}:${kafkaClassPath}`
-  return { path: classPath, build: () => createOnce(classes, compile).then(() => classPath) }
+  return { path: classPath, build: () => createCacheEntryIfMissing(classes, compile).then(() => classPath) }
 }
 
 /** Builds a C program that uses librdkafka, and returns its path. */
 export async function buildC(source: string): Promise<string> {
   await install('librdkafka-dev')
-  return createOnce(buildCachePath(path.basename(source, '.c'), [source]), (staging) =>
+  return createCacheEntryIfMissing(buildCachePath(path.basename(source, '.c'), [source]), (staging) =>
     runOrThrow('cc', ['-O2', '-o', staging, source, '-lrdkafka', '-lpthread']),
   )
 }
 
 /** The open-loop load client. */
-export const buildDriver = (): Promise<string> => buildC(path.join(import.meta.dirname, '../load/clients/driver.c'))
+export const buildLoadDriver = (): Promise<string> => buildC(path.join(import.meta.dirname, '../load/clients/driver.c'))

@@ -4,7 +4,7 @@
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { run, runOrThrow } from '../../src/chaos/processes/process.ts'
-import { cacheDirectory, createOnce } from './cache.ts'
+import { cacheDirectory, createCacheEntryIfMissing } from './cache.ts'
 
 export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
@@ -12,7 +12,7 @@ export const kafkaClassPath = path.join(kafkaLibraries, '*')
 const systemPython = '/usr/bin/python3'
 const newestDirectory = path.join(cacheDirectory, 'python-newest')
 /** A Python with the newest kafka-python, and the newest confluent_kafka, which brings the newest librdkafka. */
-export const newestPython = path.join(newestDirectory, 'bin/python3')
+export const pythonWithNewestClients = path.join(newestDirectory, 'bin/python3')
 export const seaweedfs = path.join(cacheDirectory, 'seaweedfs-4.18/bin/weed')
 export const rclone = path.join(cacheDirectory, 'rclone-1.73.3/bin/rclone')
 
@@ -75,10 +75,10 @@ export async function tryInstall(need: ToolDependency): Promise<string | undefin
 
 /** Like `tryInstall`, but throws on failure. */
 export async function install(need: ToolDependency): Promise<void> {
-  throwIfMissing(await tryInstall(need))
+  throwIfInstallFailed(await tryInstall(need))
 }
 
-export function throwIfMissing(whyMissing: string | undefined): void {
+export function throwIfInstallFailed(whyMissing: string | undefined): void {
   if (whyMissing !== undefined) throw new Error(whyMissing)
 }
 
@@ -123,7 +123,7 @@ export async function aptInstallIfMissing(
 
 /** Installs the newest Python clients from PyPI into a virtual environment. */
 async function provideNewestPython(): Promise<string | undefined> {
-  const there = () => runsSuccessfully(newestPython, ['-c', 'import confluent_kafka, kafka'])
+  const there = () => runsSuccessfully(pythonWithNewestClients, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
   const noVenv = await aptInstallIfMissing(
     () => runsSuccessfully(systemPython, ['-c', 'import ensurepip, venv']),
@@ -133,7 +133,7 @@ async function provideNewestPython(): Promise<string | undefined> {
   rmSync(newestDirectory, { recursive: true, force: true })
   await run(systemPython, ['-m', 'venv', newestDirectory])
   const install = ['-m', 'pip', 'install', '--quiet', 'confluent-kafka', 'kafka-python']
-  await run(newestPython, install, { timeoutMs: 240_000 })
+  await run(pythonWithNewestClients, install, { timeoutMs: 240_000 })
   return (await there()) ? undefined : 'no newest Python clients: pip could not install them'
 }
 
@@ -156,7 +156,7 @@ async function provideKafka(): Promise<string | undefined> {
 
 /** Downloads a POM's dependencies into `directory`, unless that exists. Throws if the download fails. */
 export function mavenJars(pom: string, directory: string, options: readonly string[] = []): Promise<string> {
-  return createOnce(directory, (staging) => {
+  return createCacheEntryIfMissing(directory, (staging) => {
     mkdirSync(staging, { recursive: true })
     copyFileSync(pom, path.join(staging, 'pom.xml'))
     const copy = [
@@ -175,6 +175,8 @@ export function mavenJars(pom: string, directory: string, options: readonly stri
 export function installFromConda(directory: string, packages: readonly string[]): Promise<string | undefined> {
   const create = ['create', '-y', '-q', '--override-channels', '-c', 'conda-forge', ...packages]
   return rejectionMessage(
-    createOnce(directory, (staging) => runOrThrow('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 })),
+    createCacheEntryIfMissing(directory, (staging) =>
+      runOrThrow('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 }),
+    ),
   )
 }

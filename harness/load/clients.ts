@@ -1,7 +1,7 @@
 // All clients of `npm run failures`: those of `load-clients.ts` and additional ones, each with its dependencies.
 
 import path from 'node:path'
-import { newestPython, type ToolDependency } from '../install/provide.ts'
+import { pythonWithNewestClients, type ToolDependency } from '../install/provide.ts'
 import {
   loadClientProgramPath,
   idempotentClientTraits,
@@ -36,7 +36,7 @@ export const clients: Readonly<Record<ClientName, NeedyClient>> = {
   'librdkafka-newest': {
     ...idempotentClientTraits,
     needs: ['python-newest'],
-    command: () => [newestPython, loadClientProgramPath('librdkafka.py')],
+    command: () => [pythonWithNewestClients, loadClientProgramPath('librdkafka.py')],
   },
   java: { ...loadClients.java, needs: ['java'] },
   'kafka-python': {

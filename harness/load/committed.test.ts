@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Chronik } from '../../src/server/chronik.ts'
@@ -28,7 +28,7 @@ test('the watch waits for committed offsets, and reports one that moves backward
   for (let i = 0; i < 3; i++) await producer.send({ topic, partition: 0, key: null, value: null })
   const commit = (offset: number): Promise<void> => {
     const places = [{ topic, partition: 0, offset }]
-    return commitOffsets(new Coordinator(cluster, group), group, places, NO_MEMBER, PATIENCE_MS)
+    return commitOffsets(new Coordinator(cluster, group), group, places, NON_MEMBER_COMMITTER, PATIENCE_MS)
   }
   const problems: string[] = []
   const problem = (text: string): unknown => problems.push(text)

@@ -7,13 +7,13 @@ import { fetchCommitted, type CommittedOffset } from '../../src/client/consumer/
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import type { TopicLocation } from '../../src/chaos/clients/whole-log.ts'
+import type { TopicReadTarget } from '../../src/chaos/clients/whole-log.ts'
 import { waitFor } from '../wait.ts'
 
 const LOOK_EVERY_MS = 100
 const ANSWER_MS = 30_000
 
-export interface CommittedOffsetMonitorOptions extends TopicLocation {
+export interface CommittedOffsetMonitorOptions extends TopicReadTarget {
   readonly group: string
   /** The longest that an offset request may take. Defaults to 30 seconds. */
   readonly answerMsMax?: number

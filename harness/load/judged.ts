@@ -1,11 +1,11 @@
 // The final check of a run: reads the whole topic with two clients, compares the results, and checks the clients' history.
 
 import type { ClientEnv } from '../../src/client/client-env.ts'
-import type { TopicLocation } from '../../src/chaos/clients/whole-log.ts'
+import type { TopicReadTarget } from '../../src/chaos/clients/whole-log.ts'
 import { checkHistory } from '../../src/chaos/history/check.ts'
 import type { HistoryRecorder } from '../../src/chaos/history/recorder.ts'
-import { readBack } from '../../src/chaos/read-back.ts'
-import { totalsOf } from '../../src/chaos/totals.ts'
+import { readBackAndCompareLog } from '../../src/chaos/read-back.ts'
+import { countRecordOutcomes } from '../../src/chaos/totals.ts'
 import { type ProduceAttempt } from '../../src/chaos/clients/driver.ts'
 
 export interface RunVerdict {
@@ -14,11 +14,15 @@ export interface RunVerdict {
   readonly problems: readonly string[]
 }
 
-export async function checkRun(env: ClientEnv, recorder: HistoryRecorder, where: TopicLocation): Promise<RunVerdict> {
-  const { whole, readBack: readings } = await readBack(env, recorder, where)
+export async function verifyTopicAgainstHistory(
+  env: ClientEnv,
+  recorder: HistoryRecorder,
+  where: TopicReadTarget,
+): Promise<RunVerdict> {
+  const { whole, readBack: readings } = await readBackAndCompareLog(env, recorder, where)
   const history = recorder.history()
   const anomalies = checkHistory(history)
-  const { attempted, acknowledged, indeterminate, ...found } = totalsOf(history, whole, anomalies)
+  const { attempted, acknowledged, indeterminate, ...found } = countRecordOutcomes(history, whole, anomalies)
   return {
     line:
       `${attempted} sent, ${acknowledged} acknowledged, ${indeterminate} unknown, ${found.read} read: ` +
@@ -32,7 +36,7 @@ export async function checkRun(env: ClientEnv, recorder: HistoryRecorder, where:
   }
 }
 
-export function describeDelivery({ n, partition, sentMs, settledMs, outcome, text }: ProduceAttempt): string {
+export function describeProduceAttempt({ n, partition, sentMs, settledMs, outcome, text }: ProduceAttempt): string {
   const after = settledMs === undefined ? 'never' : `after ${(settledMs - sentMs).toFixed(0)} ms`
   return `record ${n} of partition ${partition}, ${outcome ?? 'open'} ${after} ${text}`.trimEnd()
 }

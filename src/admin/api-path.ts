@@ -11,4 +11,4 @@ export const HTTP_CLIENT_ID = 'chronik-http'
 /** Sent by the console, which shows its own login form. */
 export const CONSOLE_HEADER = 'x-chronik-console'
 /** A placeholder path segment for a resource name. The real name is then sent in a query parameter named after the path parameter. */
-export const NAME_IN_QUERY = '-'
+export const NAME_IN_QUERY_PLACEHOLDER = '-'

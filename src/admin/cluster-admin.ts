@@ -14,19 +14,19 @@ export interface ClusterAdmin {
   /** Sorted by partition index. Empty if the topic does not exist. */
   partitionsOf(topic: string): readonly PartitionView[]
   /** Returns undefined if the partition has no data in tiered storage. */
-  tierOf(topic: string, partition: number): TierView | undefined
+  tierOf(topic: string, partition: number): TieredPartitionView | undefined
   /** Like `partitionsOf`, but lazy and starting at index `from`, because a topic may have tens of thousands of partitions. */
   eachPartition(topic: string, from?: number): Iterable<PartitionView>
 
   /** Transfers one partition's leadership. Resolves when the new leader has taken over or the transfer is known to have failed. */
-  transferLeader(request: TransferRequest): Promise<AdminResult<LeaderTransferResult>>
+  transferLeader(request: LeaderTransferRequest): Promise<AdminResult<LeaderTransferResult>>
 
   /**
    * Gradually moves all leaderships off the node's machine, until `undrain`. The drain is recorded in the cluster metadata, so it
    * survives restarts. Resolves once that record is committed; `view().nodes` shows how many leaderships are left.
    */
-  drain(nodeId: number): Promise<AdminResult<DrainAccepted>>
-  undrain(nodeId: number): Promise<AdminResult<DrainAccepted>>
+  drain(nodeId: number): Promise<AdminResult<NodeDrainResult>>
+  undrain(nodeId: number): Promise<AdminResult<NodeDrainResult>>
 
   /**
    * Raises the feature level to the highest that all nodes support. Afterwards no node can be downgraded to a version without that
@@ -35,10 +35,10 @@ export interface ClusterAdmin {
   upgrade(options: { readonly dryRun: boolean }): Promise<AdminResult<FeatureUpgradeResult>>
 
   /** A point-in-time copy of all metadata, for a backup. With `secrets`, it includes the stored credentials. */
-  metadataCopy(options: { readonly secrets: boolean }): AdminResult<MetadataCopy>
+  metadataCopy(options: { readonly secrets: boolean }): AdminResult<MetadataBackupSnapshot>
 }
 
-export interface MetadataCopy {
+export interface MetadataBackupSnapshot {
   readonly clusterId: string
   /** The copy reflects all metadata log entries below this offset. */
   readonly offset: number
@@ -122,7 +122,7 @@ export interface TopicView {
 }
 
 /** The part of a partition that is in tiered storage. */
-export interface TierView {
+export interface TieredPartitionView {
   readonly start: number
   /** Exclusive. */
   readonly end: number
@@ -163,7 +163,7 @@ export const isOffline = ({ leader, switching }: PartitionView): boolean => lead
 export const isUnderReplicated = (partition: PartitionView): boolean =>
   votingReplicas(partition).some((nodeId) => !partition.isr.includes(nodeId))
 
-export interface TransferRequest {
+export interface LeaderTransferRequest {
   readonly topic: string
   readonly partition: number
   /** Defaults to the preferred replica or, if that already leads, the most up-to-date other replica. */
@@ -175,7 +175,7 @@ export interface LeaderTransferResult {
   readonly leaderEpoch: number
 }
 
-export interface DrainAccepted {
+export interface NodeDrainResult {
   /** The number of partitions that the drained node still leads, as far as the responding node knows. */
   readonly leaderships: number
 }

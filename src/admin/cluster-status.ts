@@ -12,7 +12,7 @@ import {
   type PartitionView,
   votingReplicas,
 } from './cluster-admin.ts'
-import { firstNames } from './names.ts'
+import { selectSortedNamePage } from './names.ts'
 
 export interface ClusterStatus extends Omit<ClusterOverview, 'nodes'> {
   readonly nodes: readonly NodeStatus[]
@@ -123,7 +123,7 @@ export async function partitionPageOf(
   // Fetch `limit` + 2 topics: each has at least one partition, the first may be fully listed already, and one more shows if a page follows.
   const names =
     topic === undefined
-      ? await firstNames(turns, [...admin.topics()].filter(shows), { from: after?.topic, limit: limit + 2 })
+      ? await selectSortedNamePage(turns, [...admin.topics()].filter(shows), { from: after?.topic, limit: limit + 2 })
       : after === undefined || topic >= after.topic
         ? [topic]
         : []

@@ -8,7 +8,7 @@ import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import type { Readiness } from './cluster-admin.ts'
 import { serveHealthCheck } from './health.ts'
-import { httpApi } from './http-api.ts'
+import { createHttpApiHandler } from './http-api.ts'
 import { testAuthenticator } from './testing/test-authenticator.ts'
 
 test('livez reports that the process runs, and readyz that the node can serve', () => {
@@ -45,7 +45,7 @@ test('readyz?in-sync waits for the replicas too', () => {
 test('the HTTP listener responds, releases its port, and reports a port that is in use', async () => {
   const http = new NodeHttp()
   let state: Readiness = { ready: false, reason: 'starting' }
-  const api = httpApi({
+  const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => state,
     here: () => undefined,
@@ -73,7 +73,7 @@ test('the HTTP listener responds, releases its port, and reports a port that is 
 })
 
 test('at the connection limit, only health checks are served', async () => {
-  const api = httpApi({
+  const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),
     here: () => assert.fail('not asked for'),

@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module'
 import { test } from 'node:test'
 import { createLogger } from '../env/node/logger.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
-import { httpApi } from './http-api.ts'
+import { createHttpApiHandler } from './http-api.ts'
 import { testAuthenticator } from './testing/test-authenticator.ts'
 
 test('a failure to load the API fails the request, not the process', async (t) => {
@@ -17,7 +17,7 @@ test('a failure to load the API fails the request, not the process', async (t) =
   })
   t.after(() => hooks.deregister())
   const lines: string[] = []
-  const api = httpApi({
+  const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),
     here: () => Promise.reject(new Error('no such module')),

@@ -9,7 +9,7 @@ import { createLogger } from '../env/node/logger.ts'
 import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import type { ClusterAdmin } from './cluster-admin.ts'
-import { httpApi } from './http-api.ts'
+import { createHttpApiHandler } from './http-api.ts'
 import { type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
 import { testApiContext } from './testing/test-api-context.ts'
@@ -21,7 +21,7 @@ let listener: NetListener
 const logged: string[] = []
 
 before(async () => {
-  const api = httpApi({
+  const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => (admin === undefined ? { ready: false, reason: 'waiting for node 2' } : { ready: true }),
     here: () => (admin === undefined ? undefined : testApiContext(admin)),

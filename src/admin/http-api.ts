@@ -24,7 +24,7 @@ import { METRICS_PATH } from './metrics-page.ts'
 import { serveRegistryRequest, asRegistryResponse } from './registry-http.ts'
 import { httpsConsoleUrl, type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
 
-export interface HttpApi {
+export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Returns undefined until the node has loaded the cluster metadata. */
   readonly here: () => Promise<ApiContext> | undefined
@@ -51,7 +51,7 @@ export interface HttpApi {
   readonly log: Logger
 }
 
-export function httpApi(api: HttpApi): AnswerHttp {
+export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
   let router: Promise<Router> | undefined
   // Load schemas and handlers lazily, to save memory on nodes whose API is never called.
   const load = () => (router ??= loadRouter(api))
@@ -74,12 +74,16 @@ export const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH 
  * The handler for the schema registry's dedicated port. It accepts clients from any address and under any host name, such as a load
  * balancer's.
  */
-export function registryPortApi(api: HttpApi): AnswerHttp {
+export function createRegistryPortHandler(api: HttpApiOptions): AnswerHttp {
   const guard: RequestGuardOptions = { ...api.guard, access: 'all', anyName: true }
   return (request) => answerRegistry(request, api, guard)
 }
 
-async function answerRegistry(request: HttpRequest, api: HttpApi, guard: RequestGuardOptions): Promise<HttpResponse> {
+async function answerRegistry(
+  request: HttpRequest,
+  api: HttpApiOptions,
+  guard: RequestGuardOptions,
+): Promise<HttpResponse> {
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
@@ -91,14 +95,14 @@ async function answerRegistry(request: HttpRequest, api: HttpApi, guard: Request
   }
 }
 
-function asApiError(error: unknown, { method, path }: HttpRequest, { log }: HttpApi): ApiError {
+function asApiError(error: unknown, { method, path }: HttpRequest, { log }: HttpApiOptions): ApiError {
   if (error instanceof ApiError) return error
   const cause = stackOfError(error)
   log.error('an HTTP request failed unexpectedly; please report this', { method, path, cause })
   return new ApiError('INTERNAL', "internal error; see the node's log")
 }
 
-async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<Router>): Promise<HttpResponse> {
+async function answer(request: HttpRequest, api: HttpApiOptions, router: () => Promise<Router>): Promise<HttpResponse> {
   const health = serveHealthCheck(request, api.readiness)
   if (health !== undefined) return health
   if (request.crowded) throw tooManyConnections()
@@ -129,7 +133,11 @@ async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<
 }
 
 /** Throws ApiError if the credentials are wrong, or missing where they are required. */
-async function authenticateCaller(request: HttpRequest, api: HttpApi, isOptional = false): Promise<IdentifiedCaller> {
+async function authenticateCaller(
+  request: HttpRequest,
+  api: HttpApiOptions,
+  isOptional = false,
+): Promise<IdentifiedCaller> {
   try {
     const caller = await api.callers.identify(request)
     if (caller.principal !== undefined || isOptional) return caller
@@ -150,7 +158,7 @@ function authenticationHint({ ways }: HttpAuthenticator): string {
 }
 
 /** A Basic challenge makes browsers show their own password prompt, so it is omitted for the console, which has a login form. */
-function unauthorized({ headers }: HttpRequest, { callers }: HttpApi, message: string): ApiError {
+function unauthorized({ headers }: HttpRequest, { callers }: HttpApiOptions, message: string): ApiError {
   const asksItself = headers[CONSOLE_HEADER] !== undefined || !callers.ways.includes('password')
   const challenge = asksItself ? 'Bearer' : 'Basic realm="Chronik", charset="UTF-8", Bearer'
   return new ApiError('UNAUTHORIZED', message, { headers: { 'www-authenticate': challenge } })
@@ -160,7 +168,7 @@ function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: Identified
   return { principal, clientHost: request.remoteHost, listener: HTTP_LISTENER, via: requestSourceOf(request) }
 }
 
-async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpResponse> {
+async function answerMetrics(request: HttpRequest, api: HttpApiOptions): Promise<HttpResponse> {
   const caller = api.guardsMetrics === true ? await authenticateCaller(request, api) : undefined
   const meter = new QuotaMeter(api.quotas?.(), caller?.principal ?? ANONYMOUS, 'request')
   await meter.admit(request.body)
@@ -194,7 +202,7 @@ const STEPS: readonly (() => Promise<unknown>)[] = [
   () => import('./api/handlers.ts'),
 ]
 
-async function loadRouter({ nextTurn = () => Promise.resolve(), log }: HttpApi): Promise<Router> {
+async function loadRouter({ nextTurn = () => Promise.resolve(), log }: HttpApiOptions): Promise<Router> {
   for (const load of STEPS) {
     await nextTurn()
     await load()

@@ -9,23 +9,23 @@ import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.t
 import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Leader, LogHost } from '../replicated-log/replicated-log.ts'
-import { SINGLE_NODE_LEADER_MOVES, type LeaderMoves } from './node-cluster-admin.ts'
+import type { Leader, ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
+import { SINGLE_NODE_LEADER_MOVER, type LeaderMover } from './node-cluster-admin.ts'
 
 /** How long to wait for this node to learn of the new leader. */
 const HEARD_MS_MAX = 1_000
 const HEARD_RETRY_MS = 10
 
-export interface ClusterLeaderMovesParts {
+export interface ClusterLeaderMoverOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly controller: MetadataView
 }
 
-export class ClusterLeaderMoves implements LeaderMoves {
-  readonly #parts: ClusterLeaderMovesParts
+export class ClusterLeaderMover implements LeaderMover {
+  readonly #parts: ClusterLeaderMoverOptions
 
-  constructor(parts: ClusterLeaderMovesParts) {
+  constructor(parts: ClusterLeaderMoverOptions) {
     this.#parts = parts
   }
 
@@ -43,7 +43,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     }
     if (wanted === leader.nodeId) return done(leader)
     const voters = nodeIdsOf(membershipOf(partition).voters)
-    if (voters.length === 1) return SINGLE_NODE_LEADER_MOVES.transfer(topic, partition, wanted)
+    if (voters.length === 1) return SINGLE_NODE_LEADER_MOVER.transfer(topic, partition, wanted)
     const to = wanted === undefined ? this.#choose(id, voters, leader) : asNodeId(wanted)
     if (to === undefined) {
       return failed('TARGET_UNFIT', `no other replica of ${name} is up and in sync`)

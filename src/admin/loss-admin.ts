@@ -1,10 +1,10 @@
 // The interface through which an operator inspects and accepts data loss (docs/operations/production.md, "Most replicas are lost").
 
 /** The methods return undefined if this node lacks the information. Another node may have it. */
-export interface LossAdmin {
+export interface DataLossAdmin {
   losses(): Promise<DataLossReport | undefined>
   /** Resolves when the acceptance is durable. Leaders are elected afterwards. */
-  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptedLosses | undefined>
+  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptDataLossResult | undefined>
 }
 
 export interface DataLossReport {
@@ -36,7 +36,7 @@ export interface AcceptDataLossRequest {
   readonly partitions: readonly PartitionName[]
 }
 
-export interface AcceptedLosses {
+export interface AcceptDataLossResult {
   readonly newDisks: readonly number[]
   /** Each partition's next leader epoch will be higher than `epoch`. */
   readonly partitions: readonly (PartitionName & { readonly epoch: number })[]

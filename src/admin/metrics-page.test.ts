@@ -7,7 +7,7 @@ import { createLogger } from '../env/node/logger.ts'
 import { NodeTimers } from '../env/node/node-clock.ts'
 import { NodeHttp } from '../env/node/node-http.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
-import { httpApi } from './http-api.ts'
+import { createHttpApiHandler } from './http-api.ts'
 import { metricsPage } from './metrics-page.ts'
 import { testAuthenticator } from './testing/test-authenticator.ts'
 
@@ -29,7 +29,7 @@ test('responds to any caller before the node is ready, and yields to the event l
       return timers.soon(callback)
     },
   }
-  const api = httpApi({
+  const api = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: false, reason: 'it is loading its data' }),
     here: () => undefined,

@@ -6,7 +6,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { type SeriesFilter, PROMETHEUS_CONTENT_TYPE, renderPrometheusText } from '../base/metrics/text-format.ts'
 import type { Env } from '../env/env.ts'
 import type { HttpRequest, HttpResponse } from '../env/http.ts'
-import { mergePages, type ShardMetrics, renderShardMetrics } from './metrics/shard-metrics.ts'
+import { mergeShardMetricsPages, type ShardMetrics, renderShardMetrics } from './metrics/shard-metrics.ts'
 
 export const METRICS_PATH = '/metrics'
 
@@ -26,7 +26,7 @@ export function metricsPage(
       return renderPrometheusText(metrics, TURN_CHARACTERS, shows)
     }
     const pages = await Promise.all([renderShardMetrics(metrics, shard.index, env.timers), shard.pagesOfOthers()])
-    return mergePages(pages.flat(), shows)
+    return mergeShardMetricsPages(pages.flat(), shows)
   }
   return ({ method }, shows) => {
     if (method === 'GET' || method === 'HEAD') {

@@ -3,7 +3,7 @@
 import type { Turns } from '../env/turns.ts'
 
 /** Returns the first `limit` matching names that are >= `from` and > `after`. */
-export async function firstNames(
+export async function selectSortedNamePage(
   turns: Turns,
   names: Iterable<string>,
   page: {
@@ -18,7 +18,7 @@ export async function firstNames(
   let first: string[] = []
   let further: string[] = []
   const merge = (): void => {
-    first = [...first, ...further].toSorted(byCodeUnit).slice(0, limit)
+    first = [...first, ...further].toSorted(compareByCodeUnit).slice(0, limit)
     further = []
   }
   for await (const name of turns.each(names)) {
@@ -34,6 +34,6 @@ export async function firstNames(
   return first
 }
 
-export function byCodeUnit(a: string, b: string): number {
+export function compareByCodeUnit(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }

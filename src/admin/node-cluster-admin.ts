@@ -1,19 +1,19 @@
 // Implements ClusterAdmin from the node's metadata, its view of leaders and its replicas. Peer status and leadership changes are
-// injected (`PeerNodeStatus`, `LeaderMoves`).
+// injected (`PeerNodeStatus`, `LeaderMover`).
 
 import type {
   DamagedReplicaCounts,
   AdminResult,
   ClusterAdmin,
   ClusterOverview as AdminView,
-  DrainAccepted,
-  MetadataCopy,
+  NodeDrainResult,
+  MetadataBackupSnapshot,
   NodeView,
   PartitionView,
-  TierView,
+  TieredPartitionView,
   TopicView,
   LeaderTransferResult,
-  TransferRequest,
+  LeaderTransferRequest,
   FeatureUpgradeResult,
 } from './cluster-admin.ts'
 import { asNodeId, type NodeId } from '../base/brand.ts'
@@ -27,7 +27,7 @@ import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot
 import type { NodeBuildLookup } from '../controller/levels.ts'
 import {
   type BrokerImage,
-  levelOf,
+  activeFeatureLevelOf,
   logIdOf,
   type PartitionImage,
   type TopicImage,
@@ -48,7 +48,7 @@ export type PeerNodeStatus = Pick<
 >
 
 /** Performs leadership changes. Called only for topics, partitions and nodes that exist in the metadata. */
-export interface LeaderMoves {
+export interface LeaderMover {
   transfer(
     topic: TopicImage,
     partition: PartitionImage,
@@ -58,7 +58,7 @@ export interface LeaderMoves {
   setDraining(nodeId: number, draining: boolean): Promise<AdminResult<void>>
 }
 
-export interface ClusterAdminParts {
+export interface NodeClusterAdminOptions {
   readonly nodeId: number
   readonly timers: Timers
   readonly metadata: MetadataView
@@ -66,7 +66,7 @@ export interface ClusterAdminParts {
   readonly partitions: Partitions
   readonly controllerEpoch: () => number
   readonly facts: (nodeId: NodeId) => PeerNodeStatus
-  readonly moves: LeaderMoves
+  readonly moves: LeaderMover
   readonly suspects: () => DamagedReplicaCounts | undefined
   readonly buildOf: NodeBuildLookup
   /** During a membership change, includes the voters of both configurations. */
@@ -76,10 +76,10 @@ export interface ClusterAdminParts {
 
 export class NodeClusterAdmin implements ClusterAdmin {
   readonly scaling: ScalingAdmin
-  readonly #parts: ClusterAdminParts
+  readonly #parts: NodeClusterAdminOptions
   readonly #deletedTopics: DeletedTopics
 
-  constructor(parts: ClusterAdminParts) {
+  constructor(parts: NodeClusterAdminOptions) {
     this.scaling = parts.scaling
     this.#parts = parts
     this.#deletedTopics = new DeletedTopics(parts.metadata)
@@ -106,7 +106,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
         ...facts(broker.nodeId),
       })),
       ...(joining.length === 0 ? {} : { joining }),
-      level: { inForce: levelOf(metadata.image), known: metadata.knownLevels.max },
+      level: { inForce: activeFeatureLevelOf(metadata.image), known: metadata.knownLevels.max },
       ...(suspects === undefined ? {} : { suspects }),
     }
   }
@@ -129,7 +129,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     }
   }
 
-  tierOf(name: string, partition: number): TierView | undefined {
+  tierOf(name: string, partition: number): TieredPartitionView | undefined {
     const { topics, tiers } = this.#parts.metadata.image
     const topic = topics.get(name)
     const state = topic && tiers.get(logIdOf(topic, partition))
@@ -176,7 +176,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     }
   }
 
-  transferLeader(request: TransferRequest): Promise<AdminResult<LeaderTransferResult>> {
+  transferLeader(request: LeaderTransferRequest): Promise<AdminResult<LeaderTransferResult>> {
     const { metadata, moves } = this.#parts
     const topic = metadata.image.topics.get(request.topic)
     const partition = topic?.partitions[request.partition]
@@ -202,11 +202,11 @@ export class NodeClusterAdmin implements ClusterAdmin {
     )
   }
 
-  drain(nodeId: number): Promise<AdminResult<DrainAccepted>> {
+  drain(nodeId: number): Promise<AdminResult<NodeDrainResult>> {
     return this.#setDraining(nodeId, true)
   }
 
-  undrain(nodeId: number): Promise<AdminResult<DrainAccepted>> {
+  undrain(nodeId: number): Promise<AdminResult<NodeDrainResult>> {
     return this.#setDraining(nodeId, false)
   }
 
@@ -215,7 +215,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     return upgradeCluster(metadata, buildOf, options)
   }
 
-  metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataCopy> {
+  metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataBackupSnapshot> {
     const { image, controllerId } = this.#parts.metadata
     if (controllerId === undefined) {
       const message = 'this node does not know of an active controller, so its metadata may be stale'
@@ -228,7 +228,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
     return { ok: true, value: { clusterId, offset, open, secret, deletedTopics } }
   }
 
-  async #setDraining(nodeId: number, draining: boolean): Promise<AdminResult<DrainAccepted>> {
+  async #setDraining(nodeId: number, draining: boolean): Promise<AdminResult<NodeDrainResult>> {
     if (!this.#exists(nodeId)) return this.#unknownNode(nodeId)
     const { image } = this.#parts.metadata
     const machine = machineNameOf(image, asNodeId(nodeId))
@@ -269,7 +269,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
 }
 
 /** The LeaderMoves for a single node or replica, which rejects every transfer and drain. */
-export const SINGLE_NODE_LEADER_MOVES: LeaderMoves = {
+export const SINGLE_NODE_LEADER_MOVER: LeaderMover = {
   transfer: (topic, partition) =>
     failed(
       'TARGET_UNFIT',

@@ -2,9 +2,9 @@
 // must be recovered first, because it defines which partitions exist.
 
 import type {
-  AcceptedLosses,
+  AcceptDataLossResult,
   LeaderlessPartition,
-  LossAdmin,
+  DataLossAdmin,
   DataLossReport,
   AcceptDataLossRequest,
   PartitionName,
@@ -13,7 +13,7 @@ import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata/metadata-image.ts'
 import {
-  type GroupMembership,
+  type RaftGroupMembership,
   replicaHoldersOf,
   membershipOf,
   nodeIdsOf,
@@ -21,16 +21,16 @@ import {
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
 import {
-  type AcceptedLoss,
-  type LossCandidateGroups,
+  type LossAcceptanceOutcome,
+  type GroupsToCheckForDataLoss,
   lossJudgementOf,
   type LossAcceptance,
 } from '../replication/loss/loss-acceptance.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { LossJudgement, KnownVoters } from '../replication/loss/loss-verdicts.ts'
+import type { LossJudgement, VotersKnownToMetadata } from '../replication/loss/loss-verdicts.ts'
 
-export interface LossAdminOptions {
+export interface DataLossAdminOptions {
   readonly log: Logger
   readonly node: Pick<MultiRaft, 'leaderOf'>
   /** Returns undefined until the metadata log first has a leader. */
@@ -43,22 +43,22 @@ export interface LossAdminOptions {
 }
 
 interface Leaderless extends PartitionName {
-  readonly voters: KnownVoters
+  readonly voters: VotersKnownToMetadata
 }
 
 const NAMED_MAX = 20
 const METADATA_FIRST = `${METADATA_TOPIC}-0 has no leader and must be recovered first`
 
 /** `losses` is absent on a standalone node. */
-export function createLossAdmin({
+export function createDataLossAdmin({
   losses,
   ...options
-}: Omit<LossAdminOptions, 'losses'> & Partial<LossAdminOptions>): LossAdmin {
+}: Omit<DataLossAdminOptions, 'losses'> & Partial<DataLossAdminOptions>): DataLossAdmin {
   return losses === undefined ? NO_LOSSES : new NodeLossAdmin({ ...options, losses })
 }
 
 /** For a standalone node, whose replicas never wait for other replicas. */
-const NO_LOSSES: LossAdmin = {
+const NO_LOSSES: DataLossAdmin = {
   losses: () => Promise.resolve({ newDisks: [], partitions: [] }),
   acceptLoss: ({ partitions }) =>
     Promise.resolve({
@@ -68,10 +68,10 @@ const NO_LOSSES: LossAdmin = {
     }),
 }
 
-class NodeLossAdmin implements LossAdmin {
-  readonly #options: LossAdminOptions
+class NodeLossAdmin implements DataLossAdmin {
+  readonly #options: DataLossAdminOptions
 
-  constructor(options: LossAdminOptions) {
+  constructor(options: DataLossAdminOptions) {
     this.#options = options
   }
 
@@ -87,7 +87,7 @@ class NodeLossAdmin implements LossAdmin {
     return { newDisks, partitions }
   }
 
-  async acceptLoss({ newDisks, partitions }: AcceptDataLossRequest): Promise<AcceptedLosses | undefined> {
+  async acceptLoss({ newDisks, partitions }: AcceptDataLossRequest): Promise<AcceptDataLossResult | undefined> {
     const { losses, log } = this.#options
     const leaderless = await this.#leaderless()
     if (leaderless === undefined) return undefined
@@ -155,13 +155,13 @@ class NodeLossAdmin implements LossAdmin {
    * from the longest replica. Learners must respond too: one may hold topics that all voters lost, and topics missing from the
    * metadata are deleted.
    */
-  #metadataVoters(): KnownVoters {
+  #metadataVoters(): VotersKnownToMetadata {
     const { voters, losses } = this.#options
     return { initial: nodeIdsOf(voters), recorded: undefined, holders: losses.nodes }
   }
 }
 
-function knownOf(membership: GroupMembership): KnownVoters {
+function knownOf(membership: RaftGroupMembership): VotersKnownToMetadata {
   const { initial, epoch, voters } = membership
   return {
     initial: nodeIdsOf(initial),
@@ -172,7 +172,7 @@ function knownOf(membership: GroupMembership): KnownVoters {
 
 const nameOf = ({ topic, partition }: PartitionName): string => `${topic}-${partition}`
 
-const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): LossCandidateGroups =>
+const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): GroupsToCheckForDataLoss =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
 function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: LossJudgement): LeaderlessPartition {
@@ -185,7 +185,7 @@ function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: 
   return { topic, partition, replicas, why: verdict.kind === 'lost' ? null : whyNot(verdict) }
 }
 
-function whyNot(verdict: Exclude<AcceptedLoss, { kind: 'lost' }>): string {
+function whyNot(verdict: Exclude<LossAcceptanceOutcome, { kind: 'lost' }>): string {
   switch (verdict.kind) {
     case 'led':
       return 'the partition has a leader or does not exist: there is no loss to accept'

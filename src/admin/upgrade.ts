@@ -9,7 +9,7 @@ import {
   highestReachableFeatureLevel,
   UpgradeType,
 } from '../controller/levels.ts'
-import { levelOf } from '../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
 export async function upgradeCluster(
@@ -18,7 +18,7 @@ export async function upgradeCluster(
   { dryRun }: { readonly dryRun: boolean },
 ): Promise<AdminResult<FeatureUpgradeResult>> {
   const { image, knownLevels } = controller
-  const before = levelOf(image)
+  const before = activeFeatureLevelOf(image)
   const level = highestReachableFeatureLevel(image, knownLevels, buildOf)
   if (level === before) {
     // Report what blocks the upgrade if any node supports a higher level. The blocking node may be this one.

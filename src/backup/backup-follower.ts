@@ -6,7 +6,7 @@ import type { BackupProblem } from './backup-problems.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { ClusterFollower } from './cluster-follower.ts'
 import { FollowedPartition } from './followed-partition.ts'
-import { type NodeReaderOptions, UnreadablePartition } from './node-reader.ts'
+import { type BrokerPartitionFetcherOptions, UnreadablePartition } from './node-reader.ts'
 import type { BackupPositions } from './positions.ts'
 
 /**
@@ -30,7 +30,7 @@ interface FollowedTopic {
 }
 
 interface BackupFollowerOptions extends Pick<
-  NodeReaderOptions<FollowedPartition>,
+  BrokerPartitionFetcherOptions<FollowedPartition>,
   'cluster' | 'fetchTimeoutMs' | 'room' | 'failed'
 > {
   readonly log: Logger

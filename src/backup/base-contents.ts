@@ -6,7 +6,12 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import { baseOffsetAt, batchPositionsIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
-import type { PartitionEndBeforeLoss, OpenBackup, PartitionRecordRanges, StoredRecordRange } from './open-backup.ts'
+import type {
+  PartitionEndBeforeLoss,
+  PointInTimeBackupView,
+  PartitionRecordRanges,
+  StoredRecordRange,
+} from './open-backup.ts'
 import { readRangeWithCrc } from './open-backup.ts'
 
 type StoreReader = Pick<ObjectStore, 'get'>
@@ -19,7 +24,7 @@ interface BatchFingerprint {
 }
 
 export class BackupBaseContents {
-  readonly backup: OpenBackup
+  readonly backup: PointInTimeBackupView
   readonly #store: StoreReader
   /** By topic id. */
   readonly #topics: ReadonlyMap<string, TopicImage>
@@ -28,7 +33,7 @@ export class BackupBaseContents {
 
   private constructor(
     store: StoreReader,
-    backup: OpenBackup,
+    backup: PointInTimeBackupView,
     topics: ReadonlyMap<string, TopicImage>,
     partitions: ReadonlyMap<string, PartitionRecordRanges>,
   ) {
@@ -39,7 +44,7 @@ export class BackupBaseContents {
   }
 
   /** Throws ObjectStoreError. */
-  static async read(store: StoreReader, backup: OpenBackup): Promise<BackupBaseContents> {
+  static async read(store: StoreReader, backup: PointInTimeBackupView): Promise<BackupBaseContents> {
     const { topicsById } = await backup.metadata()
     return new BackupBaseContents(store, backup, topicsById, await backup.pieces('all'))
   }

@@ -4,7 +4,7 @@ import { messageOfError } from '../base/error-text.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { isBackedUp } from '../controller/internal-topics.ts'
+import { isTopicIncludedInBackup } from '../controller/internal-topics.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -16,8 +16,8 @@ import { clusterOfBackup } from './bases.ts'
 import { ChunkChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
-  type ClusterMetadataCopy,
-  LaterMetadata,
+  type BackedUpClusterMetadata,
+  MetadataTooNewError,
   metadataFromSnapshotParts,
   type MetadataSource,
   PendingClusterState,
@@ -85,7 +85,7 @@ export class BackupBaseRun {
   #hasDefaults: boolean
   #isEnding = false
 
-  private constructor(options: BackupBaseOptions, writer: ChunkChainWriter, first: ClusterMetadataCopy) {
+  private constructor(options: BackupBaseOptions, writer: ChunkChainWriter, first: BackedUpClusterMetadata) {
     const { env, cluster, counts } = options
     this.#options = options
     this.#writer = writer
@@ -278,12 +278,12 @@ export class BackupBaseRun {
     this.#hasOwnOffsets = true
   }
 
-  #takeMetadata(copied: ClusterMetadataCopy, sinceMs: number): void {
+  #takeMetadata(copied: BackedUpClusterMetadata, sinceMs: number): void {
     const topics = [...metadataFromSnapshotParts([copied.open]).topics.values()]
     this.#metadataOffset = copied.offset
     this.#parts.takeMetadata(copied)
     const followed = topics
-      .filter(isBackedUp)
+      .filter(isTopicIncludedInBackup)
       .map(({ name, id, partitions }) => ({ name, id, partitions: partitions.length }))
     this.#topicIds = new Map(followed.map(({ name, id }) => [name, id]))
     this.#writer.positions.keepOnly(new Set(followed.map(({ id }) => id)))
@@ -307,7 +307,7 @@ export class BackupBaseRun {
         this.#due.wake()
       } catch (error) {
         // Stop if the metadata format is too new, because the backup would otherwise miss new topics while reporting no lag.
-        if (error instanceof LaterMetadata) return this.#failure.reject(error)
+        if (error instanceof MetadataTooNewError) return this.#failure.reject(error)
         const reason = messageOfError(error)
         this.#metadataFailure = reason
         this.#quietLog.warn('failed to read the cluster metadata over HTTP; retrying', { reason })

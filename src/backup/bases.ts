@@ -6,7 +6,7 @@ import { allChunks, openChainTail } from './chain.ts'
 import { type ChunkIndex, chunkIndex } from './chunk-index.ts'
 import { listAllObjects, listFolders } from './lists.ts'
 import { backupsFolder, chunkFolder, backupFolderOf } from './names.ts'
-import { decodeBackupPart, isBackupDamage, readIndex } from './object-footer.ts'
+import { decodeBackupPart, isDamagedBackupError, readIndex } from './object-footer.ts'
 
 const DELETE_BATCH_SIZE = 500
 
@@ -102,7 +102,7 @@ export async function backupBaseStatus(
 }
 
 function damagedOr(error: unknown): 'damaged' {
-  if (isBackupDamage(error)) return 'damaged'
+  if (isDamagedBackupError(error)) return 'damaged'
   throw error
 }
 

@@ -11,7 +11,7 @@ import {
   type ClusterStateUpdate,
   type ClusterStateLocations,
 } from './chunk-draft.ts'
-import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type BackupIndexPageInput } from './chunk-index.ts'
+import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, indexPageFolder, parseChunkId } from './names.ts'
 import { encodeBackupTrailer } from './object-footer.ts'
@@ -154,7 +154,7 @@ export class ChunkChainWriter {
 
   async #writePage(word: string, persist: RetryStoreAction): Promise<void> {
     const { store, folder } = this.#options
-    const content: BackupIndexPageInput = {
+    const content: EncodableBackupIndexPage = {
       earlier: this.#earlierPages,
       chunks: this.#unpaged,
       positions: this.positions.list(),

@@ -8,13 +8,20 @@ import { listBackupBases } from './bases.ts'
 import { allChunks, openChainTail } from './chain.ts'
 import { WrittenByOther } from './chain-writer.ts'
 import { chunkFolder, indexPageFolder } from './names.ts'
-import { OpenBackup } from './open-backup.ts'
+import { PointInTimeBackupView } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { FOLDER, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
+import {
+  TEST_BACKUP_BASE_FOLDER,
+  openWriter,
+  testRecordRange,
+  TOPIC_ID,
+  writeChunk,
+  writerEnv,
+} from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
-async function opened(store: MemoryStore): Promise<OpenBackup> {
-  const backup = await OpenBackup.open(store, { backup: 'test' })
+async function opened(store: MemoryStore): Promise<PointInTimeBackupView> {
+  const backup = await PointInTimeBackupView.open(store, { backup: 'test' })
   assert.ok(backup !== undefined)
   return backup
 }
@@ -34,7 +41,10 @@ test('a writer resumes where another one stopped, also across pages', async () =
     assert.equal(writer.positions.of(TOPIC_ID, 0)?.next, round === 0 ? undefined : round * 4)
     for (const from of [round * 4, round * 4 + 2]) await writeChunk(writer, [testRecordRange(from, from + 2)])
   }
-  assert.equal([...store.objects.keys()].filter((name) => name.startsWith(indexPageFolder(FOLDER))).length, 3)
+  assert.equal(
+    [...store.objects.keys()].filter((name) => name.startsWith(indexPageFolder(TEST_BACKUP_BASE_FOLDER))).length,
+    3,
+  )
   const expected = Array.from({ length: 10 }, (_, i) => [i * 2, i * 2 + 2])
   assert.deepEqual(await offsetsOf(store), expected)
   assert.deepEqual(await damageOf(store), [])
@@ -72,7 +82,7 @@ test('a backup can be opened as of a point in time', async () => {
     [3_999, 3],
     [9_000, 5],
   ] as const) {
-    const tail = await openChainTail(store, FOLDER, atMs)
+    const tail = await openChainTail(store, TEST_BACKUP_BASE_FOLDER, atMs)
     let chunks = 0
     if (tail !== undefined) for await (const _ of allChunks(store, tail)) chunks += 1
     assert.equal(chunks, count, `at ${atMs}`)
@@ -111,7 +121,7 @@ test('damaged or missing objects are reported, and so are records deleted before
 
   store.objects.delete(second)
   await assert.rejects(opened(store), { name: 'ObjectStoreError', code: 'corrupt' })
-  assert.ok(second.startsWith(chunkFolder(FOLDER)))
+  assert.ok(second.startsWith(chunkFolder(TEST_BACKUP_BASE_FOLDER)))
 })
 
 test('folders are listed in a store that can only resume a listing after an existing name', async () => {

@@ -32,7 +32,7 @@ export interface ChainTail {
 }
 
 /** Thrown when a chunk is missing. The backup copy can then be opened only as of a time before that chunk. */
-export class MissingChunk extends ObjectStoreError {
+export class MissingChunkError extends ObjectStoreError {
   /** When the chunk was written, or undefined if its name cannot be parsed. */
   readonly writtenMs: number | undefined
 
@@ -65,7 +65,7 @@ export async function openChainTail(
     const read = await readChunks(store, folder, listed)
     const missing = missingFrom(read, from)
     if (missing !== undefined) {
-      throw new MissingChunk(folder, missing)
+      throw new MissingChunkError(folder, missing)
     }
     const chunks = chainAfter(last?.word ?? null, read)
     if (listed.length > 0 && chunks.length === 0) continue

@@ -1,7 +1,7 @@
 // A chunk under construction. Its layout is: record batches as fetched, grouped by partition, then cluster state, then the index.
 
 import { assert } from '../base/assert.ts'
-import { partitionPoint } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
@@ -139,6 +139,6 @@ export class ConcatenatedObjectBody implements ObjectBody {
 
   /** Returns the index of the last array that starts at or before `at`. */
   #indexAt(at: number): number {
-    return Math.max(0, partitionPoint(this.#starts.length, (i) => this.#starts[i]! <= at) - 1)
+    return Math.max(0, binarySearchBoundary(this.#starts.length, (i) => this.#starts[i]! <= at) - 1)
   }
 }

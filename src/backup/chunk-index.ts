@@ -4,7 +4,12 @@
 // Index version 1 is written only for data that Chronik 0.2.0 would restore incorrectly: transactional batches (it would expose
 // aborted records) and share group offsets. Chronik 0.2.0 rejects index version 1 before it changes anything.
 
-import { encodeVersioned, type InputOf, type ValueOf, defineVersionedRecord } from '../protocol/message.ts'
+import {
+  encodeVersioned,
+  type EncodableMessageOf,
+  type DecodedMessageOf,
+  defineVersionedRecord,
+} from '../protocol/message.ts'
 import {
   array,
   bool,
@@ -80,7 +85,7 @@ export const chunkIndex = defineVersionedRecord({
   ],
 })
 
-export type ChunkIndex = ValueOf<typeof chunkIndex>
+export type ChunkIndex = DecodedMessageOf<typeof chunkIndex>
 export type ChunkRecordRange = ChunkIndex['topics'][number]['pieces'][number]
 export type ChunkByteRange = NonNullable<ChunkIndex['metadata']>
 
@@ -112,8 +117,8 @@ export const backupIndexPage = defineVersionedRecord({
   ],
 })
 
-export type BackupIndexPage = ValueOf<typeof backupIndexPage>
-export type BackupIndexPageInput = InputOf<typeof backupIndexPage>
+export type BackupIndexPage = DecodedMessageOf<typeof backupIndexPage>
+export type EncodableBackupIndexPage = EncodableMessageOf<typeof backupIndexPage>
 
 /** The committed offsets of one consumer group, or the start offsets of one share group. A chunk stores a sequence of these. */
 export const offsetsOfGroup = defineVersionedRecord({
@@ -150,4 +155,4 @@ export const offsetsOfGroup = defineVersionedRecord({
   ],
 })
 
-export type OffsetsOfGroup = ValueOf<typeof offsetsOfGroup>
+export type OffsetsOfGroup = DecodedMessageOf<typeof offsetsOfGroup>

@@ -5,7 +5,7 @@ import type { Logger, Timer } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
-import { type FetchablePartition, NodeReader, type NodeReaderOptions } from './node-reader.ts'
+import { type FetchablePartition, BrokerPartitionFetcher, type BrokerPartitionFetcherOptions } from './node-reader.ts'
 
 /** The delay between metadata refreshes while a partition has no known leader. */
 const LEADER_REFRESH_MS = 200
@@ -15,15 +15,15 @@ const LOG_INTERVAL_MS = 60_000
 /** With more topics than this, the Metadata request asks for all topics instead of naming them. */
 const NAMES_MAX = 500
 
-type FollowerOptions<P extends FetchablePartition> = Omit<NodeReaderOptions<P>, 'quietLog' | 'lost'> & {
+type FollowerOptions<P extends FetchablePartition> = Omit<BrokerPartitionFetcherOptions<P>, 'quietLog' | 'lost'> & {
   readonly log: Logger
 }
 
 export class ClusterFollower<P extends FetchablePartition> {
   readonly #cluster: Cluster
-  readonly #host: NodeReaderOptions<P>
+  readonly #host: BrokerPartitionFetcherOptions<P>
   readonly #partitions = new Map<string, P>()
-  readonly #readers = new Map<number, NodeReader<P>>()
+  readonly #readers = new Map<number, BrokerPartitionFetcher<P>>()
   #leaderless = new Set<P>()
   readonly #quietLog: QuietLog
   /** Since when at least one partition has continuously been without a leader. */
@@ -124,11 +124,11 @@ export class ClusterFollower<P extends FetchablePartition> {
   }
 
   /** Returns the node's reader. Replaces it if the node has restarted with another address. */
-  #readerOf(node: NodeInfo): NodeReader<P> {
+  #readerOf(node: NodeInfo): BrokerPartitionFetcher<P> {
     const known = this.#readers.get(node.id)
     if (known?.isAt(node) === true) return known
     known?.close()
-    const reader = new NodeReader(this.#host, node)
+    const reader = new BrokerPartitionFetcher(this.#host, node)
     this.#readers.set(node.id, reader)
     return reader
   }

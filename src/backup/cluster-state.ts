@@ -12,13 +12,13 @@ import { recordsOfSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import type { Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { SEAL_RANDOM_BYTES, type SecretSealer } from '../security/sealed.ts'
+import { SEAL_SALT_AND_NONCE_BYTES, type SecretSealer } from '../security/sealed.ts'
 import { offsetsOfGroup, type OffsetsOfGroup } from './chunk-index.ts'
 import type { ClusterStateUpdate } from './chunk-draft.ts'
 import { decodeBackupPart, corruptBackupError } from './object-footer.ts'
 import type { TopicDefaults } from './topic-defaults.ts'
 
-export interface ClusterMetadataCopy {
+export interface BackedUpClusterMetadata {
   readonly clusterId: string
   /** The offset in the metadata log that this state reflects. */
   readonly offset: number
@@ -35,7 +35,7 @@ export interface MetadataSource {
   read(options: {
     readonly after: number | undefined
     readonly secrets: boolean
-  }): Promise<ClusterMetadataCopy | undefined>
+  }): Promise<BackedUpClusterMetadata | undefined>
 }
 
 /** The encryption context of the secrets. It names the cluster, so another cluster's secrets are rejected. */
@@ -81,14 +81,14 @@ export class PendingClusterState {
     return Object.keys(this.#parts).length === 0
   }
 
-  takeMetadata({ clusterId, open, secret, deletedTopics = [] }: ClusterMetadataCopy): void {
+  takeMetadata({ clusterId, open, secret, deletedTopics = [] }: BackedUpClusterMetadata): void {
     const added = deletedTopics.filter((id) => !this.#deletedTopics.has(id))
     if (added.length > 0) this.#parts.deletedTopics = [...(this.#parts.deletedTopics ?? []), ...added]
     this.#deletedTopics = new Set(deletedTopics)
     if (this.#isNew('metadata', open)) this.#parts.metadata = open
     if (this.#sealer === undefined || secret === undefined) return
     if (!this.#isNew('secrets', secret)) return
-    const random = this.#random.bytes(SEAL_RANDOM_BYTES)
+    const random = this.#random.bytes(SEAL_SALT_AND_NONCE_BYTES)
     this.#parts.secrets = this.#sealer.seal(secret, secretsEncryptionContext(clusterId), random)
   }
 
@@ -134,7 +134,7 @@ export function* decodeBackupOffsets(bytes: Uint8Array, name: string): Generator
 }
 
 /** Thrown when the metadata was written by a later version of Chronik. */
-export class LaterMetadata extends Failure {}
+export class MetadataTooNewError extends Failure {}
 
 /** Rebuilds the metadata state from its snapshot parts. Throws LaterMetadata. */
 export function metadataFromSnapshotParts(parts: readonly Uint8Array[]): MetadataState {
@@ -147,7 +147,7 @@ function recordsIn(part: Uint8Array): readonly MetadataRecord[] {
   } catch (error) {
     // The bytes are intact, so a decoding error means a newer format.
     const why = messageOfError(error)
-    throw new LaterMetadata(`use the version of Chronik that the cluster runs, or a later one: ${why}`, {
+    throw new MetadataTooNewError(`use the version of Chronik that the cluster runs, or a later one: ${why}`, {
       cause: error,
     })
   }

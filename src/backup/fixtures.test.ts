@@ -20,7 +20,7 @@ import { SecretSealer } from '../security/sealed.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { encodeOffsets, PendingClusterState } from './cluster-state.ts'
 import { indexFromObjectTail } from './object-footer.ts'
-import { OpenBackup } from './open-backup.ts'
+import { PointInTimeBackupView } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import { collectAsync, openWriter, testRecordRange, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
@@ -113,7 +113,7 @@ if (wanted.startsWith('backup-')) {
 for (const name of ['backup-v0', 'backup-v0-topic-defaults']) {
   test(`the fixture ${name} is read`, async () => {
     const store = new DirectoryStore(fixtureOf(name), nodeEnv())
-    const backup = await OpenBackup.open(store, { backup: 'test' })
+    const backup = await PointInTimeBackupView.open(store, { backup: 'test' })
     assert.ok(backup !== undefined)
     assert.deepEqual([backup.clusterId, backup.upToMs], [CLUSTER_ID, 5])
     assert.deepEqual(backup.topicDefaults, name === 'backup-v0' ? undefined : DEFAULTS)
@@ -143,7 +143,7 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
   const written = new MemoryStore()
   await write(written)
   for (const store of [new DirectoryStore(fixtureOf('backup-v1'), nodeEnv()), written]) {
-    const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
     const { problems, openTransactions } = await verifyBackup(store, backup, {})
     assert.deepEqual([problems, openTransactions], [[], 1])
     assert.deepEqual(await collectAsync(backup.committedOffsets()), [SHARE_GROUP])
@@ -162,7 +162,7 @@ test('the fixture backup-v1-deleted-topics is read, and earlier ones report no d
   const expected = { 'backup-v1': [], 'backup-v1-deleted-topics': [DELETED_ID] }
   for (const [name, ids] of Object.entries(expected)) {
     const store = new DirectoryStore(fixtureOf(name), nodeEnv())
-    const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+    const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
     assert.deepEqual([...(await backup.deletedTopics())], ids)
   }
 })

@@ -8,7 +8,7 @@ import {
   fetchPositionKey,
 } from '../client/consumer/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
-import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
+import type { Cluster, NodeInfo, ConnectionPoolKey } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import { requestListOffsets, EARLIEST_OFFSET_TIMESTAMP, LATEST_OFFSET_TIMESTAMP } from '../client/partition-offsets.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
@@ -45,7 +45,7 @@ export class UnreadablePartition extends Error {
   }
 }
 
-export interface NodeReaderOptions<P extends FetchablePartition> {
+export interface BrokerPartitionFetcherOptions<P extends FetchablePartition> {
   /** Names the job in log messages. */
   readonly job: 'backup' | 'link'
   readonly limits: Parameters<FetchSession['fetch']>[1]
@@ -82,14 +82,14 @@ interface LedPartition<P> {
   isSure: boolean
 }
 
-export class NodeReader<P extends FetchablePartition> {
-  readonly #host: NodeReaderOptions<P>
+export class BrokerPartitionFetcher<P extends FetchablePartition> {
+  readonly #host: BrokerPartitionFetcherOptions<P>
   readonly #node: NodeInfo
   readonly #led = new Map<string, LedPartition<P>>()
   readonly #places = new Map<string, SessionFetchPosition>()
   /** Partitions dropped since the last fetch, which the fetch session therefore still contains. */
   readonly #dropped = new Map<string, P>()
-  #lane: RequestLane
+  #lane: ConnectionPoolKey
   #session: FetchSession
   /**
    * True if a partition was just reset to its log start offset. The next fetch then returns at once, before retention moves that
@@ -99,7 +99,7 @@ export class NodeReader<P extends FetchablePartition> {
   #isRunning = false
   #isClosed = false
 
-  constructor(host: NodeReaderOptions<P>, node: NodeInfo) {
+  constructor(host: BrokerPartitionFetcherOptions<P>, node: NodeInfo) {
     this.#host = host
     this.#node = node
     this.#lane = host.cluster.openLane()

@@ -70,7 +70,7 @@ export function decodeBackupPart<Value>(format: MessageFormat<Value, never>, byt
 }
 
 /** Whether the error means that a backup object is missing or corrupt, as opposed to a failure of the object store. */
-export const isBackupDamage = (error: unknown): error is ObjectStoreError =>
+export const isDamagedBackupError = (error: unknown): error is ObjectStoreError =>
   error instanceof ObjectStoreError && (error.code === 'not-found' || error.code === 'corrupt')
 
 export const corruptBackupError = (name: string): ObjectStoreError =>

@@ -60,7 +60,7 @@ export interface BackupSelector {
   readonly copy?: string | undefined
 }
 
-export class OpenBackup {
+export class PointInTimeBackupView {
   readonly #store: StoreReader
   readonly #tail: ChainTail
 
@@ -70,11 +70,14 @@ export class OpenBackup {
   }
 
   /** Opens the newest base that was complete at `atMs`. Returns undefined if there is none. Throws ObjectStoreError. */
-  static async open(store: StoreReader, { backup, atMs, copy }: BackupSelector): Promise<OpenBackup | undefined> {
+  static async open(
+    store: StoreReader,
+    { backup, atMs, copy }: BackupSelector,
+  ): Promise<PointInTimeBackupView | undefined> {
     for (const folder of (await listBackupBases(store, backup)).toReversed()) {
       if (copy !== undefined && backupBaseIdOf(folder) !== copy) continue
       const tail = await openChainTail(store, folder, atMs)
-      if (tail !== undefined && tail.head.index.upToMs >= 0) return new OpenBackup(store, tail)
+      if (tail !== undefined && tail.head.index.upToMs >= 0) return new PointInTimeBackupView(store, tail)
     }
     return undefined
   }

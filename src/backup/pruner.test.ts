@@ -7,7 +7,7 @@ import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
-import { OpenBackup } from './open-backup.ts'
+import { PointInTimeBackupView } from './open-backup.ts'
 import { Pruner } from './pruner.ts'
 import { MemoryStore } from './testing/memory-store.ts'
 import { openWriter, testRecordRange, TOPIC_ID, writeChunk } from './testing/written-backup.ts'
@@ -130,7 +130,7 @@ test('a process notices that its base was deleted', async () => {
 
 test('offsets missing from a base without explanation count as damage, not as a gap to fill', async () => {
   const store = await storeWith([{ pieces: [testRecordRange(0, 5), testRecordRange(7, 9)] }])
-  const backup = await OpenBackup.open(store, { backup: 'test' })
+  const backup = await PointInTimeBackupView.open(store, { backup: 'test' })
   await assert.rejects(backup!.pieces('all'), /offsets 5 to 6 .* are missing/)
 })
 

@@ -6,8 +6,8 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { BackupBaseContents } from './base-contents.ts'
 import { deleteBackupBase, backupBaseIdOf, listBackupBases } from './bases.ts'
 import { openChainTail } from './chain.ts'
-import { isBackupDamage } from './object-footer.ts'
-import { OpenBackup } from './open-backup.ts'
+import { isDamagedBackupError } from './object-footer.ts'
+import { PointInTimeBackupView } from './open-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 export interface PrunerOptions {
@@ -104,7 +104,7 @@ export class Pruner {
       const objection = await old.whyNotReplacedBy(newer, this.#deletedTopics)
       if (objection !== undefined) return objection
     } catch (error) {
-      if (!isBackupDamage(error)) throw error
+      if (!isDamagedBackupError(error)) throw error
       damage = `this copy can't be compared with the newer copies: ${error.message}`
     }
     if (!this.#problems.has(newer)) {
@@ -119,7 +119,7 @@ export class Pruner {
     try {
       const tail = await openChainTail(this.#reading, folder)
       if (tail !== undefined) {
-        const backup = new OpenBackup(this.#reading, tail)
+        const backup = new PointInTimeBackupView(this.#reading, tail)
         for (const id of await backup.deletedTopics()) this.#deletedTopics.add(id)
         return await BackupBaseContents.read(this.#reading, backup)
       }
@@ -127,7 +127,7 @@ export class Pruner {
       const { objects } = await this.#reading.list(folder, '')
       return objects.length === 0 ? 'empty' : { damage: 'its objects do not form a backup' }
     } catch (error) {
-      if (!isBackupDamage(error)) throw error
+      if (!isDamagedBackupError(error)) throw error
       return { damage: error.message }
     }
   }

@@ -48,18 +48,18 @@ const SAFER = {
   'min.insync.replicas': larger,
 } as const satisfies Partial<Record<TopicConfigName, Choice>>
 
-export type BackedUpDefaultName = keyof typeof SAFER
-export const BACKED_UP_DEFAULTS = Object.keys(SAFER) as readonly BackedUpDefaultName[]
+export type BackedUpTopicDefaultName = keyof typeof SAFER
+export const BACKED_UP_TOPIC_DEFAULTS = Object.keys(SAFER) as readonly BackedUpTopicDefaultName[]
 
-/** The names of the broker configs that supply the defaults of `BACKED_UP_DEFAULTS`. */
-export const BACKED_UP_BROKER_CONFIGS: readonly string[] = BACKED_UP_DEFAULTS.flatMap((name) =>
+/** The names of the broker configs that supply the defaults of `BACKED_UP_TOPIC_DEFAULTS`. */
+export const BACKED_UP_BROKER_CONFIGS: readonly string[] = BACKED_UP_TOPIC_DEFAULTS.flatMap((name) =>
   topicConfigs[name].synonyms.map((synonym) => synonym.name),
 )
 
 /** Returns the topic defaults that these broker configs set. With `builtIn`, also includes the built-in defaults. */
 export function topicDefaultsFromBroker(broker: ReadonlyMap<string, string>, builtIn: boolean): TopicDefaults {
   return new Map(
-    describeTopicConfigs({ staticBroker: broker }, BACKED_UP_DEFAULTS)
+    describeTopicConfigs({ staticBroker: broker }, BACKED_UP_TOPIC_DEFAULTS)
       .filter(({ source }) => builtIn || source !== ConfigSource.default)
       .map(({ name, value }) => [name, value ?? '']),
   )
@@ -83,5 +83,7 @@ export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promi
 
 /** Merges the defaults of one or more nodes, picking the value that loses the least data. */
 export function mergeTopicDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
-  return new Map(BACKED_UP_DEFAULTS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
+  return new Map(
+    BACKED_UP_TOPIC_DEFAULTS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]),
+  )
 }

@@ -6,8 +6,8 @@ import type { ObjectStore } from '../objects/object-store.ts'
 import { type SecretSealer, WrongKey } from '../security/sealed.ts'
 import type { IndexedChunk } from './chain.ts'
 import type { ChunkRecordRange } from './chunk-index.ts'
-import { isBackupDamage } from './object-footer.ts'
-import { type OpenBackup, readRange } from './open-backup.ts'
+import { isDamagedBackupError } from './object-footer.ts'
+import { type PointInTimeBackupView, readRange } from './open-backup.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { BackupPositions } from './positions.ts'
 
@@ -38,7 +38,7 @@ type NamedChunk = IndexedChunk & { readonly object: string }
 /** Throws ObjectStoreError if the store is unavailable, or the objects it lists do not form a backup. */
 export async function verifyBackup(
   store: Pick<ObjectStore, 'get'>,
-  backup: OpenBackup,
+  backup: PointInTimeBackupView,
   { sealer, onProgress }: { readonly sealer?: SecretSealer | undefined; readonly onProgress?: (bytes: number) => void },
 ): Promise<BackupVerification> {
   const problems: string[] = []
@@ -130,7 +130,7 @@ interface ClusterState extends Pick<BackupVerification, 'topics' | 'groups' | 'u
 }
 
 async function stateOf(
-  backup: OpenBackup,
+  backup: PointInTimeBackupView,
   sealer: SecretSealer | undefined,
   problems: string[],
 ): Promise<ClusterState> {
@@ -155,6 +155,6 @@ async function stateOf(
 }
 
 function problemOf(error: unknown): string {
-  if (!isBackupDamage(error)) throw error
+  if (!isDamagedBackupError(error)) throw error
   return error.message
 }

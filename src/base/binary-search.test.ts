@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { partitionPoint } from './binary-search.ts'
+import { binarySearchBoundary } from './binary-search.ts'
 
 test('finds every boundary, and probes only indexes below the length', () => {
   for (let length = 0; length <= 9; length++) {
@@ -9,7 +9,7 @@ test('finds every boundary, and probes only indexes below the length', () => {
         assert.ok(index >= 0 && index < length)
         return index < boundary
       }
-      assert.equal(partitionPoint(length, isBefore), boundary)
+      assert.equal(binarySearchBoundary(length, isBefore), boundary)
     }
   }
 })

@@ -4,7 +4,7 @@
  * The first index below `length` for which `isBefore` is false, or `length` if there is none. `isBefore` must be true for a prefix of the
  * indexes and false for the rest. Code that runs per record or per append keeps its own loop, to avoid the closure.
  */
-export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
+export function binarySearchBoundary(length: number, isBefore: (index: number) => boolean): number {
   let low = 0
   let high = length
   while (low < high) {

@@ -2,7 +2,7 @@
 // metadata first and then written to the store as a marker object. So if the store holds a marker that the current metadata does not
 // list, another copy of the cluster wrote that marker.
 
-export interface BucketLease {
+export interface ObjectStoreLease {
   /** Grows with every renewal. */
   readonly generation: number
   /** Random ids of the latest renewals: `ids[i]` belongs to `generation - i`. Never empty. */
@@ -10,7 +10,7 @@ export interface BucketLease {
 }
 
 /** A compare-and-set of the lease. */
-export interface BucketLeaseChange {
+export interface ObjectStoreLeaseChange {
   /** The latest renewal id that the current lease must have for the change to apply, or null if there is no lease yet. */
   readonly replaces: string | null
   readonly generation: number

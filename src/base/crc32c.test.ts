@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { crc32c, crc32cTable, crc32cCombine } from './crc32c.ts'
+import { crc32c, crc32cTableDriven, crc32cCombine } from './crc32c.ts'
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -29,7 +29,7 @@ test('both implementations match the bitwise reference at every length and align
     fc.property(fc.uint8Array({ maxLength: 1200 }), fc.nat(7), (bytes, skip) => {
       const view = bytes.subarray(Math.min(skip, bytes.length))
       assert.equal(crc32c(view), reference(view))
-      assert.equal(crc32cTable(view), reference(view))
+      assert.equal(crc32cTableDriven(view), reference(view))
     }),
     { numRuns: 300 },
   )
@@ -41,7 +41,7 @@ test('a CRC can be continued by passing the CRC of the preceding bytes as the se
       const head = bytes.subarray(0, at)
       const tail = bytes.subarray(at)
       assert.equal(crc32c(tail, crc32c(head)), reference(bytes))
-      assert.equal(crc32cTable(tail, crc32cTable(head)), reference(bytes))
+      assert.equal(crc32cTableDriven(tail, crc32cTableDriven(head)), reference(bytes))
     }),
     { numRuns: 300 },
   )

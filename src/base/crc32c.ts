@@ -26,7 +26,7 @@ const native = loadNative()
  */
 export function crc32c(bytes: Uint8Array, seed = 0): number {
   if (native !== undefined && bytes.length >= NATIVE_BYTES_MIN) return native(bytes, seed)
-  return crc32cTable(bytes, seed)
+  return crc32cTableDriven(bytes, seed)
 }
 
 /**
@@ -51,7 +51,7 @@ function powerOf(bytes: number): number {
 }
 
 /** The table-driven implementation of `crc32c`, which never uses the native module. */
-export function crc32cTable(bytes: Uint8Array, seed = 0): number {
+export function crc32cTableDriven(bytes: Uint8Array, seed = 0): number {
   const t = tables
   const length = bytes.length
   let crc = ~seed

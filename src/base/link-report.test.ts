@@ -6,7 +6,7 @@ import {
   type LinkProblem,
   LINK_PROBLEM_KINDS,
   LINK_REPORT_LENGTH_MAX,
-  linkReportLength,
+  linkReportTextLength,
   LINK_PROBLEM_SEVERITIES,
   summarizeLinkProblems,
 } from './link-report.ts'
@@ -23,7 +23,7 @@ test('the longest report fits, counts every item, and names some of each kind', 
     ),
   )
   const report = summarizeLinkProblems(problems)
-  assert.ok(linkReportLength(report) <= LINK_REPORT_LENGTH_MAX)
+  assert.ok(linkReportTextLength(report) <= LINK_REPORT_LENGTH_MAX)
   assert.equal(
     report.reduce((sum, { count }) => sum + count, 0),
     problems.length,

@@ -110,7 +110,7 @@ function leading(names: readonly string[], lengthMax: number): string[] {
   return kept
 }
 
-export const linkReportLength = (problems: readonly LinkProblemSummary[]): number =>
+export const linkReportTextLength = (problems: readonly LinkProblemSummary[]): number =>
   problems
     .flatMap(({ kind, severity, message, names }) => [kind, severity, message, ...names])
     .reduce((sum, { length }) => sum + length + 1, 0)

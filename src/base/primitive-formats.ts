@@ -135,7 +135,7 @@ const SERDES: Readonly<Record<BinaryFormat, Serde>> = {
 }
 
 /** Returns the formats whose encoding has `size` bytes, the most common first. */
-export function formatsOfSize(size: number): BinaryFormat[] {
+export function formatsWithByteLength(size: number): BinaryFormat[] {
   return (Object.keys(SERDES) as BinaryFormat[]).filter((format) => SERDES[format].size === size)
 }
 

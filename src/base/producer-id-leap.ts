@@ -17,7 +17,7 @@ const CLUSTER_SPACING = 100
 export const RESTORED_PRODUCER_ID_MIN = 2 ** 52
 
 /** The highest producer id that the allocator may skip to, which keeps it well below `RESTORED_PRODUCER_ID_MIN`. */
-export const PRODUCER_ID_SKIP_MAX = 3 * 2 ** 50
+export const PRODUCER_ID_SKIP_TARGET_MAX = 3 * 2 ** 50
 
 /** The lowest producer id that a cluster may assign. It is positive and derived pseudo-randomly from the cluster id. */
 export const minProducerIdOfCluster = (clusterId: string): number =>

@@ -68,7 +68,7 @@ export interface LinkBatchFingerprint {
 }
 
 /** A link write with this offset only queries the log end offset during promotion, and does not seal the log. */
-export const QUERY_LOG_END_OFFSET = -1
+export const LOG_END_QUERY_SENTINEL = -1
 
 export const SOURCE_EPOCHS_MAX = 64
 export const STOP_REASON_LENGTH_MAX = 500

@@ -9,14 +9,14 @@ import { ZERO_UUID } from '../protocol/schema.ts'
 import { AclResource, type RequiredPermissions, ACL_OPERATIONS_BY_RESOURCE } from '../security/acl-operations.ts'
 import { servedApis } from './api-table.ts'
 import type { Services } from './services.ts'
-import { type AccessCase, accessCases } from './testing/access-cases.ts'
+import { type ApiAclTestCase, apiAclTestCases } from './testing/access-cases.ts'
 import { accessRig, succeedingGroupCoordinator, aclCheckText, type AuthorizerRule } from './testing/access-rig.ts'
 import { beginTransaction } from './testing/begin-transaction.ts'
 
 async function codesOf(
   rig: Awaited<ReturnType<typeof accessRig>>,
   name: KnownApi,
-  { request, byTopicId, versions = [APIS[name].maxVersion], asUser = false }: AccessCase,
+  { request, byTopicId, versions = [APIS[name].maxVersion], asUser = false }: ApiAclTestCase,
 ): Promise<number[][]> {
   const api: AnyApi = APIS[name]
   const client = asUser ? rig.user : rig.client
@@ -31,14 +31,14 @@ async function codesOf(
   return told
 }
 
-const names = Object.keys(accessCases) as KnownApi[]
+const names = Object.keys(apiAclTestCases) as KnownApi[]
 
 test('a principal without ACLs gets the same errors as from Kafka, for every API', async (t) => {
   const all = await accessRig(t)
   const { authorizer } = all
   authorizer.may = () => false
   for (const name of names) {
-    for (const one of accessCases[name]) {
+    for (const one of apiAclTestCases[name]) {
       const told = await codesOf(all, name, one)
       const wanted = one.refused.toSorted((a, b) => a - b)
       assert.deepEqual(
@@ -88,7 +88,7 @@ test('each API checks exactly the ACLs that its table entry declares', async (t)
     authorizer.asked.clear()
     for (const may of rules) {
       authorizer.may = may
-      for (const one of accessCases[name as KnownApi]) await codesOf(all, name as KnownApi, one)
+      for (const one of apiAclTestCases[name as KnownApi]) await codesOf(all, name as KnownApi, one)
     }
     assert.deepEqual([...authorizer.asked].toSorted(), [...statedBy(name as KnownApi, needs)].toSorted(), name)
     if (!rig.controller.image.topics.has('there')) await rig.createTopic('there')

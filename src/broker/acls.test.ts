@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { rigFor } from './testing/requests.ts'
+import { openBrokerRigForTest } from './testing/requests.ts'
 
 const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 const configs = { 'authorizer.class.name': authorizer }
@@ -26,7 +26,7 @@ const everything = {
 }
 
 test('ACLs are created only once, found by filters, and returned when deleted', async (t) => {
-  const rig = await rigFor(t, { configs })
+  const rig = await openBrokerRigForTest(t, { configs })
   const client = await rig.connect()
   const { CreateAcls, DescribeAcls, DeleteAcls } = rig.APIS
   const prefixed = { ...read, resourceName: 'ord', resourcePatternType: 4, operation: 4 }
@@ -56,7 +56,7 @@ test('ACLs are created only once, found by filters, and returned when deleted', 
 })
 
 test('an IPv6 address matches its short form', async (t) => {
-  const rig = await rigFor(t, { configs })
+  const rig = await openBrokerRigForTest(t, { configs })
   const client = await rig.connect()
   const hosts = ['::1', '0:0:0:0:0:0:0:1', '2001:db8::a:0:1', '10.0.0.1']
   const creations = hosts.map((host) => ({ ...read, host }))
@@ -69,7 +69,7 @@ test('an IPv6 address matches its short form', async (t) => {
 })
 
 test('an invalid ACL binding or filter fails without affecting the others', async (t) => {
-  const rig = await rigFor(t, { configs })
+  const rig = await openBrokerRigForTest(t, { configs })
   const client = await rig.connect()
   const { CreateAcls, DescribeAcls, DeleteAcls } = rig.APIS
   const wrong = [
@@ -95,7 +95,7 @@ test('an invalid ACL binding or filter fails without affecting the others', asyn
 })
 
 test('thousands of ACLs are created and deleted', async (t) => {
-  const rig = await rigFor(t, { configs })
+  const rig = await openBrokerRigForTest(t, { configs })
   const client = await rig.connect()
   const creations = Array.from({ length: 3_000 }, (_, i) => ({ ...read, principal: `User:u${i}` }))
   await client.send(rig.APIS.CreateAcls, 3, { creations })

@@ -6,11 +6,19 @@ import { asOffset } from '../base/brand.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { batchOf, fetchRequest, fetchValues, produce, produceRequest, rigFor, valuesIn } from './testing/requests.ts'
+import {
+  batchOf,
+  fetchRequest,
+  fetchValues,
+  produce,
+  produceRequest,
+  openBrokerRigForTest,
+  decodeRecordValues,
+} from './testing/requests.ts'
 import { simulateStalledFollowers } from './testing/rig.ts'
 
 test('ApiVersions lists the served APIs; an unknown version gets a version 0 response', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' }
   for (const version of [0, 1, 2, 3, 4, 5]) {
@@ -44,7 +52,7 @@ test('ApiVersions lists the served APIs; an unknown version gets a version 0 res
 })
 
 test('records produced in any version can be fetched in any version', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('all')
   const expected: string[] = []
@@ -64,7 +72,7 @@ test('records produced in any version can be fetched in any version', async (t) 
 })
 
 test('each partition has its own error', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('some')
   const missing = await produce(client, 'none', batchOf(['a']))
@@ -89,7 +97,7 @@ test('each partition has its own error', async (t) => {
 })
 
 test('responses leave in request order, and requests do not wait for commits', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('slow')
   await rig.createTopic('fast')
@@ -110,7 +118,7 @@ test('responses leave in request order, and requests do not wait for commits', a
 })
 
 test('a produce whose commit takes too long times out', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('slow', { configs: { 'min.insync.replicas': '1' } })
   const log = rig.host.get(rig.broker.partitions.get('slow', 0)!.log.id)!
@@ -121,7 +129,7 @@ test('a produce whose commit takes too long times out', async (t) => {
 })
 
 test('on timeout, the partitions that have committed are reported as successful', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('both', { partitions: 2, configs: { 'min.insync.replicas': '1' } })
   const slow = rig.host.get(rig.broker.partitions.get('both', 1)!.log.id)!
@@ -142,7 +150,7 @@ test('on timeout, the partitions that have committed are reported as successful'
 })
 
 test('acks=0 has no response; an error closes the connection', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('quiet')
   client.post(APIS.Produce, 9, produceRequest('quiet', batchOf(['a']), { acks: 0 }))
@@ -156,7 +164,7 @@ test('acks=0 has no response; an error closes the connection', async (t) => {
 })
 
 test('a duplicate of an idempotent producer is answered with the original offset', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('once')
   const given = await client.send(APIS.InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 })
@@ -179,7 +187,7 @@ test('a duplicate of an idempotent producer is answered with the original offset
 })
 
 test('a fetch waits for data until its maximum wait time', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const reader = await rig.connect()
   const writer = await rig.connect()
   await rig.createTopic('wait', { partitions: 3 })
@@ -196,7 +204,7 @@ test('a fetch waits for data until its maximum wait time', async (t) => {
 })
 
 test('a fetch waits for minBytes over all its partitions', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const reader = await rig.connect()
   const writer = await rig.connect()
   await rig.createTopic('bytes', { partitions: 2 })
@@ -213,7 +221,7 @@ test('a fetch waits for minBytes over all its partitions', async (t) => {
 })
 
 test('a waiting fetch ends when its connection closes', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const reader = await rig.connect()
   await rig.createTopic('gone')
   const waiting = fetchValues(reader, 'gone', 0, { maxWaitMs: 60_000 })
@@ -226,7 +234,7 @@ test('a waiting fetch ends when its connection closes', async (t) => {
 })
 
 test('byte limits: the first batch always, then as many as fit', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('limit', { partitions: 2 })
   for (const index of [0, 1]) {
@@ -242,7 +250,7 @@ test('byte limits: the first batch always, then as many as fit', async (t) => {
 })
 
 test('incremental fetch sessions return only what changed', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('session', { partitions: 2 })
   await produce(client, 'session', batchOf(['a']), { index: 1 })
@@ -261,7 +269,7 @@ test('incremental fetch sessions return only what changed', async (t) => {
     changed.responses.map(({ partitions }) => partitions.map((p) => p.partitionIndex)),
     [[0]],
   )
-  assert.deepEqual(valuesIn(changed.responses[0]!.partitions[0]!.records), ['0:b'])
+  assert.deepEqual(decodeRecordValues(changed.responses[0]!.partitions[0]!.records), ['0:b'])
   assert.equal((await next(2)).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)
   const stranger = { ...full, sessionId: sessionId ^ 1, sessionEpoch: 3 }
   const unknown = await client.send(APIS.Fetch, 12, stranger)
@@ -279,7 +287,7 @@ test('incremental fetch sessions return only what changed', async (t) => {
 })
 
 test('offsets by time and epoch, in every version', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('offsets')
   await produce(client, 'offsets', batchOf(['a', 'b']))
@@ -307,7 +315,7 @@ test('offsets by time and epoch, in every version', async (t) => {
 })
 
 test('pipelined batches of a producer wait for its state instead of being refused one by one', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('loading')
   const batch = (sequence: number) =>

@@ -12,7 +12,7 @@ import type { Connection, NetAddress } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import { protocolUsesSasl, type SecurityProtocol } from '../security/security-protocol.ts'
 import { nodePrincipal } from '../security/principal.ts'
@@ -23,20 +23,20 @@ import { linkApis } from './api-tables/link.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
 import { declareConnectionMetrics } from './connection/connection-metrics.ts'
-import { Deadlines } from './deadlines.ts'
+import { RequestDeadlineTimer } from './deadlines.ts'
 import { Dispatcher } from './dispatcher.ts'
 import { FetchSessions } from './fetch/fetch-sessions.ts'
 import { Housekeeping } from './housekeeping.ts'
 import type { ListenerEncryption } from './listener-encryption.ts'
 import { LeaderBalancer } from './leader-balancer.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
-import { ListenerLogins } from './login/listener-logins.ts'
+import { ListenerSaslRegistry } from './login/listener-logins.ts'
 import { createLoginFactory } from './login/logins.ts'
-import { openRegistry } from './open-registry.ts'
-import { createShareManager, notifyShareOfMetadataChange } from './open-share.ts'
+import { openSchemaRegistryService } from './open-registry.ts'
+import { createShareManager, applyMetadataToShareManager } from './open-share.ts'
 import { PasswordVerifier } from './login/password-verifier.ts'
 import { RevokedSessionCloser } from './login/revocations.ts'
-import { completesTopicRestore, openTransactions } from './open-transactions.ts'
+import { completesTopicRestore, openTransactionCoordinator } from './open-transactions.ts'
 import { type RemoteLogFactory, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
@@ -60,7 +60,7 @@ export interface BrokerOptions {
   readonly env: Env
   readonly nodeId: number
   readonly listeners: readonly ListenerBinding[]
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
@@ -99,7 +99,7 @@ export class Broker {
   readonly #housekeeping: Housekeeping
   #stopListening: (() => void) | undefined
   readonly #balance: LeaderBalancer
-  readonly #logins: ListenerLogins
+  readonly #logins: ListenerSaslRegistry
   readonly #revocations: RevokedSessionCloser
   readonly #budgets: RequestBudgets
   readonly #throttling: Throttling
@@ -145,7 +145,7 @@ export class Broker {
         coalesceMsMax: config['chronik.produce.coalesce.ms'],
       },
     }
-    this.#logins = new ListenerLogins(env, controller)
+    this.#logins = new ListenerSaslRegistry(env, controller)
     const users = () => controller.image
     this.passwords = new PasswordVerifier(env, users)
     const logins = {
@@ -187,7 +187,7 @@ export class Broker {
       if (change.clientQuotasChanged) this.#throttling.changed()
       // A waiting fetch may have lost its Read ACL. End it, so that the next fetch is authorized again.
       if (change.accessRulesChanged) this.#services.longPolls.expire()
-      notifyShareOfMetadataChange(this.share, change)
+      applyMetadataToShareManager(this.share, change)
       if (change.usersChanged) this.#revocations.usersChanged()
     })
     // Quotas may have changed since the constructor ran.
@@ -277,7 +277,7 @@ function openServices(
 ): Services {
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller)
-  const waits = { deadlines: new Deadlines(env), longPolls: new Deadlines(env) }
+  const waits = { deadlines: new RequestDeadlineTimer(env), longPolls: new RequestDeadlineTimer(env) }
   return {
     env,
     authorizer,
@@ -287,12 +287,12 @@ function openServices(
     host,
     controller,
     groups,
-    transactions: openTransactions({ ...options, partitions, producerIds }),
+    transactions: openTransactionCoordinator({ ...options, partitions, producerIds }),
     partitions,
     cluster,
     ...waits,
     share: createShareManager({ ...options, ...waits, partitions, cluster }),
-    registry: openRegistry({ ...options, partitions }),
+    registry: openSchemaRegistryService({ ...options, partitions }),
     fetchSessions: new FetchSessions({
       clock: env.clock,
       timers: env.timers,

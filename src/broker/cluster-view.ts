@@ -12,7 +12,7 @@ import { nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/leader/in-sync.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import { VoterChangeElectionTracker } from './switching-partitions.ts'
 
 export interface NodeAddress {
@@ -34,12 +34,12 @@ export class ClusterView {
   readonly nodeId: NodeId
   readonly metadata: MetadataView
   readonly switching: VoterChangeElectionTracker
-  readonly #host: LogHost
+  readonly #host: ReplicatedLogHost
 
   constructor(options: {
     readonly nodeId: NodeId
     readonly metadata: MetadataView
-    readonly host: LogHost
+    readonly host: ReplicatedLogHost
     readonly clock: Clock
   }) {
     this.nodeId = options.nodeId

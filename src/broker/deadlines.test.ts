@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
-import { Deadlines } from './deadlines.ts'
+import { RequestDeadlineTimer } from './deadlines.ts'
 
 test('each deadline fires on time, from a single timer', async () => {
   const time = new FakeClock()
-  const deadlines = new Deadlines(time)
+  const deadlines = new RequestDeadlineTimer(time)
   const start = time.clock.monotonicMs()
   const fired: [number, number][] = []
   for (const delay of [500, 30, 100, 0, 31, 1000]) {
@@ -28,7 +28,7 @@ test('each deadline fires on time, from a single timer', async () => {
 
 test('a deadline added while others fire is kept', async () => {
   const time = new FakeClock()
-  const deadlines = new Deadlines(time)
+  const deadlines = new RequestDeadlineTimer(time)
   const fired: string[] = []
   deadlines.after(10, () => {
     fired.push('first')
@@ -40,7 +40,7 @@ test('a deadline added while others fire is kept', async () => {
 
 test('cancelling thousands of deadlines keeps the others in order', async () => {
   const time = new FakeClock()
-  const deadlines = new Deadlines(time)
+  const deadlines = new RequestDeadlineTimer(time)
   const fired: number[] = []
   for (let i = 0; i < 5000; i++) {
     const deadline = deadlines.after(100, () => fired.push(i))
@@ -56,7 +56,7 @@ test('cancelling thousands of deadlines keeps the others in order', async () => 
 
 test('all deadlines can be expired or cancelled at once', async () => {
   const time = new FakeClock()
-  const deadlines = new Deadlines(time)
+  const deadlines = new RequestDeadlineTimer(time)
   let fired = 0
   deadlines.after(1000, () => fired++)
   deadlines.after(2000, () => fired++)

@@ -14,7 +14,7 @@ export interface PendingDeadline {
 /** The minimum number of fired or cancelled deadlines before a cancellation sweeps them out. */
 const SWEEP_THRESHOLD = 256
 
-export class Deadlines {
+export class RequestDeadlineTimer {
   readonly #clock: Clock
   readonly #timers: Timers
   /** In insertion order, including fired and cancelled deadlines. Sweeping those out in bulk costs less per request than a Set. */

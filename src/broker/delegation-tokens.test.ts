@@ -9,7 +9,7 @@ import { AclResource } from '../security/acl-operations.ts'
 import { RecordingAuthorizer } from './testing/access-rig.ts'
 import { authenticatePlain, MECHANISMS, setPasswordChanges, deleteUserChanges } from './testing/logins.ts'
 import type { RawClient } from './testing/raw-client.ts'
-import { rigFor } from './testing/requests.ts'
+import { openBrokerRigForTest } from './testing/requests.ts'
 
 const LISTENER = 'SASL_PLAINTEXT'
 const DAY_MS = 86_400_000
@@ -19,7 +19,7 @@ const topics = { topics: [{ name: 'x' }], allowAutoTopicCreation: false }
 async function tokensRig(t: TestContext, key = KEY) {
   const authorizer = new RecordingAuthorizer()
   authorizer.may = (_operation, resource) => resource !== AclResource.user && resource !== AclResource.delegationToken
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     authorizer,
     listeners: [LISTENER, 'PLAINTEXT'],
     configs: {

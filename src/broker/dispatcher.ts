@@ -18,14 +18,14 @@ import {
   AcceptedRequest,
   CLOSE_CONNECTION,
   NO_REPLY,
-  type HandlerReturn,
+  type SyncOrAsyncHandlerOutcome,
   type HandlerOutcome,
   type RequestContext,
 } from './handler.ts'
 import type { ConnectionQuotas } from './quotas/client-quotas.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
 import type { RequestMetricsRecorder, RequestMetrics } from './request-metrics.ts'
-import { isRedirect } from './connection/misrouted-client.ts'
+import { isWrongBrokerError } from './connection/misrouted-client.ts'
 
 /** What the connection does once all earlier responses have been written. */
 export interface ConnectionReply {
@@ -64,7 +64,7 @@ interface DispatchHooks {
 export interface ApiHandler<Request, Response> {
   /** Notes for client authors, mainly on differences from Kafka. Published in docs/reference/compatibility.md. */
   readonly notes: string
-  handle(context: RequestContext, request: Request): HandlerReturn<Response>
+  handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response>
   /** Builds the error response for a request that failed as a whole. */
   failed(request: Request, error: ErrorCode, context: RequestContext): Response
   /** Returns a callback that releases the response's memory once it has been sent. The callback may never be called. */
@@ -159,7 +159,7 @@ export function defineServedApi<Request, Response>(
         if (errors.length > 0) errors.length = 0
         findErrors(outcome, note)
         if (onError !== undefined) errors.forEach(onError)
-        const redirects = errors.some(isRedirect)
+        const redirects = errors.some(isWrongBrokerError)
         const chunks = encodeResponse(api, version, correlationId, outcome, handler.bufferBytes?.(outcome))
         return response(chunks, redirects, handler.onceSent?.(outcome))
       }

@@ -2,15 +2,15 @@
 
 import { asLeaderEpoch } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { levelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import type { GroupMetadataPort } from '../groups/group-api.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 
-export function createGroupMetadataPort(
+export function createCoordinatorMetadataView(
   controller: MetadataView,
-  host: Pick<LogHost, 'leaderOf' | 'get'>,
+  host: Pick<ReplicatedLogHost, 'leaderOf' | 'get'>,
 ): GroupMetadataPort {
   const topic = (name: string) => controller.image.topics.get(name)
   let changed = controller.image
@@ -44,7 +44,7 @@ export function createGroupMetadataPort(
       if (!isSame) changed = image
       return changed.offset
     },
-    level: () => levelOf(controller.image),
+    level: () => activeFeatureLevelOf(controller.image),
     groupConfigs: (groupId) => controller.groupConfigs(groupId),
   }
 }

@@ -3,7 +3,7 @@
 // order.
 
 import type { Requester } from '../security/authorizer.ts'
-import type { Login } from './login/login.ts'
+import type { SaslLogin } from './login/login.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
 
 /** The request gets no response (acks=0). */
@@ -31,7 +31,7 @@ export class AcceptedRequest<Response> {
  * A handler's result. A promise blocks the connection's next request until it resolves, as in Kafka. It may resolve to `AcceptedRequest` if
  * the request has to wait before it can be accepted.
  */
-export type HandlerReturn<Response> =
+export type SyncOrAsyncHandlerOutcome<Response> =
   | HandlerOutcome<Response>
   | Promise<HandlerOutcome<Response> | AcceptedRequest<Response>>
   | AcceptedRequest<Response>
@@ -44,7 +44,7 @@ export interface RequestContext extends Requester {
   readonly versionSupported: boolean
   readonly clientId: string | null
   /** The SASL state. Undefined if the connection needs no authentication or re-authentication. */
-  readonly login: Login | undefined
+  readonly login: SaslLogin | undefined
   /** Tracks the request's quota usage. Undefined if no quotas apply. */
   readonly charge: RequestQuotaCharge | undefined
   /** When the connection was accepted, by the monotonic clock. */

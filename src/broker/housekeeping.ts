@@ -5,7 +5,7 @@ import { stackOfError } from '../base/error-text.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_CHECK_MS = 600_000
@@ -41,7 +41,7 @@ interface HousekeepingServices {
     'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
-  readonly host: Pick<LogHost, 'storageFull' | 'peerStorageFull'>
+  readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull'>
 }
 
 /** A periodic task. */

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeResponse, encodeRequest } from '../protocol/requests.ts'
-import { fetchRequest, rigFor } from './testing/requests.ts'
+import { fetchRequest, openBrokerRigForTest } from './testing/requests.ts'
 
 /** A placeholder for Long.MAX_VALUE, which the encoder rejects. */
 const MARK = 0x01020304050607
@@ -19,7 +19,7 @@ function withMax(chunks: readonly Uint8Array[]): Uint8Array {
 }
 
 test('a lookup succeeds for a timestamp after all records, however large', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('far')
   const partitions = [{ partitionIndex: 0, timestamp: MARK }]
@@ -32,7 +32,7 @@ test('a lookup succeeds for a timestamp after all records, however large', async
 })
 
 test('an offset past the log end is out of range, however large', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('far')
   const header = { correlationId: 1, clientId: 'test' }

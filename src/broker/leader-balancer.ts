@@ -6,7 +6,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
-import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** The check interval while this node is being drained. */
 const DRAIN_CHECK_MS = 1_000
@@ -16,7 +16,7 @@ const LOGS_PER_TURN = 200
 
 export interface LeaderBalancerOptions {
   readonly env: { readonly timers: Timers; readonly log: Logger }
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'onChange'>
 }
 

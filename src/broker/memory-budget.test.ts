@@ -4,14 +4,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../protocol/apis.ts'
 import { encodeRequest } from '../protocol/requests.ts'
-import { batchOf, fetchValues, produce, produceRequest, rigFor } from './testing/requests.ts'
+import { batchOf, fetchValues, produce, produceRequest, openBrokerRigForTest } from './testing/requests.ts'
 
 const turns = async (): Promise<void> => {
   for (let i = 0; i < 50; i++) await new Promise((resolve) => setImmediate(resolve))
 }
 
 test('small requests are served while uncommitted produces exhaust the memory budget', async (t) => {
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     configs: { 'chronik.inflight.bytes.max': '100000' },
     groups: { heartbeat: () => Promise.resolve({ errorCode: 0 }) },
   })
@@ -36,7 +36,7 @@ test('small requests are served while uncommitted produces exhaust the memory bu
 })
 
 test("unauthenticated clients cannot use up the producers' memory budget", async (t) => {
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'],
     configs: { 'chronik.inflight.bytes.max': '100000' },
   })
@@ -52,7 +52,7 @@ test("unauthenticated clients cannot use up the producers' memory budget", async
 })
 
 test('requests queued behind a failed acks=0 request do not start', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   await rig.createTopic('topic')
   const client = await rig.connect()
   const frameOf = (topic: string): Uint8Array[] => {

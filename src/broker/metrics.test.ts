@@ -6,10 +6,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { asNodeId } from '../base/brand.ts'
 import { APIS } from '../protocol/apis.ts'
 import { dataBatch, markerBatch } from '../partition/testing/transactional.ts'
-import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
+import { batchOf, fetchRequest, fetchValues, produce, openBrokerRigForTest } from './testing/requests.ts'
 
 test('requests are counted by API, with their errors, bytes and times', async (t) => {
-  const { metrics, ...rig } = await rigFor(t)
+  const { metrics, ...rig } = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('orders')
   const batch = batchOf(['a', 'b', 'c'])
@@ -38,7 +38,7 @@ test('requests are counted by API, with their errors, bytes and times', async (t
 })
 
 test('topics and partitions report their traffic and their offsets', async (t) => {
-  const { metrics, host, broker, ...rig } = await rigFor(t)
+  const { metrics, host, broker, ...rig } = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('orders', { partitions: 2, configs: { 'min.insync.replicas': '2' } })
   const batch = batchOf(['a', 'b', 'c'])
@@ -70,7 +70,7 @@ test('topics and partitions report their traffic and their offsets', async (t) =
 })
 
 test('metrics show refused connections, and clients paused by a memory limit', async (t) => {
-  const { metrics, host, broker, ...rig } = await rigFor(t, {
+  const { metrics, host, broker, ...rig } = await openBrokerRigForTest(t, {
     configs: { 'max.connections': '2', 'queued.max.requests': '2', 'chronik.inflight.bytes.max': '2000' },
   })
   await rig.createTopic('orders')
@@ -94,7 +94,7 @@ test('metrics show refused connections, and clients paused by a memory limit', a
 })
 
 test('partitions report their open transactions and their last stable offset', async (t) => {
-  const { metrics, broker, ...rig } = await rigFor(t)
+  const { metrics, broker, ...rig } = await openBrokerRigForTest(t)
   await rig.createTopic('orders', { partitions: 2 })
   const { log, producers } = broker.partitions.get('orders', 1)!
   const append = async (...batches: Uint8Array[]): Promise<void> => {

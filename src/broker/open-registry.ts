@@ -3,10 +3,10 @@
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
-import { internalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
-import { levelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
+import { findInternalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
+import { activeFeatureLevelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
-import type { RegistryCluster } from '../schema-registry/cluster.ts'
+import type { RegistryNodeServices } from '../schema-registry/cluster.ts'
 import { RegistryService } from '../schema-registry/registry-service.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
@@ -17,7 +17,7 @@ type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'auth
 }
 
 /** Creates the schema registry service. Call this before the partitions are opened, so that it receives its topic's replicas. */
-export function openRegistry(parts: Parts): RegistryService {
+export function openSchemaRegistryService(parts: Parts): RegistryService {
   const { env, controller, partitions, authorizer, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()
   const cluster = registryCluster(parts)
@@ -26,13 +26,13 @@ export function openRegistry(parts: Parts): RegistryService {
   return service
 }
 
-function registryCluster({ host, controller }: Parts): RegistryCluster {
+function registryCluster({ host, controller }: Parts): RegistryNodeServices {
   return {
     nodeId: host.nodeId,
     clusterId: () => controller.image.clusterId,
-    level: () => levelOf(controller.image),
+    level: () => activeFeatureLevelOf(controller.image),
     topic: () => {
-      const topic = internalTopic(controller.image, SCHEMAS_TOPIC)
+      const topic = findInternalTopic(controller.image, SCHEMAS_TOPIC)
       if (topic === undefined) return undefined
       const isRestoring = controller.topicConfigs(topic)['chronik.restoring']
       return { id: topic.id, isRestoring, leader: host.leaderOf(logIdOf(topic, 0))?.nodeId }
@@ -40,7 +40,7 @@ function registryCluster({ host, controller }: Parts): RegistryCluster {
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     createTopic: async () => {
       const { image } = controller
-      if (levelOf(image) < FeatureLevel.SCHEMA_REGISTRY) {
+      if (activeFeatureLevelOf(image) < FeatureLevel.SCHEMA_REGISTRY) {
         return `The schema registry needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SCHEMA_REGISTRY}: run "chronik cluster upgrade".`
       }
       if (image.topics.get(SCHEMAS_TOPIC)?.isInternal === false) {

@@ -2,12 +2,17 @@
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
-import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
-import { levelOf, logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata/metadata-image.ts'
-import { groupPartition } from '../groups/group-partition.ts'
+import { findInternalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
+import {
+  activeFeatureLevelOf,
+  logIdOf,
+  type MetadataChange,
+  type TopicImage,
+} from '../controller/metadata/metadata-image.ts'
+import { offsetsPartitionForGroup } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { SHARE_PAUSE_RPC } from '../share/fetch/pause-rpc.ts'
-import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome, type ShareTopic } from '../share/ports.ts'
+import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus, type ShareTopic } from '../share/ports.ts'
 import { ShareManager } from '../share/share.ts'
 import { coalesceCalls } from './group-metadata.ts'
 import type { Services } from './services.ts'
@@ -35,7 +40,7 @@ export function createShareManager(options: CreateShareManagerOptions): ShareMan
   return share
 }
 
-export function notifyShareOfMetadataChange(share: ShareManager, change: MetadataChange): void {
+export function applyMetadataToShareManager(share: ShareManager, change: MetadataChange): void {
   if (change.groupConfigsChanged || change.brokerConfigsChanged) share.onConfigsChanged()
   if (change.topicsDeleted.length > 0) share.coordinator.onTopicsDeleted()
 }
@@ -53,14 +58,14 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
       batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
     }
   }
-  const stateTopic = (): ShareTopic | undefined => describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
+  const stateTopic = (): ShareTopic | undefined => describe(findInternalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
     nodeId: host.nodeId,
     calls,
     stateTopic,
-    statePartitionOf: groupPartition,
+    statePartitionOf: offsetsPartitionForGroup,
     pausablePeers: () => {
-      if (levelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
+      if (activeFeatureLevelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
       return nodes.filter((node) => node !== host.nodeId && host.isUp(node))
     },
@@ -98,7 +103,7 @@ function shareCluster(options: CreateShareManagerOptions): ShareCluster {
 }
 
 /** Treats an existing topic as success, because another share partition may have created it first. */
-function creationOutcome({ errorCode, errorMessage }: CommandResult): ShareOutcome {
+function creationOutcome({ errorCode, errorMessage }: CommandResult): ShareErrorStatus {
   if (errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return SHARE_SUCCESS
   return { errorCode: errorCode as ErrorCode, errorMessage }
 }

@@ -3,16 +3,16 @@
 import { FeatureLevel } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
-import { internalTopic } from '../controller/internal-topics.ts'
+import { findInternalTopic } from '../controller/internal-topics.ts'
 import {
-  levelOf,
+  activeFeatureLevelOf,
   logIdOf,
   type MetadataChange,
   OFFSETS_TOPIC,
   type TopicImage,
   TRANSACTIONS_TOPIC,
 } from '../controller/metadata/metadata-image.ts'
-import { groupPartition } from '../groups/group-partition.ts'
+import { offsetsPartitionForGroup } from '../groups/group-partition.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { LocalTransactionalPartition, TransactionCluster } from '../transactions/transaction-cluster.ts'
@@ -26,7 +26,7 @@ type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'prod
 }
 
 /** Creates the transaction coordinator. Call this before the partitions are opened, so that it receives its topic's replicas. */
-export function openTransactions(parts: Parts): TransactionCoordinator {
+export function openTransactionCoordinator(parts: Parts): TransactionCoordinator {
   const { env, controller, partitions, calls, metrics = new Metrics() } = parts
   const configs = () => controller.brokerConfigs()
   const cluster = transactionCluster(parts)
@@ -46,16 +46,16 @@ function isBeingRestored(topic: TopicImage | undefined): boolean {
 
 function transactionCluster(parts: Parts): TransactionCluster {
   const { host, controller, partitions, producerIds } = parts
-  const stateTopic = () => internalTopic(controller.image, TRANSACTIONS_TOPIC)
+  const stateTopic = () => findInternalTopic(controller.image, TRANSACTIONS_TOPIC)
   return {
     nodeId: host.nodeId,
     offsetsTopic: OFFSETS_TOPIC,
     nodes: () => Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId),
-    isEnabled: () => levelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
+    isEnabled: () => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS,
     caughtUp: coalesceCalls(async () => (await controller.catchUp()).errorCode === ErrorCode.NONE),
     statePartitionCount: () => stateTopic()?.partitions.length,
     // Kafka hashes transactional ids as it hashes group ids.
-    statePartitionOf: groupPartition,
+    statePartitionOf: offsetsPartitionForGroup,
     coordinatorOf: (shard) => {
       const topic = stateTopic()
       return topic && host.leaderOf(logIdOf(topic, shard))?.nodeId

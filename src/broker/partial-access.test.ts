@@ -14,7 +14,7 @@ import {
   RecordingAuthorizer,
   type AuthorizerRule,
 } from './testing/access-rig.ts'
-import { batchOf, fetchRequest, produce, rigFor } from './testing/requests.ts'
+import { batchOf, fetchRequest, produce, openBrokerRigForTest } from './testing/requests.ts'
 
 const REFUSED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
 
@@ -141,7 +141,7 @@ test('resources that this node does not know yet need the same ACLs', async (t) 
   const contexts: GroupRequestContext[] = []
   /** This node's metadata image, which is kept stale. */
   let image: MetadataView['image'] | undefined
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     authorizer,
     groups: {
       ...succeedingGroupCoordinator,

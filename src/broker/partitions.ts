@@ -7,7 +7,7 @@ import { stackOfError } from '../base/error-text.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
-  directoryOf,
+  partitionDirectoryName,
   logIdOf,
   OFFSETS_TOPIC,
   type MetadataChange,
@@ -21,7 +21,7 @@ import { Partition } from '../partition/partition.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
-import type { LogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** The delay before retrying a failed open, for example on a full disk. */
 const RETRY_MS = 1000
@@ -55,7 +55,7 @@ export interface InternalTopicOwner {
 export interface PartitionsOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly nodeId: NodeId
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly metadata: MetadataView
   /** Notified of the local `__consumer_offsets` partitions and of deleted topics. */
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
@@ -66,7 +66,7 @@ export interface PartitionsOptions {
 export class Partitions {
   readonly #env: PartitionsOptions['env']
   readonly #nodeId: NodeId
-  readonly #host: LogHost
+  readonly #host: ReplicatedLogHost
   readonly #metadata: MetadataView
   readonly #groups: PartitionsOptions['groups']
   readonly #remoteLogOf: RemoteLogFactory | undefined
@@ -373,7 +373,7 @@ export class Partitions {
     const { initial, epoch } = membershipOf(image.partitions[index]!)
     return {
       id: logIdOf(image, index),
-      directory: directoryOf(image, index),
+      directory: partitionDirectoryName(image, index),
       config: logConfigOf(config),
       voters: initial,
       commitMayWait: true,

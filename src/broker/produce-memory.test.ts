@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { batchOf, produce, rigFor } from './testing/requests.ts'
+import { batchOf, produce, openBrokerRigForTest } from './testing/requests.ts'
 import { simulateStalledFollowers } from './testing/rig.ts'
 
 const MIB = 1024 * 1024
@@ -13,7 +13,7 @@ const MIB = 1024 * 1024
 test('a timed-out produce releases its bytes although its commit is still pending', async (t) => {
   setFlagsFromString('--expose-gc')
   const gc = runInNewContext('gc') as () => void
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   await rig.createTopic('topic', { configs: { 'min.insync.replicas': '1' } })
   const log = rig.host.get(rig.broker.partitions.get('topic', 0)!.log.id)!
   simulateStalledFollowers(log)

@@ -3,7 +3,11 @@
 
 import type { ControllerCommands } from '../controller/command-table.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
-import { isProducerIdBlockStale, minProducerIdOfCluster, PRODUCER_ID_SKIP_MAX } from '../base/producer-id-leap.ts'
+import {
+  isProducerIdBlockStale,
+  minProducerIdOfCluster,
+  PRODUCER_ID_SKIP_TARGET_MAX,
+} from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
 export type ProducerIdResult =
@@ -37,7 +41,7 @@ export class ProducerIds {
 
   /** Ensures that no id below `usedBelow` is assigned from now on. */
   async skipIdsBelow(usedBelow: number): Promise<ErrorCode> {
-    if (usedBelow > PRODUCER_ID_SKIP_MAX) return ErrorCode.INVALID_REQUEST
+    if (usedBelow > PRODUCER_ID_SKIP_TARGET_MAX) return ErrorCode.INVALID_REQUEST
     const { errorCode } = await this.#controller.allocateProducerIds({ usedBelow })
     return errorCode
   }

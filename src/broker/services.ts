@@ -5,12 +5,12 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { ShareManager } from '../share/share.ts'
-import type { Deadlines } from './deadlines.ts'
+import type { RequestDeadlineTimer } from './deadlines.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
 import type { ProducerIds } from './producer-ids.ts'
@@ -22,16 +22,16 @@ export interface Services {
   readonly authorizer: Authorizer
   /** The active configs, some of which can change at runtime. */
   readonly config: BrokerConfigs
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly transactions: TransactionCoordinator
   readonly cluster: ClusterView
   readonly partitions: Partitions
   /** The timeouts of in-flight requests. */
-  readonly deadlines: Deadlines
+  readonly deadlines: RequestDeadlineTimer
   /** The timeouts of fetches that wait for data, after which they return what they have. */
-  readonly longPolls: Deadlines
+  readonly longPolls: RequestDeadlineTimer
   readonly share: ShareManager
   readonly registry: RegistryService
   readonly fetchSessions: FetchSessions

@@ -5,11 +5,11 @@ import { epochEraOf } from '../base/era.ts'
 import { commitErrorCode } from '../partition/errors.ts'
 import type { PartitionFetchResult, FetchBounds } from '../partition/fetch.ts'
 import type { Partition } from '../partition/partition.ts'
-import { onceAcknowledgeable } from '../partition/produce.ts'
+import { onProduceCommitOutcome } from '../partition/produce.ts'
 import { countSkippedOffsets } from '../partition/transactions/skipped.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
-import type { ShareOutcome, ShareSourceReplica, ShareReadResult } from '../share/ports.ts'
+import type { ShareErrorStatus, ShareSourceReplica, ShareReadResult } from '../share/ports.ts'
 import { withTimeout } from './handlers/with-timeout.ts'
 import type { Services } from './services.ts'
 
@@ -94,13 +94,13 @@ export class PartitionShareSource implements ShareSourceReplica {
     this.#partition.traffic.fetchedBytes += bytes
   }
 
-  async append(records: Uint8Array): Promise<ShareOutcome> {
+  async append(records: Uint8Array): Promise<ShareErrorStatus> {
     const partition = this.#partition
     const { cluster, deadlines } = this.#services
     const inSyncReplicas = cluster.inSyncCount(partition)
     const result = partition.produce({ records, acks: -1, inSyncReplicas, zstdAllowed: true })
     if (result.kind === 'refused') return { errorCode: result.error, errorMessage: result.message }
-    const committed = new Promise<CommitOutcome>((resolve) => onceAcknowledgeable(partition.log, result, resolve))
+    const committed = new Promise<CommitOutcome>((resolve) => onProduceCommitOutcome(partition.log, result, resolve))
     const late = (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT
     const errorCode = await withTimeout(deadlines, APPEND_TIMEOUT_MS, committed.then(commitErrorCode), late)
     return { errorCode, errorMessage: null }

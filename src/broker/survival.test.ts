@@ -20,8 +20,8 @@ import { openStore } from '../storage/open-store.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
 import { Broker } from './broker.ts'
 import { RawClient } from './testing/raw-client.ts'
-import { batchOf, fetchRequest, produceRequest, valuesIn } from './testing/requests.ts'
-import { groupsDouble } from './testing/rig.ts'
+import { batchOf, fetchRequest, produceRequest, decodeRecordValues } from './testing/requests.ts'
+import { stubGroupCoordinator } from './testing/rig.ts'
 
 const SEEDS = 4
 const RECORDS = 200
@@ -51,7 +51,7 @@ async function startNode(env: Env): Promise<void> {
     listeners: [{ name: 'PLAINTEXT', securityProtocol: 'PLAINTEXT', bind: { host: 'node', port: PORT } }],
     host,
     controller,
-    groups: groupsDouble(),
+    groups: stubGroupCoordinator(),
     authorizer: ALLOWS_ALL,
   })
   await broker.open()
@@ -109,7 +109,7 @@ class SteadyProducer {
       const { responses } = await this.#withTimeout(client.send(APIS.Fetch, 11, request))
       const [answer] = responses[0]?.partitions ?? []
       assert.equal(answer?.errorCode, ErrorCode.NONE)
-      const more = valuesIn(answer?.records ?? null)
+      const more = decodeRecordValues(answer?.records ?? null)
       if (more.length === 0) return values
       values.push(...more)
     }

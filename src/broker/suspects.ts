@@ -7,7 +7,7 @@ import { logIdOf, METADATA_LOG_ID } from '../controller/metadata/metadata-image.
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { hasVoter, replicaHoldersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../env/env.ts'
-import { LostGroupDetector } from '../replication/loss/lost-groups.ts'
+import { QuorumLossDetector } from '../replication/loss/lost-groups.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { hasTooFewVotersToRecover, listSuspectReplicas } from '../replication/loss/suspect-replicas.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -33,7 +33,7 @@ export interface SuspectReplicaMonitorOptions {
 
 export class SuspectReplicaMonitor {
   readonly #options: SuspectReplicaMonitorOptions
-  readonly #groups: LostGroupDetector
+  readonly #groups: QuorumLossDetector
   #lost: ReadonlySet<LogId> = new Set()
   #checks = 0
   #timer: Timer | undefined
@@ -47,7 +47,7 @@ export class SuspectReplicaMonitor {
   private constructor(options: SuspectReplicaMonitorOptions) {
     this.#options = options
     this.#loggedCount = options.store.suspect ? Infinity : -1
-    this.#groups = new LostGroupDetector({ ...options, calls: options.node.cluster.calls })
+    this.#groups = new QuorumLossDetector({ ...options, calls: options.node.cluster.calls })
   }
 
   /** Starts monitoring, which ends once all replicas have recovered. */

@@ -20,11 +20,11 @@ import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import type { TierLimits } from '../tiering/tier-limits.ts'
 import { TierUploader } from '../tiering/copy/copying.ts'
 import { InMemoryObjectStore, type InjectedStoreFailure } from '../tiering/testing/memory-objects.ts'
-import { type TierChangeDelivery, TierStateStoreDouble } from '../tiering/testing/tier-state-store-double.ts'
+import { type TierChangeFaultMode, TierStateStoreDouble } from '../tiering/testing/tier-state-store-double.ts'
 import { type TieredReplica, TieredReplicas } from '../tiering/testing/tiered-replicas.ts'
 import { decodeManifest, decodeManifestPage } from '../tiering/manifest-codec.ts'
 import type { TieredSegment } from '../tiering/manifest.ts'
-import { positionAt } from '../tiering/tier-drafts.ts'
+import { logPositionBeforeOffset } from '../tiering/tier-drafts.ts'
 import { ManifestCache } from '../tiering/tiered-segment-list.ts'
 
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 4)
@@ -190,7 +190,7 @@ class World {
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }
   }
 
-  async #fate(isMore: boolean): Promise<TierChangeDelivery> {
+  async #fate(isMore: boolean): Promise<TierChangeFaultMode> {
     await this.#step()
     if (this.#isDeleted && isMore) return 'lost'
     if (this.#isCalm || this.#random.chance(0.7)) return 'answered'
@@ -245,7 +245,7 @@ class World {
     const to = old.localRetentionEnd({ ...CONFIG, 'local.retention.bytes': bytes })
     const state = this.#register.inForce(LOG)
     if (to === undefined || state === undefined) return
-    replica.releaseBelow({ ...state, end: positionAt(replica.epochs, to) })
+    replica.releaseBelow({ ...state, end: logPositionBeforeOffset(replica.epochs, to) })
     this.#check()
   }
 

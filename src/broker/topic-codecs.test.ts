@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
+import { batchOf, fetchRequest, fetchValues, produce, openBrokerRigForTest } from './testing/requests.ts'
 
 test('clients that predate zstd get an error instead of bytes that they cannot decode', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   await rig.createTopic('small', { configs: { 'compression.type': 'zstd' } })
   const client = await rig.connect()
   const written = await produce(client, 'small', batchOf(['a']), { version: 3 })

@@ -6,10 +6,10 @@ import { OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { batchOf, fetchRequest, fetchValues, produce, rigFor } from './testing/requests.ts'
+import { batchOf, fetchRequest, fetchValues, produce, openBrokerRigForTest } from './testing/requests.ts'
 
 test('every listener advertises its own addresses', async (t) => {
-  const rig = await rigFor(t, { listeners: ['INSIDE', 'OUTSIDE'] })
+  const rig = await openBrokerRigForTest(t, { listeners: ['INSIDE', 'OUTSIDE'] })
   for (const name of ['INSIDE', 'OUTSIDE']) {
     const client = await rig.connect(name)
     const metadata = await client.send(APIS.Metadata, 12, { topics: [], includeTopicAuthorizedOperations: false })
@@ -26,14 +26,14 @@ test('every listener advertises its own addresses', async (t) => {
 })
 
 test('clients cannot produce to internal topics', async (t) => {
-  const rig = await rigFor(t, { configs: { 'offsets.topic.num.partitions': '1' } })
+  const rig = await openBrokerRigForTest(t, { configs: { 'offsets.topic.num.partitions': '1' } })
   await rig.controller.autoCreateTopics([OFFSETS_TOPIC])
   const answer = await produce(await rig.connect(), OFFSETS_TOPIC, batchOf(['forged']))
   assert.equal(answer.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION)
 })
 
 test('Metadata lists topics in every version, and auto-creates them if allowed', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('here', { partitions: 2 })
   const named = (name: string, allowAutoTopicCreation: boolean) => ({
@@ -84,7 +84,7 @@ test('Metadata lists topics in every version, and auto-creates them if allowed',
 })
 
 test('topics are created and listed even if their logs fail to open', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   let answerDisk = (): void => {}
   rig.host.opening = new Promise((resolve) => (answerDisk = resolve))
@@ -107,7 +107,7 @@ test('topics are created and listed even if their logs fail to open', async (t) 
 })
 
 test('a topic that is deleted and recreated is a different topic', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('again')
   await produce(client, 'again', batchOf(['old']))
@@ -133,7 +133,7 @@ test('a topic that is deleted and recreated is a different topic', async (t) => 
 })
 
 test('topics cannot be deleted while delete.topic.enable is false', async (t) => {
-  const rig = await rigFor(t, { configs: { 'delete.topic.enable': 'false' } })
+  const rig = await openBrokerRigForTest(t, { configs: { 'delete.topic.enable': 'false' } })
   const client = await rig.connect()
   await rig.createTopic('kept')
   const errorOf = async (version: number) => {
@@ -147,7 +147,7 @@ test('topics cannot be deleted while delete.topic.enable is false', async (t) =>
 })
 
 test('partitions are added, configs change what is accepted, records are deleted', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('grow')
   const grown = await client.send(APIS.CreatePartitions, 3, {
@@ -195,7 +195,7 @@ test('partitions are added, configs change what is accepted, records are deleted
 })
 
 test('topics are described in pages', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   for (const name of ['c', 'a', 'b']) await rig.createTopic(name, { partitions: 2 })
   const page = (cursor: { topicName: string; partitionIndex: number } | null) =>

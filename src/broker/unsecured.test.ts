@@ -4,10 +4,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { rigFor } from './testing/requests.ts'
+import { openBrokerRigForTest } from './testing/requests.ts'
 
 test('the ACL APIs report that security is disabled, which clients tolerate', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const filter = {
     resourceTypeFilter: 1,
@@ -35,7 +35,7 @@ test('the ACL APIs report that security is disabled, which clients tolerate', as
 })
 
 test('no quotas or transactions are listed', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const quotas = await client.send(rig.APIS.DescribeClientQuotas, 1, {
     components: [{ entityType: 'user', matchType: 2, match: null }],
@@ -55,7 +55,7 @@ test('no quotas or transactions are listed', async (t) => {
 })
 
 test('config resources are listed by type', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('a')
   const list = async (version: number, resourceTypes?: number[]) => {

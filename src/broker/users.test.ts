@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { rigFor } from './testing/requests.ts'
+import { openBrokerRigForTest } from './testing/requests.ts'
 
 const [SHA_256, SHA_512] = [1, 2]
 
@@ -16,8 +16,8 @@ const upsertion = (name: string, mechanism: number, iterations = 4096) => ({
   saltedPassword: Buffer.alloc(32, 7),
 })
 
-async function usersRig(...[t, options]: Parameters<typeof rigFor>) {
-  const rig = await rigFor(t, options)
+async function usersRig(...[t, options]: Parameters<typeof openBrokerRigForTest>) {
+  const rig = await openBrokerRigForTest(t, options)
   const client = await rig.connect()
   const alter = async (
     upsertions: ReturnType<typeof upsertion>[],

@@ -8,7 +8,7 @@
 import type { LeaderEpoch, LogId } from '../base/brand.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import type { ConfigurationReport } from '../controller/reassignment/commands.ts'
+import type { VoterSetReport } from '../controller/reassignment/commands.ts'
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
 import { areSameVoters } from '../controller/reassignment/membership.ts'
 import type { Env, Timer } from '../env/env.ts'
@@ -37,7 +37,7 @@ export class VoterChangeDriver {
   readonly #moving = new Set<RaftGroup>()
   /** For each group, the leader epoch in which this node last caught up on metadata. */
   readonly #caughtUpIn = new WeakMap<RaftGroup, LeaderEpoch>()
-  readonly #reports = new Map<LogId, ConfigurationReport>()
+  readonly #reports = new Map<LogId, VoterSetReport>()
   #isReconciling = false
   #isReporting = false
   #ticking: Timer | undefined
@@ -136,7 +136,7 @@ export class VoterChangeDriver {
     this.#watch(this.#report(group, report))
   }
 
-  async #report(group: RaftGroup, report: ConfigurationReport): Promise<void> {
+  async #report(group: RaftGroup, report: VoterSetReport): Promise<void> {
     if (!(await group.confirm())) return this.#retry(group.id)
     this.#reports.set(group.id, report)
     if (this.#isReporting) return

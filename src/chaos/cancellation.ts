@@ -1,7 +1,7 @@
 // Lets the user cancel a chaos run. Cancelling rejects every pending wait with `RunCancelled`, so the run proceeds to cleanup.
 
 import { sleepFor } from '../env/retry.ts'
-import { realTime } from './processes/process.ts'
+import { realClockAndTimers } from './processes/process.ts'
 
 export class RunCancelled extends Error {}
 
@@ -38,7 +38,7 @@ export class RunCancellation {
   }
 
   async sleep(ms: number): Promise<void> {
-    await sleepFor(realTime.timers, Math.max(0, ms), this.signal)
+    await sleepFor(realClockAndTimers.timers, Math.max(0, ms), this.signal)
     this.check()
   }
 }

@@ -1,7 +1,7 @@
 // The expected outcomes of a scenario's phases. An unmet expectation fails the run, so expectations must hold even on a busy machine.
 
 import type { PhaseStats } from './phases.ts'
-import { count, formatPreciseDuration } from './report/words.ts'
+import { formatCountWithNoun, formatPreciseDuration } from './report/words.ts'
 
 export interface Expectation {
   /** The expectation as a complete sentence. */
@@ -30,7 +30,7 @@ export const nothingAcknowledged: Expectation = {
   judge: ({ acknowledgedMeanwhile: wrongly }) =>
     wrongly === 0
       ? undefined
-      : `${count(wrongly, 'record')} ${wrongly === 1 ? 'was' : 'were'} acknowledged without a majority.`,
+      : `${formatCountWithNoun(wrongly, 'record')} ${wrongly === 1 ? 'was' : 'were'} acknowledged without a majority.`,
 }
 
 export const writesMayStall: Expectation = {
@@ -41,5 +41,8 @@ export const writesMayStall: Expectation = {
 function allAcknowledged({ attempted, acknowledged }: PhaseStats): string | undefined {
   const missing = attempted - acknowledged
   if (missing === 0) return undefined
-  return `${count(missing, 'record')} of ${count(attempted, 'record')} ${missing === 1 ? 'was' : 'were'} not acknowledged.`
+  return (
+    `${formatCountWithNoun(missing, 'record')} of ${formatCountWithNoun(attempted, 'record')} ` +
+    `${missing === 1 ? 'was' : 'were'} not acknowledged.`
+  )
 }

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
-import { failoversOf } from './failovers.ts'
+import { computeFailoverTimings } from './failovers.ts'
 import type { InjectedFault } from './journal.ts'
-import { leaderSpans, timelineOf } from './timeline.ts'
+import { computeLeaderCountSpans, timelineOf } from './timeline.ts'
 
 const seen = (atMs: number, node: number, partition: number, leader: number, epoch: number): LeaderObservation => ({
   atMs,
@@ -53,7 +53,7 @@ test('a failover lasts until the last partition has a new leader and acknowledge
     acknowledged(1, 1_010, 1_300),
     acknowledged(0, 1_015, 1_120),
   ]
-  assert.deepEqual(failoversOf([kill], log, deliveries), [
+  assert.deepEqual(computeFailoverTimings([kill], log, deliveries), [
     { what: 'new leader', ms: 250, fault: 0 },
     { what: 'next acknowledgement', ms: 300, fault: 0 },
     { what: 'recovery', ms: 400, fault: 0 },
@@ -62,7 +62,7 @@ test('a failover lasts until the last partition has a new leader and acknowledge
 })
 
 test('no failover time is reported if the node returned before another took over', () => {
-  const found = failoversOf([{ ...kill, toMs: 1_200 }], log, [])
+  const found = computeFailoverTimings([{ ...kill, toMs: 1_200 }], log, [])
   assert.deepEqual(
     found.map(({ what }) => what),
     ['recovery', 'back in sync'],
@@ -70,7 +70,7 @@ test('no failover time is reported if the node returned before another took over
 })
 
 test('a killed node leads nothing, even if other nodes still report it as leader', () => {
-  const spans = leaderSpans(log, [kill], { startedMs: 0, endedMs: 2_000 })
+  const spans = computeLeaderCountSpans(log, [kill], { startedMs: 0, endedMs: 2_000 })
   assert.deepEqual(
     spans.filter(({ node }) => node === 1),
     [

@@ -6,7 +6,7 @@ import type { InjectedFault } from './journal.ts'
 import type { FailoverTiming, FailoverKind } from './report-data.ts'
 
 /** Computes the failover times of each fault. `deliveries` must be sorted by `sentMs`. */
-export function failoversOf(
+export function computeFailoverTimings(
   breaks: readonly InjectedFault[],
   log: readonly LeaderObservation[],
   deliveries: readonly ProduceAttempt[],

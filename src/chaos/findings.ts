@@ -5,22 +5,22 @@ import { VERSION } from '../base/version.ts'
 import type { ProduceAttempt } from './clients/driver.ts'
 import type { LeaderObservation } from './clients/monitor.ts'
 import type { Anomaly } from './history/anomaly.ts'
-import { adjustForLosses } from './disaster/permitted-loss.ts'
+import { adjustHistoryForLosses } from './disaster/permitted-loss.ts'
 import type { ClusterLoss } from './disaster/disaster.ts'
-import { restoreTimings } from './disaster/restores.ts'
+import { computeRestoreTimings } from './disaster/restores.ts'
 import { checkHistory } from './history/check.ts'
 import type { History } from './history/history.ts'
 import { nodeFaults } from './node-faults.ts'
-import { failoversOf } from './failovers.ts'
+import { computeFailoverTimings } from './failovers.ts'
 import type { InjectedFault, RunJournal } from './journal.ts'
 import type { ChaosOptions } from './options.ts'
-import { phasesOf } from './phases.ts'
+import { computePhaseStats } from './phases.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
 import type { FinalReadResult } from './read-back.ts'
 import type { ChaosFindings, Machine, ReportedAnomaly, ChaosEndReason } from './report-data.ts'
 import { reportMetrics } from './report/metrics.ts'
-import { leaderSpans, timelineOf } from './timeline.ts'
-import { totalsOf } from './totals.ts'
+import { computeLeaderCountSpans, timelineOf } from './timeline.ts'
+import { countRecordOutcomes } from './totals.ts'
 
 export interface RunObservations {
   readonly options: ChaosOptions
@@ -59,7 +59,7 @@ export function buildChaosFindings(found: RunObservations): ChaosFindings {
   const durationMs = Math.round(endedMs - startedMs)
   const since = (ms: number) => Math.round(ms - startedMs)
   const toMs = (one: InjectedFault) => (one.toMs === undefined ? null : since(one.toMs))
-  const owed = reading?.whole === undefined ? undefined : adjustForLosses(losses, found.history, reading.whole)
+  const owed = reading?.whole === undefined ? undefined : adjustHistoryForLosses(losses, found.history, reading.whole)
   const anomalies = owed === undefined ? [] : [...owed.anomalies, ...checkHistory(owed.history)]
   return {
     version: 1,
@@ -81,8 +81,8 @@ export function buildChaosFindings(found: RunObservations): ChaosFindings {
     durationMs,
     machine: found.machine,
     end: found.end,
-    totals: totalsOf(found.history, reading?.whole, anomalies, owed?.forgone),
-    phases: phasesOf(journal.phases, deliveries, startedMs),
+    totals: countRecordOutcomes(found.history, reading?.whole, anomalies, owed?.forgone),
+    phases: computePhaseStats(journal.phases, deliveries, startedMs),
     faults: breaks.map((one) => ({
       kind: nodeFaults[one.how].kind,
       text: `node ${one.node} ${nodeFaults[one.how].text}`,
@@ -90,14 +90,17 @@ export function buildChaosFindings(found: RunObservations): ChaosFindings {
       fromMs: since(one.fromMs),
       toMs: toMs(one),
     })),
-    failovers: [...failoversOf(breaks, metadata.flat(), deliveries), ...restoreTimings(losses, breaks)],
+    failovers: [
+      ...computeFailoverTimings(breaks, metadata.flat(), deliveries),
+      ...computeRestoreTimings(losses, breaks),
+    ],
     anomalies: [...anomalies, ...(found.pipeline?.anomalies ?? [])].map((anomaly) =>
       reported(anomaly, options.command),
     ),
     ...(found.pipeline === undefined ? {} : { pipeline: found.pipeline.figures }),
     readBack: reading?.readBack ?? [],
     timeline: timelineOf(deliveries, startedMs, durationMs),
-    leaders: metadata.flatMap((log) => leaderSpans(log, breaks, { startedMs, endedMs })),
+    leaders: metadata.flatMap((log) => computeLeaderCountSpans(log, breaks, { startedMs, endedMs })),
     nodesDown: breaks.flatMap((one) => {
       const { down: how } = nodeFaults[one.how]
       if (how === null) return []

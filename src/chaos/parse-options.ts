@@ -8,7 +8,7 @@ import { thisProgram } from '../env/node/this-program.ts'
 import { loadClientNames, loadClients, type LoadClientName } from './clients/load-clients.ts'
 import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
-import { EXTRA_NODES, type Scenario } from './scenario.ts'
+import { SCALING_EXTRA_NODES_MAX, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { loadOnlyScenario } from './scenarios/load.ts'
 
@@ -97,8 +97,10 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
 }
 
 function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<ParsedChaosOptions, 'nodes' | 'replicas'>): void {
-  if (nodes + EXTRA_NODES > NODES_MAX) {
-    throw usageError(`--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`)
+  if (nodes + SCALING_EXTRA_NODES_MAX > NODES_MAX) {
+    throw usageError(
+      `--nodes: ${name} uses ${SCALING_EXTRA_NODES_MAX} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`,
+    )
   }
   if (replicas < 3) {
     throw usageError(`--replicas: ${name} kills nodes while replicas move; give at least 3`)

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { ProduceAttempt } from './clients/driver.ts'
 import type { CallOutcome } from './history/history.ts'
 import { everythingAcknowledged, writesContinue, nothingAcknowledged } from './expectations.ts'
-import { phasesOf, longestAckGapMs } from './phases.ts'
+import { computePhaseStats, longestAckGapMs } from './phases.ts'
 
 function delivery(n: number, sentMs: number, settledMs?: number, outcome: CallOutcome = 'ok'): ProduceAttempt {
   const settled = settledMs === undefined ? undefined : outcome
@@ -31,7 +31,7 @@ test('all rounds of a phase are reported together, but each is checked separatel
     ...[delivery(2, 110, 118), delivery(3, 120, 121)],
   ]
   const rounds = [span(0, 100), span(100, 200)]
-  const phases = phasesOf(
+  const phases = computePhaseStats(
     rounds.map((one) => ({ name: 'a', expectation: everythingAcknowledged, ...one })),
     deliveries,
     0,
@@ -46,16 +46,22 @@ test('all rounds of a phase are reported together, but each is checked separatel
 
 test('without a majority, only acknowledgements before the end of the phase are violations', () => {
   const judged = (settledMs: number) =>
-    phasesOf([{ name: 'b', expectation: nothingAcknowledged, ...span(0, 100) }], [delivery(0, 10, settledMs)], 0)[0]
-      ?.unmet
+    computePhaseStats(
+      [{ name: 'b', expectation: nothingAcknowledged, ...span(0, 100) }],
+      [delivery(0, 10, settledMs)],
+      0,
+    )[0]?.unmet
   assert.deepEqual(judged(150), [])
   assert.deepEqual(judged(50), ['1 record was acknowledged without a majority.'])
 })
 
 test('with a majority, writes may stall only briefly', () => {
   const judged = (settledMs: number) =>
-    phasesOf([{ name: 'c', expectation: writesContinue, ...span(0, 60_000) }], [delivery(0, 10, settledMs)], 0)[0]
-      ?.unmet.length
+    computePhaseStats(
+      [{ name: 'c', expectation: writesContinue, ...span(0, 60_000) }],
+      [delivery(0, 10, settledMs)],
+      0,
+    )[0]?.unmet.length
   assert.equal(judged(5_000), 0)
   assert.equal(judged(30_000), 1)
 })

@@ -1,6 +1,6 @@
 // Computes the statistics of each phase. A record counts towards the phase in which it was sent, even if it completed later.
 
-import { partitionPoint } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/binary-search.ts'
 import type { ProduceAttempt } from './clients/driver.ts'
 import type { Expectation } from './expectations.ts'
 import type { ProduceLatencyStats, Phase } from './report-data.ts'
@@ -22,7 +22,7 @@ export interface PhaseStats {
 }
 
 /** Returns the phases in order of first occurrence. `deliveries` must be sorted by `sentMs`. */
-export function phasesOf(
+export function computePhaseStats(
   spans: readonly PhaseSpan[],
   deliveries: readonly ProduceAttempt[],
   startedMs: number,
@@ -61,7 +61,7 @@ function sentIn(deliveries: readonly ProduceAttempt[], { fromMs, toMs }: PhaseSp
 
 /** The index of the first delivery that was sent at or after `atMs`. */
 function firstSentAt(deliveries: readonly ProduceAttempt[], atMs: number): number {
-  return partitionPoint(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
+  return binarySearchBoundary(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
 }
 
 function figuresOf(

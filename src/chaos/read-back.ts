@@ -5,21 +5,21 @@ import type { ClientEnv } from '../client/client-env.ts'
 import { nowMs } from './clients/load.ts'
 import { loadClients } from './clients/load-clients.ts'
 import { recordLibrdkafkaRead, recordFinalRead } from './clients/recorded-reading.ts'
-import type { TopicLocation, PartitionContents } from './clients/whole-log.ts'
+import type { TopicReadTarget, PartitionContents } from './clients/whole-log.ts'
 import type { HistoryRecorder } from './history/recorder.ts'
 import { firstRecordDifference } from './compare.ts'
-import type { ReadBack } from './report-data.ts'
+import type { LogReadBackResult } from './report-data.ts'
 
 export interface FinalReadResult {
   /** The log's contents, or undefined if it could not be read. */
   readonly whole: readonly PartitionContents[] | undefined
-  readonly readBack: readonly ReadBack[]
+  readonly readBack: readonly LogReadBackResult[]
 }
 
-export async function readBack(
+export async function readBackAndCompareLog(
   env: ClientEnv,
   recorder: HistoryRecorder,
-  where: TopicLocation,
+  where: TopicReadTarget,
 ): Promise<FinalReadResult> {
   const startedMs = nowMs()
   let whole: readonly PartitionContents[]
@@ -28,15 +28,15 @@ export async function readBack(
   } catch (error) {
     return { whole: undefined, readBack: [{ client: 'chronik', result: 'failed', text: textOf(error) }] }
   }
-  const ours: ReadBack = { client: 'chronik', result: 'equal', ...amount(whole, startedMs), text: '' }
+  const ours: LogReadBackResult = { client: 'chronik', result: 'equal', ...amount(whole, startedMs), text: '' }
   return { whole, readBack: [ours, await byLibrdkafka(recorder, where, whole)] }
 }
 
 async function byLibrdkafka(
   recorder: HistoryRecorder,
-  where: TopicLocation,
+  where: TopicReadTarget,
   whole: readonly PartitionContents[],
-): Promise<ReadBack> {
+): Promise<LogReadBackResult> {
   const client = 'librdkafka'
   const missing = await loadClients.librdkafka.missing()
   if (missing !== undefined) return { client, result: 'skipped', text: `${missing}.` }

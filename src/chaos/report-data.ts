@@ -42,10 +42,10 @@ export interface ChaosReport {
   readonly failovers: readonly FailoverTiming[]
   readonly anomalies: readonly ReportedAnomaly[]
   /** The final reads of the log, one per client. The first is checked for anomalies, and the others are compared with the first. */
-  readonly readBack: readonly ReadBack[]
+  readonly readBack: readonly LogReadBackResult[]
   readonly timeline: Timeline
   /** How many partitions each node led over time. The spans of one node do not overlap. */
-  readonly leaders: readonly LeaderSpan[]
+  readonly leaders: readonly NodeLeaderCountSpan[]
   readonly nodesDown: readonly NodeDowntime[]
   readonly metrics: readonly MetricSample[]
   /** Present only for the `exactly-once` scenario. */
@@ -207,7 +207,7 @@ export interface ReportedAnomaly {
 }
 
 /** The result of one client reading the entire log after all faults were repaired. */
-export type ReadBack =
+export type LogReadBackResult =
   | {
       readonly client: string
       /** Whether this read matches the first client's. If it is `different`, `text` describes the difference. */
@@ -229,7 +229,7 @@ export interface Timeline {
   readonly latencyP99Ms: readonly (number | null)[]
 }
 
-export interface LeaderSpan {
+export interface NodeLeaderCountSpan {
   readonly node: number
   readonly fromMs: number
   readonly toMs: number

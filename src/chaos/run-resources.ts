@@ -2,7 +2,7 @@
 
 import type { ClientEnv } from '../client/client-env.ts'
 import { createTopic } from '../client/admin/topics.ts'
-import { configsOfTopic, prepareObjectStoreFlags } from './disaster/store.ts'
+import { disasterTopicConfigs, prepareObjectStoreFlags } from './disaster/store.ts'
 import { withClusterAt } from './clients/addresses.ts'
 import { LoadDriver } from './clients/driver.ts'
 import { loadClients } from './clients/load-clients.ts'
@@ -11,9 +11,9 @@ import type { HistoryRecorder } from './history/recorder.ts'
 import { ExternalCluster } from './external-cluster.ts'
 import type { ChaosOptions } from './options.ts'
 import { LocalChaosCluster, type LocalChaosClusterOptions } from './local-cluster.ts'
-import { scalingSettings } from './scaling/settings.ts'
-import { EXTRA_NODES } from './scenario.ts'
-import { recordBytesThatFit } from './small-disk.ts'
+import { prepareScalingNodeFlags } from './scaling/settings.ts'
+import { SCALING_EXTRA_NODES_MAX } from './scenario.ts'
+import { recordSizeForSmallDisk } from './small-disk.ts'
 import type { RunCancellation } from './cancellation.ts'
 import { kafkaAddresses, type ChaosCluster } from './chaos-cluster.ts'
 
@@ -42,14 +42,14 @@ export class RunResources {
   /** The largest number of nodes that the run's first cluster can reach, or undefined if that cluster was not found. */
   get nodesMax(): number | undefined {
     const { scenario, nodes } = this.#options
-    return scenario.founders === undefined ? this.#subjects[0]?.ids.length : nodes + EXTRA_NODES
+    return scenario.founders === undefined ? this.#subjects[0]?.ids.length : nodes + SCALING_EXTRA_NODES_MAX
   }
 
   /** The bootstrap addresses for a long-lived client. If the scenario scales the cluster, they include future nodes. */
   bootstrapOf(subject: ChaosCluster): string {
     const { scenario, nodes } = this.#options
     const isScaled = subject instanceof LocalChaosCluster && scenario.founders !== undefined
-    return isScaled ? subject.bootstrapFor(nodes + EXTRA_NODES) : kafkaAddresses(subject)
+    return isScaled ? subject.bootstrapFor(nodes + SCALING_EXTRA_NODES_MAX) : kafkaAddresses(subject)
   }
 
   /** One monitor per cluster, in order of creation. */
@@ -116,7 +116,7 @@ export class RunResources {
       recordsBytes: this.#recordBytes * this.#records,
       settings: [
         ...(scenario.backedUp === true ? prepareObjectStoreFlags(this.#options) : []),
-        ...(scenario.founders === undefined ? [] : scalingSettings(this.#options)),
+        ...(scenario.founders === undefined ? [] : prepareScalingNodeFlags(this.#options)),
       ],
     })
     this.#subjects.push(cluster)
@@ -127,7 +127,7 @@ export class RunResources {
   async #makeTopic(subject: ChaosCluster): Promise<void> {
     const { topic: name, partitions, replicas, nodes, scenario } = this.#options
     const replicationFactor = Math.min(replicas, scenario.founders?.(nodes) ?? Infinity)
-    const configs = scenario.backedUp === true ? configsOfTopic(this.#options) : {}
+    const configs = scenario.backedUp === true ? disasterTopicConfigs(this.#options) : {}
     const topic = { name, partitions, replicationFactor, configs }
     await withClusterAt(this.#env, kafkaAddresses(subject), (cluster) =>
       this.#stopping.before(createTopic(cluster, topic)),
@@ -143,7 +143,7 @@ export class RunResources {
   get #recordBytes(): number {
     const { scenario } = this.#options
     const wanted = scenario.recordBytes ?? RECORD_BYTES
-    return scenario.smallDisks === undefined ? wanted : recordBytesThatFit(wanted, this.#records)
+    return scenario.smallDisks === undefined ? wanted : recordSizeForSmallDisk(wanted, this.#records)
   }
 
   #makeDriver(subject: ChaosCluster, recorder: HistoryRecorder): LoadDriver {

@@ -20,13 +20,13 @@ import type { ChaosOptions } from './options.ts'
 import { LocalChaosCluster } from './local-cluster.ts'
 import { Pipeline, PipelineStalled } from './pipeline/pipeline.ts'
 import { RunProgressReporter } from './progress-reporter.ts'
-import { readBack, type FinalReadResult } from './read-back.ts'
+import { readBackAndCompareLog, type FinalReadResult } from './read-back.ts'
 import type { ChaosFindings, LiveView, ChaosEndReason } from './report-data.ts'
 import { ClusterScaler } from './scaling/cluster-scaler.ts'
 import { NotRecovered, ScenarioContext, type ScenarioDependencies } from './scenario-context.ts'
 import { RunCancelled, RunCancellation } from './cancellation.ts'
 import { kafkaAddresses } from './chaos-cluster.ts'
-import { realTime } from './processes/process.ts'
+import { realClockAndTimers } from './processes/process.ts'
 import { TailingConsumer } from './tail.ts'
 
 /** How long to wait for in-flight records after all faults are repaired. */
@@ -110,7 +110,7 @@ export class ChaosRun {
       this.#view.phase('reading the log back')
       const { topic, partitions } = this.#options
       const bootstrap = kafkaAddresses(parts.subject)
-      this.#reading = await readBack(this.#env, this.#recorder, { bootstrap, topic, partitions })
+      this.#reading = await readBackAndCompareLog(this.#env, this.#recorder, { bootstrap, topic, partitions })
       if (this.#pipeline !== undefined && this.#reading.whole !== undefined) {
         this.#view.phase('checking the output')
         await this.#pipeline.check(this.#reading.whole)
@@ -207,7 +207,7 @@ export class ChaosRun {
       await last.mend()
       await last.waitForFullIsr()
     }
-    if (parts.load !== undefined) await raceTimeout(realTime.timers, parts.load.stop(), SETTLE_MS_MAX)
+    if (parts.load !== undefined) await raceTimeout(realClockAndTimers.timers, parts.load.stop(), SETTLE_MS_MAX)
     return end
   }
 }

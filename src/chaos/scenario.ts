@@ -4,7 +4,7 @@
 import type { ScenarioContext } from './scenario-context.ts'
 
 /** A scenario that scales its cluster uses up to this many nodes more than `--nodes`. */
-export const EXTRA_NODES = 2
+export const SCALING_EXTRA_NODES_MAX = 2
 
 export interface Scenario {
   readonly name: string

@@ -83,7 +83,7 @@ export async function mountSmallDisks(
 }
 
 /** The record size, at most `wanted` bytes, at which `count` records fit on a small disk. */
-export function recordBytesThatFit(wanted: number, count: number): number {
+export function recordSizeForSmallDisk(wanted: number, count: number): number {
   return Math.max(RECORD_BYTES_MIN, Math.min(wanted, Math.floor((RECORDS_MB_MAX * 1e6) / count)))
 }
 

@@ -5,7 +5,7 @@ import { Cluster } from '../client/cluster.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import { Consumer } from '../client/consumer/consumer.ts'
 import { addressesOf } from './clients/addresses.ts'
-import type { TopicLocation } from './clients/whole-log.ts'
+import type { TopicReadTarget } from './clients/whole-log.ts'
 import type { HistoryRecorder } from './history/recorder.ts'
 import { crcOf, recordIdOfValue } from './history/tokens.ts'
 
@@ -19,7 +19,7 @@ export class TailingConsumer {
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: HistoryRecorder, { bootstrap, topic, partitions }: TopicLocation) {
+  constructor(env: ClientEnv, recorder: HistoryRecorder, { bootstrap, topic, partitions }: TopicReadTarget) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: NAME })
     this.#consumer = new Consumer(this.#cluster)
     this.#recorder = recorder

@@ -5,7 +5,7 @@ import type { LeaderObservation } from './clients/monitor.ts'
 import { nodeFaults } from './node-faults.ts'
 import type { InjectedFault } from './journal.ts'
 import { latencyOf } from './phases.ts'
-import type { LeaderSpan, Timeline } from './report-data.ts'
+import type { NodeLeaderCountSpan, Timeline } from './report-data.ts'
 
 const SLICES_MAX = 600
 const SLICE_MS = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000] as const
@@ -33,14 +33,14 @@ export function timelineOf(deliveries: readonly ProduceAttempt[], startedMs: num
  * Computes how many partitions each node led over time. For each partition, the highest epoch that any node reported wins. A killed
  * or stopped node leads nothing from that moment.
  */
-export function leaderSpans(
+export function computeLeaderCountSpans(
   log: readonly LeaderObservation[],
   breaks: readonly InjectedFault[],
   times: { readonly startedMs: number; readonly endedMs: number },
-): LeaderSpan[] {
+): NodeLeaderCountSpan[] {
   const leaders = new Map<number, { epoch: number; leader: number }>()
   const since = new Map<number, { fromMs: number; partitions: number }>()
-  const spans: LeaderSpan[] = []
+  const spans: NodeLeaderCountSpan[] = []
   const nodes = new Set(log.flatMap(({ node, leader }) => (leader < 0 ? [node] : [node, leader])))
   const look = (atMs: number): void => {
     for (const node of nodes) {

@@ -9,7 +9,7 @@ import type { ChaosRecordTotals } from './report-data.ts'
  * Counts records by outcome. `whole` is the final log, or undefined if it could not be read. `forgone` holds the values that a
  * disaster was allowed to lose.
  */
-export function totalsOf(
+export function countRecordOutcomes(
   history: History,
   whole: readonly PartitionContents[] | undefined,
   anomalies: readonly Anomaly[],

@@ -20,7 +20,7 @@ export interface CliContext {
   readonly stopInput: () => void
   /** Whether the input is typed at a terminal. */
   readonly inputIsTerminal: boolean
-  readonly output: Output
+  readonly output: CliOutputStream
   /** Prints a one-line message for the user. */
   readonly say: (text: string) => void
   /** Shows a progress line that the next call overwrites. Undefined if there is no terminal. */
@@ -45,7 +45,7 @@ export interface InputFile {
   read(): AsyncIterable<Uint8Array>
 }
 
-export interface Output {
+export interface CliOutputStream {
   /** Resolves when the operating system has taken the bytes, or when `isClosed` has become true. */
   write(text: string | Uint8Array): Promise<void>
   /** True once the reader has closed the pipe (`| head`). The command should then stop, but it has not failed. */

@@ -8,7 +8,7 @@ export interface FormatOptions {
   readonly valueFormat?: PrimitiveFormat
 }
 
-export function formatOption(part: 'key' | 'value'): Option {
+export function createKeyValueFormatOption(part: 'key' | 'value'): Option {
   const description = `the ${part}s are in the format of one of Kafka's standard serializers`
   return new Option(`--${part}-format <format>`, description).choices(PRIMITIVE_FORMATS)
 }

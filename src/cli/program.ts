@@ -24,7 +24,7 @@ export async function runProgram(
 ): Promise<0 | 1 | 2> {
   try {
     await prepare?.()
-    const program = await programFor(args, table)
+    const program = await buildCommandLineParser(args, table)
     await program.parseAsync(args, { from: 'user' })
     return 0
   } catch (error) {
@@ -33,7 +33,10 @@ export async function runProgram(
 }
 
 /** The parser for these arguments; only the command that they name is loaded. */
-export async function programFor(args: readonly string[], table: readonly CommandEntry[]): Promise<Command> {
+export async function buildCommandLineParser(
+  args: readonly string[],
+  table: readonly CommandEntry[],
+): Promise<Command> {
   const program = new Command('chronik')
     .description(about)
     .version(VERSION, '-v, --version', 'print the version')

@@ -10,9 +10,9 @@ import { NodeNetwork } from '../env/node/node-network.ts'
 import { placePrivateFile } from '../env/node/private-file.ts'
 import { readSmallFile } from '../env/small-file.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
-import { terminalAsk } from './terminal/ask.ts'
-import { terminalAskSecret } from './terminal/ask-secret.ts'
-import type { CliContext, Output } from './cli-context.ts'
+import { createYesNoPrompt } from './terminal/ask.ts'
+import { createPasswordPrompt } from './terminal/ask-secret.ts'
+import type { CliContext, CliOutputStream } from './cli-context.ts'
 import { usageError } from '../base/failure.ts'
 import { absolutePath } from './paths.ts'
 import { withSanitizedOutput } from './terminal/terminal-text.ts'
@@ -46,8 +46,8 @@ export function realCliContext(): CliContext {
           process.stderr.write(`\r\u001b[K${text}`)
         }
       : undefined,
-    ask: terminalAsk(),
-    askSecret: terminalAskSecret(),
+    ask: createYesNoPrompt(),
+    askSecret: createPasswordPrompt(),
     readSecret: readSecretFile,
     startJob,
     programProblem,
@@ -72,7 +72,7 @@ class StandardInput {
   }
 }
 
-class StreamOutput implements Output {
+class StreamOutput implements CliOutputStream {
   readonly #stream: NodeJS.WriteStream
   #closed = false
 

@@ -40,7 +40,7 @@ export function withLineNumber(record: ProducerRecord, line: number, format: Rec
 }
 
 /** Encodes the text key and value of a line or row with --key-format and --value-format. Throws `Failure`. */
-export function applyPrimitiveFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
+export function encodeKeyAndValueFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   if (format.formats === undefined) return withLineNumber(record, line, format)
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
   const key = inFormat(record.key, 'key', format.formats.key, wrong)

@@ -6,13 +6,13 @@ import type { NetAddress } from '../env/network.ts'
 import { raceTimeout } from '../env/retry.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import type { ResponseOf } from '../protocol/message.ts'
-import { TopicIncarnations } from './incarnations.ts'
+import { StaleTopicIdTracker } from './incarnations.ts'
 import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS, formatBrokerAddress, type ConnectionOptions } from './connection.ts'
 
 /** After a node is silent for this long, the client also tries other nodes. A silent leader is replaced in about a second. */
-export const NODE_SILENCE_MS = 1_000
+export const UNRESPONSIVE_NODE_TIMEOUT_MS = 1_000
 const HEDGED_REQUESTS_MAX = 2
 
 export interface BootstrapOptions extends ConnectionOptions {
@@ -65,7 +65,7 @@ export interface ClusterInfo {
  * A lane is a separate set of connections, one per node. Requests on one connection wait for each other, so long-running requests,
  * such as fetches and group joins, use their own lane.
  */
-export type RequestLane = 'main' | Brand<string, 'Lane'>
+export type ConnectionPoolKey = 'main' | Brand<string, 'Lane'>
 
 export class Cluster {
   readonly env: ClientEnv
@@ -74,7 +74,7 @@ export class Cluster {
   readonly #topics = new Map<string, TopicInfo>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #established = new Set<BrokerConnection>()
-  readonly #incarnations = new TopicIncarnations()
+  readonly #incarnations = new StaleTopicIdTracker()
   readonly #refreshes = new Map<string, Promise<ClusterInfo>>()
   #nextLane = 1
   #controllerId = -1
@@ -142,7 +142,7 @@ export class Cluster {
   }
 
   /** Returns the lane's connection to the node, and opens it if necessary. Throws RequestError, ClientError `closed`. */
-  async connectionTo(node: NetAddress, lane: RequestLane = 'main'): Promise<BrokerConnection> {
+  async connectionTo(node: NetAddress, lane: ConnectionPoolKey = 'main'): Promise<BrokerConnection> {
     if (this.#closed) throw new ClientError('closed', 'the client is closed')
     const key = `${lane} ${formatBrokerAddress(node)}`
     const existing = this.#connections.get(key)
@@ -164,8 +164,8 @@ export class Cluster {
       tried.add(formatBrokerAddress(address))
       const opening = this.connectionTo(address)
       try {
-        const connection = await raceTimeout(this.env.timers, opening, NODE_SILENCE_MS)
-        if (connection !== undefined && connection.silentMs < NODE_SILENCE_MS) return connection
+        const connection = await raceTimeout(this.env.timers, opening, UNRESPONSIVE_NODE_TIMEOUT_MS)
+        if (connection !== undefined && connection.silentMs < UNRESPONSIVE_NODE_TIMEOUT_MS) return connection
         silent.push(opening)
         // Catch a late connection failure, so that it does not become an unhandled rejection.
         opening.catch((error: unknown) => (failure = error))
@@ -195,18 +195,18 @@ export class Cluster {
     return [...this.#established].some(
       (one) =>
         one.isReceiving &&
-        one.silentMs < NODE_SILENCE_MS &&
+        one.silentMs < UNRESPONSIVE_NODE_TIMEOUT_MS &&
         formatBrokerAddress(one.address) === formatBrokerAddress(node),
     )
   }
 
   /** Allocates a lane (a dedicated set of connections) for the caller. Release it with `closeLane`. */
-  openLane(): RequestLane {
-    return `lane-${this.#nextLane++}` as RequestLane
+  openLane(): ConnectionPoolKey {
+    return `lane-${this.#nextLane++}` as ConnectionPoolKey
   }
 
   /** Closes the lane's connections. Their in-flight requests fail. */
-  closeLane(lane: RequestLane): void {
+  closeLane(lane: ConnectionPoolKey): void {
     for (const [key, opening] of this.#connections) {
       if (key.startsWith(`${lane} `)) this.#end(key, opening)
     }
@@ -293,9 +293,9 @@ export class Cluster {
       asked.push(ask(connection))
       // Keep waiting while the response is arriving, because a second copy of a large response would only slow down the first.
       do {
-        const first = await raceTimeout(this.env.timers, Promise.race(asked), NODE_SILENCE_MS)
+        const first = await raceTimeout(this.env.timers, Promise.race(asked), UNRESPONSIVE_NODE_TIMEOUT_MS)
         if (first !== undefined) return first
-      } while (connection.isReceiving && connection.silentMs < NODE_SILENCE_MS)
+      } while (connection.isReceiving && connection.silentMs < UNRESPONSIVE_NODE_TIMEOUT_MS)
     }
     return Promise.race(asked)
   }

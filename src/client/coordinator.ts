@@ -3,7 +3,7 @@
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { KafkaError, RequestError, throwIfError } from './client-error.ts'
-import type { Cluster, RequestLane } from './cluster.ts'
+import type { Cluster, ConnectionPoolKey } from './cluster.ts'
 import type { BrokerConnection } from './connection.ts'
 import { retryKafkaRequest, type RetryLimits } from './retrying.ts'
 
@@ -16,11 +16,11 @@ export class Coordinator {
   readonly #cluster: Cluster
   readonly #key: string
   readonly #kind: keyof typeof KEY_TYPES
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   #address: { nodeId: number; host: string; port: number } | undefined
 
   /** If the caller's requests can block for a long time, pass a `lane` of its own, so that they use a separate connection. */
-  constructor(cluster: Cluster, key: string, lane: RequestLane = 'main', kind: keyof typeof KEY_TYPES = 'group') {
+  constructor(cluster: Cluster, key: string, lane: ConnectionPoolKey = 'main', kind: keyof typeof KEY_TYPES = 'group') {
     this.#cluster = cluster
     this.#key = key
     this.#kind = kind

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TopicIncarnations } from './incarnations.ts'
+import { StaleTopicIdTracker } from './incarnations.ts'
 
 test('creating or deleting a topic retires the id that its name had before', () => {
-  const incarnations = new TopicIncarnations()
+  const incarnations = new StaleTopicIdTracker()
   incarnations.replacing('t', 'seen')('first')
   assert.equal(incarnations.isGone('seen'), true)
   assert.equal(incarnations.isGone('first'), false)
@@ -12,7 +12,7 @@ test('creating or deleting a topic retires the id that its name had before', () 
 })
 
 test('a topic that this client created is retired by the next one, even if it never appeared in metadata', () => {
-  const incarnations = new TopicIncarnations()
+  const incarnations = new StaleTopicIdTracker()
   incarnations.replacing('t', undefined)('first')
   incarnations.replacing('t', undefined)('second')
   assert.equal(incarnations.isGone('first'), true)
@@ -20,7 +20,7 @@ test('a topic that this client created is retired by the next one, even if it ne
 })
 
 test('out-of-order responses do not retire a newer topic', () => {
-  const incarnations = new TopicIncarnations()
+  const incarnations = new StaleTopicIdTracker()
   incarnations.replacing('t', undefined)('first')
   const deleted = incarnations.replacing('t', 'first')
   incarnations.replacing('t', 'first')('second')
@@ -29,7 +29,7 @@ test('out-of-order responses do not retire a newer topic', () => {
 })
 
 test('a topic without an id is never retired, and the oldest entries are evicted', () => {
-  const incarnations = new TopicIncarnations()
+  const incarnations = new StaleTopicIdTracker()
   incarnations.replacing('old broker', 'AAAAAAAAAAAAAAAAAAAAAA')()
   assert.equal(incarnations.isGone('AAAAAAAAAAAAAAAAAAAAAA'), false)
   for (let i = 0; i <= 1_000; i++) incarnations.replacing(`t${i}`, `id${i}`)()

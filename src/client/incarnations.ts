@@ -6,7 +6,7 @@ import { ZERO_UUID } from '../protocol/schema.ts'
 /** The maximum number of entries remembered. The oldest are evicted first. */
 const GONE_MAX = 1_000
 
-export class TopicIncarnations {
+export class StaleTopicIdTracker {
   /** The id of the topic that this client last created under each name. */
   readonly #created = new Map<string, string>()
   /** The ids of the topics that were deleted or replaced. */

@@ -1,7 +1,7 @@
 // Watches for a leader change while a node's response is outstanding. A frozen or partitioned node sends nothing, and its connection
 // may stay open for the whole request timeout.
 
-import { NODE_SILENCE_MS, type Cluster, type NodeInfo } from './cluster.ts'
+import { UNRESPONSIVE_NODE_TIMEOUT_MS, type Cluster, type NodeInfo } from './cluster.ts'
 import type { TopicPartition } from './partition-offsets.ts'
 
 /**
@@ -25,7 +25,7 @@ export function watchLeaders<Waiting extends TopicPartition>(
   const epochOf = ({ topic, partition }: TopicPartition): number => cluster.leaderOf(topic, partition)?.epoch ?? -1
   const epochs = new Map([...waiting()].map((one) => [one, epochOf(one)]))
   let over = false
-  let timer = cluster.env.timers.after(answerMs + NODE_SILENCE_MS, look)
+  let timer = cluster.env.timers.after(answerMs + UNRESPONSIVE_NODE_TIMEOUT_MS, look)
   function look(): void {
     // Skip the refresh while the response is arriving, because on a slow network the metadata would compete with it.
     if (cluster.isReceivingFrom(node)) return decide()
@@ -39,7 +39,7 @@ export function watchLeaders<Waiting extends TopicPartition>(
       if (leader === undefined || leader.node.id === node.id) continue
       if (leader.epoch > (epochs.get(one) ?? -1)) moved(one)
     }
-    if (!over) timer = cluster.env.timers.after(NODE_SILENCE_MS / 2, look)
+    if (!over) timer = cluster.env.timers.after(UNRESPONSIVE_NODE_TIMEOUT_MS / 2, look)
   }
   return () => {
     over = true

@@ -14,7 +14,7 @@ export interface TopicPartition {
 }
 
 /** Where to start: the log start, the high watermark, an offset, or the first record at or after a time. */
-export type StartFrom = 'beginning' | 'end' | { readonly offset: number } | { readonly timestampMs: number }
+export type ConsumeStartPosition = 'beginning' | 'end' | { readonly offset: number } | { readonly timestampMs: number }
 
 export interface FoundOffset extends TopicPartition {
   /** -1 if no record is at or after the requested timestamp. */
@@ -83,7 +83,7 @@ export async function findOffsets(
 }
 
 /** The lag of a consumer at `position`. If the broker does not report it, the result includes markers and aborted records. */
-export function lagBehind(end: Pick<FoundOffset, 'offset' | 'lag'>, position: number): number {
+export function consumerLagAtPosition(end: Pick<FoundOffset, 'offset' | 'lag'>, position: number): number {
   return end.lag >= 0 ? end.lag : Math.max(0, end.offset - position)
 }
 

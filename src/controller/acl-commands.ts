@@ -19,11 +19,11 @@ import {
   COMMAND_OK,
   commandError,
   resultOfFailedOutcome,
-  RESULT_FIELDS,
+  COMMAND_RESULT_FIELDS,
   submitDecision,
 } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
@@ -47,7 +47,7 @@ const aclFilter: json.Type<AclBindingFilter> = json.object({
 })
 
 /** `rules` are the ACLs that the filter matched and that are deleted; none on an error. */
-const deleteAclsResult = json.object({ ...RESULT_FIELDS, rules: json.array(aclBinding) })
+const deleteAclsResult = json.object({ ...COMMAND_RESULT_FIELDS, rules: json.array(aclBinding) })
 type DeleteAclsResult = json.Infer<typeof deleteAclsResult>
 
 /** Adds or removes ACLs. Adding an existing ACL or removing a missing one is not an error. */
@@ -98,7 +98,7 @@ function decide(
   isThere: boolean,
   { broker, bounds }: CommandContext,
 ): MetadataDecision<CommandResult[]> {
-  if (levelOf(state) < FeatureLevel.ACCESS_RULES) {
+  if (activeFeatureLevelOf(state) < FeatureLevel.ACCESS_RULES) {
     const text =
       `The cluster cannot store ACLs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.ACCESS_RULES}: ` +
       `run "chronik cluster upgrade".`

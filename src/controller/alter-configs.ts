@@ -22,16 +22,16 @@ import {
   COMMAND_OK,
   commandError,
   ResourceType,
-  RESULT_FIELDS,
+  COMMAND_RESULT_FIELDS,
   validateOnlyOption,
 } from './commands.ts'
-import { configText } from './create-topics.ts'
-import { deadLetterNameProblem, groupCountRefusal, groupResourceRefusal } from './group-config-rules.ts'
-import { type BatchContext, defineBatchCommand } from './batch-command.ts'
-import { fixedConfigProblem } from './internal-topics.ts'
+import { configEntryJson } from './create-topics.ts'
+import { deadLetterNameProblem, checkConfiguredGroupLimit, checkConfigurableGroupId } from './group-config-rules.ts'
+import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
+import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { restoringProblem } from './restoring-rules.ts'
+import { restoreConfigProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 
@@ -39,7 +39,7 @@ import { tieringProblem } from './tiering-rules.ts'
 const RESOURCE_FIELDS = { resourceType: json.integer, resourceName: json.string }
 
 /** `configs` is the whole new set: a config that is missing falls back to its default. */
-const alterConfigsResource = json.object({ ...RESOURCE_FIELDS, configs: json.array(configText) })
+const alterConfigsResource = json.object({ ...RESOURCE_FIELDS, configs: json.array(configEntryJson) })
 type AlterConfigsResource = json.Infer<typeof alterConfigsResource>
 
 const incrementalResource = json.object({
@@ -51,7 +51,7 @@ const incrementalResource = json.object({
 })
 type IncrementalAlterConfigsResource = json.Infer<typeof incrementalResource>
 
-const alterConfigsResult = json.object({ ...RESULT_FIELDS, ...RESOURCE_FIELDS })
+const alterConfigsResult = json.object({ ...COMMAND_RESULT_FIELDS, ...RESOURCE_FIELDS })
 export type AlterConfigsResult = json.Infer<typeof alterConfigsResult>
 
 const BY_RESOURCE = {
@@ -97,7 +97,7 @@ type Wanted = ReadonlyMap<string, string | null>
 export function decideAlterConfigs(
   state: MetadataState,
   resources: readonly AlterConfigsResource[],
-  context: BatchContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   return decideEach(state, resources, context, (resource, { current }) => {
     const wanted = new Map<string, string | null>()
@@ -113,7 +113,7 @@ export function decideAlterConfigs(
 function decideIncrementalAlterConfigs(
   state: MetadataState,
   resources: readonly IncrementalAlterConfigsResource[],
-  context: BatchContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   return decideEach(state, resources, context, (resource, target) => {
     const wanted = new Map<string, string | null>()
@@ -158,7 +158,7 @@ interface NamedResource {
 function decideEach<R extends NamedResource>(
   state: MetadataState,
   resources: readonly R[],
-  context: BatchContext,
+  context: BatchCommandContext,
   wantedOf: (resource: R, target: Resource) => Wanted | CommandResult,
 ): CommandDecision<MetadataRecord, AlterConfigsResult[]> {
   const changes: MetadataRecord[] = []
@@ -178,7 +178,7 @@ function decideEach<R extends NamedResource>(
     if (error !== undefined) return error
     const isFirst = target.current.size === 0 && [...wanted.values()].some((value) => value !== null)
     if (resource.resourceType === ResourceType.group && isFirst) {
-      const refusal = groupCountRefusal(configuredGroups, context.broker)
+      const refusal = checkConfiguredGroupLimit(configuredGroups, context.broker)
       if (refusal !== undefined) return refusal
       configuredGroups++
     }
@@ -218,10 +218,10 @@ function checkWanted(target: Resource, wanted: Wanted): CommandResult | undefine
 function resourceOf(
   state: MetadataState,
   { resourceType, resourceName }: NamedResource,
-  { initial, tiering, broker }: BatchContext,
+  { initial, tiering, broker }: BatchCommandContext,
 ): Resource | CommandResult {
   if (resourceType === ResourceType.group) {
-    return groupResourceRefusal(state, resourceName) ?? groupResource(state, resourceName, broker)
+    return checkConfigurableGroupId(state, resourceName) ?? groupResource(state, resourceName, broker)
   }
   if (resourceType === ResourceType.topic) {
     const topic = state.topics.get(resourceName)
@@ -236,11 +236,11 @@ function resourceOf(
       lockedBecause: (name) =>
         isLinked(state.links.get(topic.id)) && !isDestinationOwnedConfig(name)
           ? `${name} can't be changed: ${linkedTopicReadOnlyMessage(topic.name)}`
-          : fixedConfigProblem(topic, name),
+          : whyTopicConfigIsImmutable(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? compactionLagProblem(after) : undefined) ??
-        restoringProblem(state, topic, topic.configs, after) ??
+        restoreConfigProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
       record: (name, value) => ({ type: 'topicConfig', topicId: topic.id, name, value }),

@@ -7,7 +7,7 @@ import {
   type LinkReport,
   LINK_REPORT_LENGTH_MAX,
   linkReportKey,
-  linkReportLength,
+  linkReportTextLength,
 } from '../base/link-report.ts'
 import {
   isDestinationOwnedConfig,
@@ -26,9 +26,9 @@ import { decideAlterConfigs } from './alter-configs.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError, ResourceType } from './commands.ts'
 import { decideCreateTopics } from './create-topics.ts'
 import { decideCreatePartitions } from './delete-topics.ts'
-import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
+import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicSpec } from './internal-topics.ts'
-import { levelOf, type TopicImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type TopicImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { splitIntoLinkRecords } from './records/topic-link.ts'
@@ -50,7 +50,7 @@ export const linkCommands = {
     result: commandResult,
     refuse: (error) => error,
     weightOf: ({ partitionCount, partitions, configs }) =>
-      weightOfPartitions(partitionCount + partitions.length) + configs.length,
+      topicChunkWeight(partitionCount + partitions.length) + configs.length,
     decide: decideAlterLinks,
   }),
 }
@@ -80,7 +80,7 @@ function jsonTypeOf(node: TypeNode): json.Type {
 export function decideAlterLinks(
   state: MetadataState,
   asked: readonly LinkChange[],
-  context: BatchContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CommandResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
@@ -94,8 +94,8 @@ export function decideAlterLinks(
   return { changes, response }
 }
 
-function decideOne(state: MetadataState, change: LinkChange, context: BatchContext): Decided {
-  if (levelOf(state) < FeatureLevel.LINK) {
+function decideOne(state: MetadataState, change: LinkChange, context: BatchCommandContext): Decided {
+  if (activeFeatureLevelOf(state) < FeatureLevel.LINK) {
     return refused(
       'UNSUPPORTED_VERSION',
       `A cluster link needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK}: run "chronik cluster upgrade".`,
@@ -138,7 +138,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: BatchConte
   return stored(topicId, { ...link, sequence, reportedAtMs, leaseMs, caughtUpAtMs }, partitions)
 }
 
-function create(state: MetadataState, change: LinkChange, context: BatchContext): Decided {
+function create(state: MetadataState, change: LinkChange, context: BatchCommandContext): Decided {
   const { name, replicationFactor, configs, sourceClusterId, sourceTopicId } = change
   if (internalTopicSpec(name) !== undefined) {
     return refused('INVALID_TOPIC_EXCEPTION', `Topic '${name}' is internal and can't be linked.`)
@@ -171,16 +171,16 @@ function create(state: MetadataState, change: LinkChange, context: BatchContext)
  * Stores a link process's problem report. Removes expired reports of the same source cluster, and the oldest report if there are too
  * many.
  */
-function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchContext): Decided {
+function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchCommandContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
-  if (levelOf(state) < FeatureLevel.LINK_REPORTS) {
+  if (activeFeatureLevelOf(state) < FeatureLevel.LINK_REPORTS) {
     return refused('INVALID_REQUEST', `A link's report needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.LINK_REPORTS}.`)
   }
   if (
     report === null ||
     sourceClusterId.length > CLUSTER_ID_LENGTH_MAX ||
     report.selection.length > SELECTION_LENGTH_MAX ||
-    linkReportLength(report.problems) > LINK_REPORT_LENGTH_MAX ||
+    linkReportTextLength(report.problems) > LINK_REPORT_LENGTH_MAX ||
     report.problems.some(({ names, count }) => count < names.length)
   ) {
     return refused('INVALID_REQUEST', "The link's report is missing or out of bounds.")
@@ -202,7 +202,7 @@ function update(
   state: MetadataState,
   { id, name, ...topic }: TopicImage,
   change: LinkChange,
-  context: BatchContext,
+  context: BatchCommandContext,
 ): Decided {
   // Apply the normal rules, except the rule that a linked topic cannot be changed.
   const unlinked = { ...state, links: state.links.without(id) }

@@ -5,8 +5,8 @@ import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '../security/client-quota.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError, validateOnlyOption } from './commands.ts'
-import { type BatchContext, defineBatchCommand } from './batch-command.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { quotaRecordFields } from './records/client-quota.ts'
@@ -34,7 +34,7 @@ export const quotaCommands = {
 function decideAlterQuotas(
   state: MetadataState,
   alterations: readonly QuotaAlteration[],
-  { twice, broker }: BatchContext,
+  { twice, broker }: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CommandResult[]> {
   const records: MetadataRecord[] = []
   const quotasMax = broker['chronik.quotas.max']
@@ -45,7 +45,7 @@ function decideAlterQuotas(
     if (problem !== undefined) return commandError('INVALID_REQUEST', `${problem}.`)
     const key = quotaEntityKey(entity)
     if (twice.has(key)) return commandError('INVALID_REQUEST', 'The request changes these quotas twice.')
-    if (levelOf(state) < FeatureLevel.QUOTAS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
+    if (activeFeatureLevelOf(state) < FeatureLevel.QUOTAS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     const before = state.clientQuotas.get(key)?.values ?? new Map<string, number>()
     const after = new Map(before)
     for (const { name, value, remove } of changes) {

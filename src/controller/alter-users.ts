@@ -18,9 +18,9 @@ import {
   defineCommand,
   COMMAND_OK,
   commandError,
-  RESULT_FIELDS,
+  COMMAND_RESULT_FIELDS,
 } from './commands.ts'
-import { levelOf, type UserImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type UserImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { tokenDeletionRecords } from './token-commands.ts'
@@ -47,7 +47,7 @@ const userChange = json.object({
   /** Null deletes the credential. */
   credential: json.nullable(credentialJson),
 })
-export type UserChange = json.Infer<typeof userChange>
+export type ScramCredentialChange = json.Infer<typeof userChange>
 
 export const userCommands = {
   /**
@@ -57,7 +57,7 @@ export const userCommands = {
   alterUsers: defineCommand({
     since: FeatureLevel.USERS,
     args: json.tuple(json.array(userChange), json.optional(json.object({ firstOnly: json.optional(json.boolean) }))),
-    result: json.array(json.object({ ...RESULT_FIELDS, user: json.string })),
+    result: json.array(json.object({ ...COMMAND_RESULT_FIELDS, user: json.string })),
     refuse: (error, [changes]) => usersOf(changes).map((user) => ({ ...error, user })),
     decide: (state, [changes, { firstOnly } = {}], context) =>
       firstOnly && hasHadUsers(state)
@@ -66,14 +66,14 @@ export const userCommands = {
   }),
 }
 
-const usersOf = (changes: readonly UserChange[]): string[] => [...new Set(changes.map(({ user }) => user))]
+const usersOf = (changes: readonly ScramCredentialChange[]): string[] => [...new Set(changes.map(({ user }) => user))]
 
 /** Whether the cluster has ever had a user. `decoySeed` shows this, because it is written with the first user and never removed. */
 export const hasHadUsers = ({ decoySeed }: Pick<MetadataState, 'decoySeed'>): boolean => decoySeed !== undefined
 
 function decideAlterUsers(
   state: MetadataState,
-  changes: readonly UserChange[],
+  changes: readonly ScramCredentialChange[],
   { broker, randomBytes }: CommandContext,
 ): CommandDecision<MetadataRecord, (CommandResult & { readonly user: string })[]> {
   const usersMax = broker['chronik.users.max']
@@ -86,7 +86,7 @@ function decideAlterUsers(
       changes.filter((change) => change.user === user),
     )
     if ('errorCode' in after) return after
-    if (levelOf(state) < FeatureLevel.USERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
+    if (activeFeatureLevelOf(state) < FeatureLevel.USERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
     if (before === undefined && ++count > usersMax) {
       const text = `The cluster has reached its limit of ${usersMax} users (chronik.users.max).`
       return commandError('POLICY_VIOLATION', text)
@@ -108,14 +108,14 @@ const TOO_EARLY =
   'The feature level of the cluster is too low for users. Install this version on all nodes and run "chronik cluster upgrade".'
 
 /** Encodes a credential for use in a command. */
-export function credentialText(credential: ScramCredential): CredentialText {
+export function encodeCredentialText(credential: ScramCredential): CredentialText {
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const { iterations, salt, storedKey, serverKey } = credential
   return { iterations, salt: base64(salt), storedKey: base64(storedKey), serverKey: base64(serverKey) }
 }
 
 /** Returns the user's credentials after all changes, or the error that rejects them all. */
-function altered(before: UserImage | undefined, changes: readonly UserChange[]): UserImage | CommandResult {
+function altered(before: UserImage | undefined, changes: readonly ScramCredentialChange[]): UserImage | CommandResult {
   const after = new Map(before)
   const changed = new Set<ScramMechanism>()
   for (const { user, mechanism: number, credential } of changes) {

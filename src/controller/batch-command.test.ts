@@ -5,12 +5,12 @@ import { test } from 'node:test'
 import { NodeTimers } from '../env/node/node-clock.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { type CommandResult, commandError } from './commands.ts'
-import type { CreateTopic, CreateTopicResult } from './create-topics.ts'
+import type { CreateTopicSpec, CreateTopicResult } from './create-topics.ts'
 import { COMMANDS } from './command-table.ts'
 import { decideInChunks } from './batch-command.ts'
 import { openController } from './testing/controller-double.ts'
 
-const topic = (name: string, numPartitions = 1): CreateTopic => ({
+const topic = (name: string, numPartitions = 1): CreateTopicSpec => ({
   name,
   numPartitions,
   replicationFactor: -1,
@@ -77,10 +77,10 @@ test('deleting a topic by both name and id counts as a duplicate', async () => {
 
 test('a partly applied request never gets an error that makes the client resend all of it', async () => {
   const topics = Array.from({ length: 1_000 }, (_, i) => topic(`t${i}`))
-  const refuse = (error: CommandResult, some: readonly CreateTopic[]) => COMMANDS.createTopics.refuse(error, [some])
+  const refuse = (error: CommandResult, some: readonly CreateTopicSpec[]) => COMMANDS.createTopics.refuse(error, [some])
   const answer = async (leadsFor: number): Promise<Set<string>> => {
     let pieces = 0
-    const results = await decideInChunks<CreateTopic, CreateTopicResult>(new NodeTimers(), topics, {
+    const results = await decideInChunks<CreateTopicSpec, CreateTopicResult>(new NodeTimers(), topics, {
       weightOf: () => 1,
       decide: (some) => {
         const leads = pieces++ < leadsFor

@@ -22,7 +22,7 @@ import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 export const CHUNK_WEIGHT_MAX = 100
 
 /** The weight of creating or opening a topic with `count` partitions. */
-export const weightOfPartitions = (count: number): number => 1 + 0.1 * Math.max(0, count)
+export const topicChunkWeight = (count: number): number => 1 + 0.1 * Math.max(0, count)
 
 type BatchArgs = readonly [
   items: readonly unknown[],
@@ -30,7 +30,7 @@ type BatchArgs = readonly [
 ]
 type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
 
-export interface BatchContext extends CommandContext {
+export interface BatchCommandContext extends CommandContext {
   /** The item keys (from `keyOf`) that occur more than once in the whole request. */
   readonly twice: ReadonlySet<string | undefined>
   /** The context of the first chunk, before the request changed anything. */
@@ -53,7 +53,7 @@ interface Batch<Args extends BatchArgs, Result> extends Pick<
   readonly decide: (
     state: MetadataState,
     items: readonly ItemOf<Args>[],
-    context: BatchContext,
+    context: BatchCommandContext,
     options: NoInfer<Args[1]>,
   ) => MetadataDecision<NoInfer<Result>[]>
 }
@@ -69,7 +69,7 @@ export function defineBatchCommand<Args extends BatchArgs, Result extends Comman
 
   function run(host: CommandHost, args: Args): Promise<Result[]> {
     const [items, options] = [itemsOf(args), args[1]]
-    let request: Pick<BatchContext, 'twice' | 'initial'> | undefined
+    let request: Pick<BatchCommandContext, 'twice' | 'initial'> | undefined
     // With `validateOnly` nothing is written, but later chunks are still decided against the effects of earlier ones.
     let simulated: MetadataState | undefined
     const decidePiece = (tip: MetadataState, piece: readonly ItemOf<Args>[]): MetadataDecision<Result[]> => {

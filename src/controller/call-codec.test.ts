@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LinkAction } from '../protocol/messages/link.ts'
-import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
+import { decodeCommandResponse, decodeCommandCall, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import { commandError } from './commands.ts'
 import type { LinkChange } from './alter-links.ts'
 
@@ -43,8 +43,8 @@ test('alterLinks keeps the bytes of level 14', () => {
   }
   const call = { name: 'alterLinks', args: [[change]] } as const
   const answer = { result: [commandError('FENCED_STATE_EPOCH', 'm')], offset: 17 }
-  assert.equal(Buffer.from(encodeCall(call)).toString(), CALL)
-  assert.deepEqual(decodeCall(Buffer.from(CALL)), call)
+  assert.equal(Buffer.from(encodeCommandCall(call)).toString(), CALL)
+  assert.deepEqual(decodeCommandCall(Buffer.from(CALL)), call)
   assert.equal(Buffer.from(encodeCommandResponse(answer)).toString(), ANSWER)
   assert.deepEqual(decodeCommandResponse(Buffer.from(ANSWER)), answer)
   assert.deepEqual(LinkAction, {

@@ -1,11 +1,11 @@
 // The versioned JSON encoding of commands that are forwarded to the active controller, and of their results. Commands are rare and small.
 
 import { json } from '../protocol/json.ts'
-import { type ArgsOf, type CommandName, COMMANDS } from './command-table.ts'
+import { type CommandArgsOf, type CommandName, COMMANDS } from './command-table.ts'
 
 export interface CommandCall {
   readonly name: CommandName
-  readonly args: ArgsOf<CommandName>
+  readonly args: CommandArgsOf<CommandName>
 }
 
 export interface CommandResponse {
@@ -17,17 +17,17 @@ export interface CommandResponse {
 
 const VERSION = 1
 
-export function encodeCall({ name, args }: CommandCall): Uint8Array {
+export function encodeCommandCall({ name, args }: CommandCall): Uint8Array {
   return encode({ version: VERSION, name, args })
 }
 
 const isCommandName = (name: unknown): name is CommandName => typeof name === 'string' && Object.hasOwn(COMMANDS, name)
 
 /** Throws unless the body is a known command with valid arguments. */
-export function decodeCall(body: Uint8Array): CommandCall {
+export function decodeCommandCall(body: Uint8Array): CommandCall {
   const { name, args } = decode(body)
   if (!isCommandName(name)) throw new Error(`no command ${String(name)}`)
-  return { name, args: json.check<ArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
+  return { name, args: json.check<CommandArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
 }
 
 export function encodeCommandResponse({ result, offset }: CommandResponse): Uint8Array {

@@ -1,11 +1,11 @@
 // Decides renewals of the cluster's lease on the tiered storage bucket. If several nodes renew the same lease, only one succeeds.
 
-import type { BucketLeaseChange } from '../base/bucket-lease.ts'
+import type { ObjectStoreLeaseChange } from '../base/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, defineCommand, COMMAND_OK, commandError } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** How many recent lease ids are kept, so that a lease marker in the bucket is still recognized if it is a few renewals behind. */
@@ -25,9 +25,9 @@ export const bucketLeaseCommands = {
 
 function decideBucketLease(
   state: Pick<MetadataImage, 'bucketLease' | 'features'>,
-  { replaces, generation, id }: BucketLeaseChange,
+  { replaces, generation, id }: ObjectStoreLeaseChange,
 ): CommandDecision<MetadataRecord, CommandResult> {
-  if (levelOf(state) < FeatureLevel.BUCKET_LEASE) {
+  if (activeFeatureLevelOf(state) < FeatureLevel.BUCKET_LEASE) {
     return { changes: [], response: commandError('UNSUPPORTED_VERSION', TOO_EARLY) }
   }
   const { generation: current = 0, ids: known = [] } = state.bucketLease ?? {}

@@ -7,7 +7,7 @@ import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, COMMAND_OK, commandError } from './commands.ts'
 import { defineBatchCommand } from './batch-command.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { tierRecordFields, partitionOfLog } from './records/tier.ts'
@@ -65,7 +65,7 @@ function decideChangeTiers(
 
 function decideOne(state: MetadataState, change: ConditionalTierChange): MetadataRecord | CommandResult {
   const { log, before, to, epoch } = change
-  if (levelOf(state) < FeatureLevel.TIERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
+  if (activeFeatureLevelOf(state) < FeatureLevel.TIERS) return commandError('UNSUPPORTED_VERSION', TOO_EARLY)
   const now = state.tiers.get(log)
   const ends = to?.endedAt !== undefined && now !== undefined && now.endedAt === undefined
   if (to === null ? now === undefined : now?.manifest === to.manifest && !ends) return COMMAND_OK

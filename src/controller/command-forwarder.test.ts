@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { decodeCommandResponse, encodeCommandResponse, encodeCall } from './call-codec.ts'
+import { decodeCommandResponse, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import { COMMAND_OK } from './commands.ts'
 import { openController } from './testing/controller-double.ts'
 
@@ -67,7 +67,7 @@ test('a forwarded quota that is not a number is refused like a local one', async
   const alterations = [{ entity: { user: 'a' }, changes }]
   const both = Promise.all([
     controller.alterClientQuotas(alterations),
-    serve(encodeCall({ name: 'alterClientQuotas', args: [alterations] })),
+    serve(encodeCommandCall({ name: 'alterClientQuotas', args: [alterations] })),
   ])
   await time.settle()
   const [local, forwarded] = await both

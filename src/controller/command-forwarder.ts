@@ -8,8 +8,14 @@ import type { Clock, Timers } from '../env/env.ts'
 import { poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
-import { decodeCommandResponse, decodeCall, encodeCommandResponse, encodeCall } from './call-codec.ts'
-import { type ArgsOf, type CommandName, COMMANDS, type ResultOf, type RunCommand } from './command-table.ts'
+import { decodeCommandResponse, decodeCommandCall, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
+import {
+  type CommandArgsOf,
+  type CommandName,
+  COMMANDS,
+  type CommandResultOf,
+  type ControllerCommandRunner,
+} from './command-table.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import type { NodeBuildLookup } from './levels.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
@@ -26,7 +32,7 @@ export interface ControllerTransport {
 
 interface ForwarderOptions {
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
-  readonly runLocally: RunCommand
+  readonly runLocally: ControllerCommandRunner
   readonly nodeId: NodeId
   readonly env: { readonly clock: Clock; readonly timers: Timers }
   readonly link: ControllerTransport
@@ -43,7 +49,7 @@ const HEARD_RETRY_MS = 5
 
 export class CommandForwarder {
   readonly #controller: ForwarderOptions['controller']
-  readonly #runLocally: RunCommand
+  readonly #runLocally: ControllerCommandRunner
   readonly #nodeId: NodeId
   readonly #env: ForwarderOptions['env']
   readonly #link: ControllerTransport
@@ -57,7 +63,7 @@ export class CommandForwarder {
     link.onCall((_from, body) => this.#serve(body))
   }
 
-  async run<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
+  async run<Name extends CommandName>(name: Name, args: CommandArgsOf<Name>): Promise<CommandResultOf<Name>> {
     const policy = { delay: LEADER_RETRY_MS, timeoutMs: LEADER_WAIT_MS_MAX }
     const { result } = await poll(this.#env, { ...policy, until: ({ done }) => done }, () => this.#attempt(name, args))
     return result
@@ -66,8 +72,8 @@ export class CommandForwarder {
   /** `done` is false if no controller decided the command, so that it is safe to retry. */
   async #attempt<Name extends CommandName>(
     name: Name,
-    args: ArgsOf<Name>,
-  ): Promise<{ readonly done: boolean; readonly result: ResultOf<Name> }> {
+    args: CommandArgsOf<Name>,
+  ): Promise<{ readonly done: boolean; readonly result: CommandResultOf<Name> }> {
     const leader = this.#controller.controllerId
     if (leader === undefined || leader === this.#nodeId) {
       const result = await this.#local(name, args)
@@ -80,7 +86,7 @@ export class CommandForwarder {
     }
     let why = 'this node has not caught up with it'
     try {
-      const answer = decodeCommandResponse(await this.#link.call(leader, encodeCall({ name, args })))
+      const answer = decodeCommandResponse(await this.#link.call(leader, encodeCommandCall({ name, args })))
       const result = json.check(command.result, answer.result, `${name} result`)
       if (isNotController(result)) return { done: false, result }
       if (await this.#waitUntilApplied(answer.offset)) return { done: true, result }
@@ -109,12 +115,12 @@ export class CommandForwarder {
   }
 
   async #serve(body: Uint8Array): Promise<Uint8Array> {
-    const { name, args } = decodeCall(body)
+    const { name, args } = decodeCommandCall(body)
     const result = await this.#local(name, args)
     return encodeCommandResponse({ result, offset: this.#controller.image.offset })
   }
 
-  async #local<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
+  async #local<Name extends CommandName>(name: Name, args: CommandArgsOf<Name>): Promise<CommandResultOf<Name>> {
     const result = await this.#runLocally(name, args)
     if (COMMANDS[name].waitsForAllNodes && !isNotController(result)) await this.#waitForAllNodes()
     return result
@@ -137,7 +143,7 @@ export class CommandForwarder {
   /** Returns the node's applied metadata offset, or -1 if the call fails. */
   async #appliedBy(nodeId: NodeId): Promise<number> {
     try {
-      const body = await this.#link.call(nodeId, encodeCall({ name: 'catchUp', args: [] }))
+      const body = await this.#link.call(nodeId, encodeCommandCall({ name: 'catchUp', args: [] }))
       return decodeCommandResponse(body).offset
     } catch {
       return -1

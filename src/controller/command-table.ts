@@ -37,26 +37,29 @@ const TABLE = {
 
 type Table = typeof TABLE
 export type CommandName = keyof Table
-export type ArgsOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['args']> }[Name]
-export type ResultOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['result']> }[Name]
+export type CommandArgsOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['args']> }[Name]
+export type CommandResultOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['result']> }[Name]
 
-export const COMMANDS: { readonly [Name in CommandName]: Command<ArgsOf<Name>, ResultOf<Name>> } = TABLE
+export const COMMANDS: { readonly [Name in CommandName]: Command<CommandArgsOf<Name>, CommandResultOf<Name>> } = TABLE
 
 /**
  * One method for each controller command. Each resolves once the change is committed and applied on this node, and never rejects. If
  * the outcome is unknown, the result satisfies `isUndecided`.
  */
 export type ControllerCommands = {
-  [Name in keyof Table]: (...args: ArgsOf<Name>) => Promise<ResultOf<Name>>
+  [Name in keyof Table]: (...args: CommandArgsOf<Name>) => Promise<CommandResultOf<Name>>
 }
 
-export type RunCommand = <Name extends CommandName>(name: Name, args: ArgsOf<Name>) => Promise<ResultOf<Name>>
+export type ControllerCommandRunner = <Name extends CommandName>(
+  name: Name,
+  args: CommandArgsOf<Name>,
+) => Promise<CommandResultOf<Name>>
 
 /** A base class with the methods of `ControllerCommands`, each of which calls `run`. */
 export const CommandMethods = class {
-  constructor(run: RunCommand) {
+  constructor(run: ControllerCommandRunner) {
     for (const name of Object.keys(COMMANDS) as CommandName[]) {
-      Object.assign(this, { [name]: (...args: ArgsOf<CommandName>) => run(name, args) })
+      Object.assign(this, { [name]: (...args: CommandArgsOf<CommandName>) => run(name, args) })
     }
   }
-} as new (run: RunCommand) => ControllerCommands
+} as new (run: ControllerCommandRunner) => ControllerCommands

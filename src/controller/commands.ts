@@ -10,7 +10,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandOutcome, CommandDecision, ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
 import type { NodeBuildLookup } from './levels.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { downgradeConfigRecord } from './metadata/older-configs.ts'
@@ -23,11 +23,11 @@ export interface CommandResult {
   readonly errorMessage: string | null
 }
 
-export const RESULT_FIELDS = {
+export const COMMAND_RESULT_FIELDS = {
   errorCode: json.integer as json.Type<ErrorCode>,
   errorMessage: json.nullable(json.string),
 }
-export const commandResult: json.Type<CommandResult> = json.object(RESULT_FIELDS)
+export const commandResult: json.Type<CommandResult> = json.object(COMMAND_RESULT_FIELDS)
 
 /** The optional last argument of a command that supports a dry run. */
 export const validateOnlyOption = json.optional(json.object({ validateOnly: json.optional(json.boolean) }))
@@ -39,7 +39,7 @@ export function commandError(error: keyof typeof ErrorCode, errorMessage: string
 }
 
 /** Whether the command was not decided or its outcome is unknown. It may have taken effect, or may still do so. */
-export const isUndecided = ({ errorCode }: CommandResult): boolean =>
+export const isCommandOutcomeUnknown = ({ errorCode }: CommandResult): boolean =>
   errorCode === ErrorCode.NOT_CONTROLLER ||
   errorCode === ErrorCode.KAFKA_STORAGE_ERROR ||
   errorCode === ErrorCode.REQUEST_TIMED_OUT
@@ -128,7 +128,7 @@ export function submitDecision<Result>(
 ): Promise<CommandOutcome<Result>> {
   return machine.submit((state) => {
     const { changes, response } = decide(state)
-    const level = levelOf(state)
+    const level = activeFeatureLevelOf(state)
     return { changes: changes.map((change) => downgradeConfigRecord(change, level)), response }
   })
 }

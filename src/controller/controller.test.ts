@@ -8,13 +8,13 @@ import { SUPPORTED_FEATURE_LEVELS } from '../base/format-level.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { ResourceType } from './commands.ts'
-import type { CreateTopic } from './create-topics.ts'
+import type { CreateTopicSpec } from './create-topics.ts'
 import type { MetadataChange } from './metadata/metadata-image.ts'
-import { directoryOf, logIdOf, OFFSETS_TOPIC } from './metadata/metadata-image.ts'
+import { partitionDirectoryName, logIdOf, OFFSETS_TOPIC } from './metadata/metadata-image.ts'
 import { decodeMetadataRecord, encodeMetadataRecord } from './metadata/metadata-records.ts'
 import { openController } from './testing/controller-double.ts'
 
-const topic = (name: string, more: Partial<CreateTopic> = {}): CreateTopic => ({
+const topic = (name: string, more: Partial<CreateTopicSpec> = {}): CreateTopicSpec => ({
   name,
   numPartitions: -1,
   replicationFactor: -1,
@@ -25,12 +25,12 @@ const topic = (name: string, more: Partial<CreateTopic> = {}): CreateTopic => ({
 
 type Rig = Awaited<ReturnType<typeof openController>>
 
-async function create({ controller }: Rig, ...topics: CreateTopic[]): Promise<string[]> {
+async function create({ controller }: Rig, ...topics: CreateTopicSpec[]): Promise<string[]> {
   const results = await controller.createTopics(topics)
   return results.map(({ name, errorCode }) => `${name} ${errorName(errorCode)}`)
 }
 
-async function createOne(rig: Rig, more: Partial<CreateTopic> & { name?: string }): Promise<string> {
+async function createOne(rig: Rig, more: Partial<CreateTopicSpec> & { name?: string }): Promise<string> {
   const [result] = await rig.controller.createTopics([topic(more.name ?? 'x', more)])
   assert.ok(result)
   return `${errorName(result.errorCode)}: ${result.errorMessage}`
@@ -80,7 +80,7 @@ test('topics are created with ids, partitions and configs, and survive a restart
   ])
   assert.equal(again.controller.topicConfigs(created)['retention.ms'], 7)
   assert.equal(logIdOf(created, 1), `${created.id}-1`)
-  assert.equal(directoryOf(created, 1), 'b.c-1')
+  assert.equal(partitionDirectoryName(created, 1), 'b.c-1')
 })
 
 test('topic names that Kafka rejects, and names that collide, are rejected', async () => {

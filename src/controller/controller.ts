@@ -5,7 +5,7 @@ import type { NodeId } from '../base/brand.ts'
 import { epochEraOf } from '../base/era.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
-import { type ConfigLayers, type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { type ConfigLayers, type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
@@ -16,7 +16,7 @@ import type { SnapshotInterval } from '../replicated-log/state-snapshotter.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
 import { CommandForwarder, type ControllerTransport } from './command-forwarder.ts'
-import { CommandMethods, COMMANDS, type RunCommand } from './command-table.ts'
+import { CommandMethods, COMMANDS, type ControllerCommandRunner } from './command-table.ts'
 import type { CommandContext } from './commands.ts'
 import { bootstrapMetadataRecords, initialFeatureLevel } from './forming.ts'
 import type { NodeBuildLookup } from './levels.ts'
@@ -28,14 +28,14 @@ import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata/metad
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata/metadata-state.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { ReassignmentDriver } from './reassignment/driver.ts'
-import { placementNodes } from './placement.ts'
+import { nodesEligibleForReplicas } from './placement.ts'
 
 export interface ControllerOptions {
   readonly log: ReplicatedLog
   readonly nodeId: NodeId
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host' | 'log'>
   /** This broker's static configs, as validated strings by name (`validateBrokerConfigs`). */
-  readonly staticConfigs: ConfigTexts
+  readonly staticConfigs: RawConfigValues
   /** The id to use if this start forms the cluster: 22 characters of URL-safe base64. Random by default. */
   readonly clusterId?: string
   /**
@@ -66,7 +66,7 @@ export class Controller extends CommandMethods implements MetadataView {
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
   readonly #reassignments: ReassignmentDriver
   /** Runs a command on this node, until `connect` replaces it. */
-  #run: RunCommand
+  #run: ControllerCommandRunner
   #listeners: readonly ((change: MetadataChange) => void)[] = []
   #onReady: (() => void) | undefined
   #stopObserving: (() => void) | undefined
@@ -232,7 +232,7 @@ export class Controller extends CommandMethods implements MetadataView {
   #context(state: MetadataState): CommandContext {
     const broker = this.brokerConfigs()
     return {
-      nodes: placementNodes(state, this.#isUp),
+      nodes: nodesEligibleForReplicas(state, this.#isUp),
       founders: this.#log.voters,
       buildOf: this.#buildOf,
       broker,
@@ -261,7 +261,7 @@ export class Controller extends CommandMethods implements MetadataView {
   }
 }
 
-function snapshotInterval(staticBroker: ConfigTexts): SnapshotInterval {
+function snapshotInterval(staticBroker: RawConfigValues): SnapshotInterval {
   const configs = resolveBrokerConfigs({ staticBroker })
   return {
     records: configs['chronik.metadata.snapshot.records'],

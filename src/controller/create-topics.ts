@@ -7,10 +7,10 @@ import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, COMMAND_OK, commandError, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
-import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
+import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
-import { levelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import {
@@ -21,13 +21,13 @@ import {
   type Placement,
   type PlacementNode,
 } from './placement.ts'
-import { restoringProblem } from './restoring-rules.ts'
+import { restoreConfigProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
 
-export const configText = json.object({ name: json.string, value: json.nullable(json.string) })
-export type ConfigText = json.Infer<typeof configText>
+export const configEntryJson = json.object({ name: json.string, value: json.nullable(json.string) })
+export type ConfigEntryJson = json.Infer<typeof configEntryJson>
 
 const createTopic = json.object({
   name: json.string,
@@ -36,9 +36,9 @@ const createTopic = json.object({
   /** -1: the default `default.replication.factor`, or given by `assignments`. */
   replicationFactor: json.integer,
   assignments: json.array(json.object({ partitionIndex: json.integer, brokerIds: json.array(json.integer) })),
-  configs: json.array(configText),
+  configs: json.array(configEntryJson),
 })
-export type CreateTopic = json.Infer<typeof createTopic>
+export type CreateTopicSpec = json.Infer<typeof createTopic>
 
 /** Validates a Map of strings. `call-codec.ts` encodes Maps in JSON. */
 const configMap = json.where<ReadonlyMap<string, string>>(
@@ -47,7 +47,7 @@ const configMap = json.where<ReadonlyMap<string, string>>(
 )
 
 const createTopicResult = json.object({
-  ...RESULT_FIELDS,
+  ...COMMAND_RESULT_FIELDS,
   name: json.string,
   /** `ZERO_UUID` on an error or with `validateOnly`. */
   topicId: json.string,
@@ -67,7 +67,7 @@ export const topicCreationCommands = {
     args: json.tuple(json.array(createTopic), validateOnlyOption),
     result: createTopicResult,
     refuse: (error, { name }) => failedTopic(name, error),
-    weightOf: ({ numPartitions, assignments }) => weightOfPartitions(Math.max(numPartitions, assignments.length)),
+    weightOf: ({ numPartitions, assignments }) => topicChunkWeight(Math.max(numPartitions, assignments.length)),
     keyOf: ({ name }) => name,
     decide: (state, topics, context, options) => {
       const { changes, response } = decideCreateTopics(state, topics, context)
@@ -90,8 +90,8 @@ export const topicCreationCommands = {
 
 export function decideCreateTopics(
   state: MetadataState,
-  topics: readonly CreateTopic[],
-  context: BatchContext,
+  topics: readonly CreateTopicSpec[],
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CreateTopicResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
@@ -111,7 +111,7 @@ export function decideCreateTopics(
 function decideAutoCreate(
   state: MetadataState,
   names: readonly string[],
-  context: BatchContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CreateTopicResult[]> {
   const missing = names.filter((name) => !state.topics.has(name))
   const decided = decideCreateTopics(state, missing.map(autoTopic(context)), context)
@@ -131,7 +131,7 @@ function decideAutoCreate(
   return { changes: decided.changes, response }
 }
 
-function autoTopic({ broker, nodes }: BatchContext): (name: string) => CreateTopic {
+function autoTopic({ broker, nodes }: BatchCommandContext): (name: string) => CreateTopicSpec {
   return (name) => {
     const layout = internalTopicSpec(name)?.layout(broker)
     return {
@@ -154,7 +154,7 @@ function defaultReplicas(configured: number, nodes: number): number {
 
 type TopicDecision = CommandDecision<MetadataRecord, CreateTopicResult>
 
-function decideOne(state: MetadataState, topic: CreateTopic, context: BatchContext): TopicDecision {
+function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchCommandContext): TopicDecision {
   const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
   const configError =
@@ -166,7 +166,8 @@ function decideOne(state: MetadataState, topic: CreateTopic, context: BatchConte
   const tieringError = tieringProblem(state, asked, context.tiering)
   if (tieringError !== undefined) return refused(topic, commandError('INVALID_CONFIG', tieringError))
   const ruleError =
-    restoringProblem(state, { name: topic.name, isInternal }, undefined, after) ?? schemaValidationProblem(state, after)
+    restoreConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
+    schemaValidationProblem(state, after)
   if (ruleError !== undefined) return refused(topic, commandError('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)
   if (!placed.ok) return refused(topic, placed.error)
@@ -189,7 +190,7 @@ function decideOne(state: MetadataState, topic: CreateTopic, context: BatchConte
 }
 
 /** The configs that the node sets on an internal topic. Configs from the client override them. */
-function presetConfigs(topic: string, broker: BrokerConfigs): ConfigText[] {
+function presetConfigs(topic: string, broker: BrokerConfigs): ConfigEntryJson[] {
   const spec = internalTopicSpec(topic)
   if (spec === undefined) return []
   return [
@@ -198,7 +199,7 @@ function presetConfigs(topic: string, broker: BrokerConfigs): ConfigText[] {
   ]
 }
 
-function fixedConfigConflict({ name: topic, configs }: CreateTopic): string | undefined {
+function fixedConfigConflict({ name: topic, configs }: CreateTopicSpec): string | undefined {
   const fixed = internalTopicSpec(topic)?.fixed
   const conflict = configs.find(({ name, value }) => value !== null && (fixed?.get(name) ?? value) !== value)
   if (conflict === undefined) return undefined
@@ -217,7 +218,7 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   const internal = internalTopicSpec(name)
   if (internal !== undefined) {
     // Skip the '.'/'_' collision check for internal topics, so that a similarly named user topic cannot block their creation.
-    if (levelOf(state) >= internal.level) return undefined
+    if (activeFeatureLevelOf(state) >= internal.level) return undefined
     return commandError(
       'INVALID_REQUEST',
       `Topic '${name}' is an internal topic that needs ${CHRONIK_FEATURE_NAME} ${internal.level}: run "chronik cluster upgrade".`,
@@ -232,7 +233,11 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   )
 }
 
-function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bounds }: BatchContext): Placement {
+function placeNew(
+  state: MetadataState,
+  topic: CreateTopicSpec,
+  { nodes, broker, bounds }: BatchCommandContext,
+): Placement {
   const { numPartitions, replicationFactor } = topic
   if (topic.assignments.length > 0) return placeAsChosen(topic, nodes)
   if (replicationFactor < -1 || replicationFactor === 0) {
@@ -263,7 +268,7 @@ function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bou
   })
 }
 
-function placeAsChosen(topic: CreateTopic, nodes: readonly PlacementNode[]): Placement {
+function placeAsChosen(topic: CreateTopicSpec, nodes: readonly PlacementNode[]): Placement {
   if (topic.replicationFactor !== -1 || topic.numPartitions !== -1) {
     return refusedPlacement(
       'INVALID_REQUEST',
@@ -294,7 +299,7 @@ function refusedPlacement(error: Parameters<typeof commandError>[0], message: st
 export function checkTopicLimits(
   { topics, partitionCount }: MetadataState,
   added: { readonly topics: number; readonly partitions: number },
-  { broker, bounds }: Pick<BatchContext, 'broker' | 'bounds'>,
+  { broker, bounds }: Pick<BatchCommandContext, 'broker' | 'bounds'>,
 ): CommandResult | undefined {
   const internal = internalTopicsIn({ topics })
   const topicsMax = broker['chronik.topics.max']
@@ -328,6 +333,6 @@ function failedTopic(name: string, error: CommandResult): CreateTopicResult {
   return { ...described(name, -1, -1), ...error, topicId: ZERO_UUID, configs: new Map() }
 }
 
-function refused(topic: CreateTopic, error: CommandResult): TopicDecision {
+function refused(topic: CreateTopicSpec, error: CommandResult): TopicDecision {
   return { changes: [], response: failedTopic(topic.name, error) }
 }

@@ -6,9 +6,9 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, COMMAND_OK, commandError, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, validateOnlyOption } from './commands.ts'
 import { checkTopicLimits } from './create-topics.ts'
-import { type BatchContext, defineBatchCommand, weightOfPartitions } from './batch-command.ts'
+import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata/metadata-records.ts'
@@ -24,7 +24,11 @@ const topicKey = json.union(
 export type TopicKey = json.Infer<typeof topicKey>
 
 /** `name` is null for an unknown id. */
-const deleteTopicResult = json.object({ ...RESULT_FIELDS, name: json.nullable(json.string), topicId: json.string })
+const deleteTopicResult = json.object({
+  ...COMMAND_RESULT_FIELDS,
+  name: json.nullable(json.string),
+  topicId: json.string,
+})
 export type DeleteTopicResult = json.Infer<typeof deleteTopicResult>
 
 const createPartitions = json.object({
@@ -36,7 +40,7 @@ const createPartitions = json.object({
 })
 type CreatePartitions = json.Infer<typeof createPartitions>
 
-const createPartitionsResult = json.object({ ...RESULT_FIELDS, name: json.string })
+const createPartitionsResult = json.object({ ...COMMAND_RESULT_FIELDS, name: json.string })
 export type CreatePartitionsResult = json.Infer<typeof createPartitionsResult>
 
 export const topicChangeCommands = {
@@ -57,7 +61,7 @@ export const topicChangeCommands = {
     args: json.tuple(json.array(createPartitions), validateOnlyOption),
     result: createPartitionsResult,
     refuse: (error, { name }) => ({ ...error, name }),
-    weightOf: ({ count }) => weightOfPartitions(count),
+    weightOf: ({ count }) => topicChunkWeight(count),
     keyOf: ({ name }) => name,
     decide: decideCreatePartitions,
   }),
@@ -69,7 +73,7 @@ const topicOfKey = (state: MetadataState, key: TopicKey): TopicImage | undefined
 function decideDeleteTopics(
   state: MetadataState,
   keys: readonly TopicKey[],
-  { twice }: BatchContext,
+  { twice }: BatchCommandContext,
 ): CommandDecision<MetadataRecord, DeleteTopicResult[]> {
   const changes: MetadataRecord[] = []
   // Track deletions here too, because `twice` misses topics that were created after the request's first chunk was decided.
@@ -109,7 +113,7 @@ function deletionError(key: TopicKey, topic: TopicImage | undefined, twice: bool
 export function decideCreatePartitions(
   state: MetadataState,
   topics: readonly CreatePartitions[],
-  context: BatchContext,
+  context: BatchCommandContext,
 ): CommandDecision<MetadataRecord, CreatePartitionsResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
@@ -130,7 +134,7 @@ export function decideCreatePartitions(
 function decideOne(
   state: MetadataState,
   { name, count, assignments }: CreatePartitions,
-  { nodes, ...context }: BatchContext,
+  { nodes, ...context }: BatchCommandContext,
 ): readonly MetadataRecord[] | CommandResult {
   const topic = state.topics.get(name)
   if (topic === undefined) {

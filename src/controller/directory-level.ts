@@ -5,9 +5,9 @@ import type { Env, Timer } from '../env/env.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 
-export interface DirectoryLevelOptions {
+export interface DataDirLevelWriterOptions {
   readonly env: Pick<Env, 'timers' | 'log' | 'host'>
   readonly store: Pick<Store, 'level' | 'raiseLevel'>
   readonly controller: Pick<MetadataView, 'image' | 'onChange'>
@@ -15,15 +15,15 @@ export interface DirectoryLevelOptions {
 
 const RETRY_MS = 1_000
 
-export class DirectoryLevel {
-  readonly #options: DirectoryLevelOptions
+export class DataDirLevelWriter {
+  readonly #options: DataDirLevelWriterOptions
   readonly #stopListening: () => void
   #writing = false
   #timer: Timer | undefined
   #closed = false
 
   /** Follows the metadata until `close`. */
-  constructor(options: DirectoryLevelOptions) {
+  constructor(options: DataDirLevelWriterOptions) {
     this.#options = options
     this.#stopListening = options.controller.onChange(() => this.#follow())
     this.#follow()
@@ -37,7 +37,7 @@ export class DirectoryLevel {
 
   #follow(): void {
     const { controller, store } = this.#options
-    const level = levelOf(controller.image)
+    const level = activeFeatureLevelOf(controller.image)
     if (!this.#closed && !this.#writing && level > store.level) void this.#write(level)
   }
 

@@ -9,7 +9,7 @@ import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { highestReachableFeatureLevel, UpgradeType } from './levels.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 
 interface Build {
   readonly levels: FeatureLevelRange
@@ -54,10 +54,10 @@ export class FeatureLevelUpgrader {
     const { env, controller, nodeId, buildOf } = this.#options
     this.#timer = env.timers.after(CHECK_INTERVAL_MS, () => this.#checkUpgrade())
     const { image, knownLevels } = controller
-    if (levelOf(image) >= knownLevels.max) return
+    if (activeFeatureLevelOf(image) >= knownLevels.max) return
     void this.#keepAge()
     const next = highestReachableFeatureLevel(image, knownLevels, buildOf)
-    if (next === levelOf(image) || controller.controllerId !== nodeId) return
+    if (next === activeFeatureLevelOf(image) || controller.controllerId !== nodeId) return
     const delayMs = controller.brokerConfigs()['chronik.upgrade.delay.ms']
     const nowMs = env.clock.monotonicMs()
     const isDue = [...image.members.keys()].every(

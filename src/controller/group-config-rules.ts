@@ -3,14 +3,14 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { type CommandResult, commandError } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import { topicNameProblem } from './topic-names.ts'
 
 /** Limited because every node keeps the group id in memory, and each of the group's config records repeats it. */
 export const CONFIGURED_GROUP_ID_LENGTH_MAX = 1_000
 
 /** Returns the reason why this group id cannot have configs, or undefined if it can. */
-export function groupResourceRefusal(
+export function checkConfigurableGroupId(
   image: Pick<MetadataImage, 'features'>,
   groupId: string,
 ): CommandResult | undefined {
@@ -22,7 +22,7 @@ export function groupResourceRefusal(
     const text = `The id of a group with configs can have at most ${CONFIGURED_GROUP_ID_LENGTH_MAX} characters.`
     return commandError('INVALID_REQUEST', text)
   }
-  if (levelOf(image) >= FeatureLevel.GROUP_CONFIGS) return undefined
+  if (activeFeatureLevelOf(image) >= FeatureLevel.GROUP_CONFIGS) return undefined
   const text =
     `The cluster cannot store group configs before ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.GROUP_CONFIGS}: ` +
     `run "chronik cluster upgrade".`
@@ -30,7 +30,7 @@ export function groupResourceRefusal(
 }
 
 /** Enforces the limit on groups with configs. `count` excludes the group that is about to get its first config. */
-export function groupCountRefusal(count: number, broker: BrokerConfigs): CommandResult | undefined {
+export function checkConfiguredGroupLimit(count: number, broker: BrokerConfigs): CommandResult | undefined {
   const max = broker['chronik.group.configs.max']
   if (count < max) return undefined
   const text = `The cluster has reached its limit of ${max} groups with configs (chronik.group.configs.max).`

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '../protocol/error-codes.ts'
-import type { ConfigText } from './create-topics.ts'
-import { internalTopic, SHARE_STATE_TOPIC } from './internal-topics.ts'
+import type { ConfigEntryJson } from './create-topics.ts'
+import { findInternalTopic, SHARE_STATE_TOPIC } from './internal-topics.ts'
 import { TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 import { openController } from './testing/controller-double.ts'
 
-const topic = (name: string, configs: ConfigText[] = []) => ({
+const topic = (name: string, configs: ConfigEntryJson[] = []) => ({
   name,
   configs,
   assignments: [],
@@ -27,11 +27,11 @@ test('internal topics are created with the configs that their coordinators need'
   // This name differs from the internal one only in '.' and '_'.
   await controller.createTopics([topic('__transaction.state')])
   await controller.autoCreateTopics([TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC])
-  const configsOf = (name: string) => controller.topicConfigs(internalTopic(controller.image, name)!)
+  const configsOf = (name: string) => controller.topicConfigs(findInternalTopic(controller.image, name)!)
   assert.deepEqual(configsOf(TRANSACTIONS_TOPIC)['cleanup.policy'], ['compact'])
   const share = configsOf(SHARE_STATE_TOPIC)
   assert.deepEqual([share['cleanup.policy'], share['retention.ms']], [['delete'], -1])
-  assert.equal(internalTopic(controller.image, '__transaction.state'), undefined)
+  assert.equal(findInternalTopic(controller.image, '__transaction.state'), undefined)
 })
 
 test("Kafka's features follow the feature level, and cannot be set apart from it", async () => {

@@ -93,22 +93,25 @@ export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
  * Returns the internal topic with this name. Returns undefined if it does not exist, or is a user topic that predates the reserved
  * name.
  */
-export function internalTopic(image: Pick<MetadataImage, 'topics'>, name: string): TopicImage | undefined {
+export function findInternalTopic(image: Pick<MetadataImage, 'topics'>, name: string): TopicImage | undefined {
   const topic = image.topics.get(name)
   return topic?.isInternal === true ? topic : undefined
 }
 
 /** Whether a backup copies the topic's records. The schema registry's topic is the only internal one that it copies. */
-export function isBackedUp({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
+export function isTopicIncludedInBackup({ name, isInternal }: Pick<TopicImage, 'name' | 'isInternal'>): boolean {
   return !isInternal || name === SCHEMAS_TOPIC
 }
 
 export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicImage[] {
-  return [...SPECS.keys()].flatMap((name) => internalTopic(image, name) ?? [])
+  return [...SPECS.keys()].flatMap((name) => findInternalTopic(image, name) ?? [])
 }
 
 /** Returns the reason why this config of the topic cannot be changed, or undefined if it can. */
-export function fixedConfigProblem(topic: Pick<TopicImage, 'name' | 'isInternal'>, config: string): string | undefined {
+export function whyTopicConfigIsImmutable(
+  topic: Pick<TopicImage, 'name' | 'isInternal'>,
+  config: string,
+): string | undefined {
   const spec = topic.isInternal ? SPECS.get(topic.name) : undefined
   if (spec?.fixed.has(config) !== true) return undefined
   const keeps = spec.fixed === COMPACTED ? 'the last value of every key' : 'all of its records'

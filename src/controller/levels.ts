@@ -20,7 +20,7 @@ import {
   commandError,
   validateOnlyOption,
 } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** Returns the version and feature levels that a node reports, or undefined if it is not connected or has not reported yet. */
@@ -54,7 +54,7 @@ export function whyLevelUpgradeBlocked(
 
 /** Returns the highest level that could be activated now, or the current level if there is none. */
 export function highestReachableFeatureLevel(image: Nodes, own: FeatureLevelRange, buildOf: NodeBuildLookup): number {
-  const present = levelOf(image)
+  const present = activeFeatureLevelOf(image)
   for (let level = own.max; level > present; level--) {
     if (whyLevelUpgradeBlocked(image, level, buildOf) === undefined) return level
   }
@@ -87,7 +87,7 @@ function decideUpdateFeatures(
   updates: readonly FeatureUpdate[],
   buildOf: NodeBuildLookup,
 ): CommandDecision<MetadataRecord, CommandResult> {
-  const present = levelOf(state)
+  const present = activeFeatureLevelOf(state)
   let level = present
   for (const update of updates) {
     const refusal = refusalOf(state, update, buildOf)
@@ -109,14 +109,14 @@ function refusalOf(
   const isUpgrade = upgradeType === UpgradeType.upgrade
   const derived = KAFKA_FEATURES.find(({ name }) => name === feature)
   if (derived !== undefined) {
-    if (level === (levelOf(state) >= derived.level ? derived.version : 0)) return undefined
+    if (level === (activeFeatureLevelOf(state) >= derived.level ? derived.version : 0)) return undefined
     return `it follows ${CHRONIK_FEATURE_NAME}, and is ${derived.version} from feature level ${derived.level} on`
   }
   if (feature !== CHRONIK_FEATURE_NAME) {
     if (state.features.get(feature) === level) return undefined
     return `the only feature that can be set is ${CHRONIK_FEATURE_NAME}`
   }
-  const present = levelOf(state)
+  const present = activeFeatureLevelOf(state)
   if (level === present) return undefined
   if (level < present) {
     return `the cluster is at feature level ${present}, which cannot be lowered because earlier versions cannot read its data`

@@ -12,7 +12,7 @@ import {
   COMMAND_OK,
   commandError,
   resultOfFailedOutcome,
-  RESULT_FIELDS,
+  COMMAND_RESULT_FIELDS,
 } from './commands.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
@@ -59,7 +59,7 @@ export const nodeCommands = {
   allocateProducerIds: defineCommand({
     since: FeatureLevel.FIRST,
     args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
-    result: json.object({ ...RESULT_FIELDS, first: json.number, count: json.integer }),
+    result: json.object({ ...COMMAND_RESULT_FIELDS, first: json.number, count: json.integer }),
     refuse: (error) => ({ ...error, first: -1, count: 0 }),
     decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
       // Start a new id range after each accepted metadata loss, because the lost records may have allocated further blocks.

@@ -3,7 +3,7 @@
 import type { MetadataView } from './metadata/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID } from './metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
-import type { LogHost } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 
 /**
@@ -13,7 +13,7 @@ import type { Store } from '../storage/store.ts'
 export function dropOrphanedReplicas(parts: {
   readonly env: Pick<Env, 'log'>
   readonly store: Pick<Store, 'logs' | 'tombstones' | 'removeTombstone'>
-  readonly host: Pick<LogHost, 'drop'>
+  readonly host: Pick<ReplicatedLogHost, 'drop'>
   readonly controller: Pick<MetadataView, 'image'>
 }): void {
   const { env, store, host, controller } = parts

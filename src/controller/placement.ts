@@ -4,10 +4,10 @@ import { asNodeId, type NodeId } from '../base/brand.ts'
 import { type CommandResult, commandError } from './commands.ts'
 import { isLeaving } from './members/member-image.ts'
 import type { MetadataImage } from './metadata/metadata-image.ts'
-import type { Assignments } from './metadata/metadata-records.ts'
+import type { ReplicaAssignments } from './metadata/metadata-records.ts'
 
 export type Placement =
-  | { readonly ok: true; readonly assignments: Assignments }
+  | { readonly ok: true; readonly assignments: ReplicaAssignments }
   | { readonly ok: false; readonly error: CommandResult }
 
 export interface PlacementNode {
@@ -24,7 +24,7 @@ export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: Nod
   image.members.get(nodeId)?.machine ?? String(nodeId)
 
 /** The nodes that may get new replicas, ascending: those that are registered and not leaving. */
-export function placementNodes(
+export function nodesEligibleForReplicas(
   image: Pick<MetadataImage, 'brokers' | 'members'>,
   isUp: (node: NodeId) => boolean,
 ): PlacementNode[] {

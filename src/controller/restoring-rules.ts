@@ -2,13 +2,13 @@
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
-import { isBackedUp } from './internal-topics.ts'
-import { levelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
+import { isTopicIncludedInBackup } from './internal-topics.ts'
+import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
 
 const OF_CREATION: readonly TopicConfigName[] = ['chronik.restoring', 'chronik.restored.from']
 
 /** Returns why the configs are not allowed, or undefined if they are. `before` is undefined for a new topic. */
-export function restoringProblem(
+export function restoreConfigProblem(
   state: Pick<MetadataImage, 'features'>,
   topic: Pick<TopicImage, 'name' | 'isInternal'>,
   before: ReadonlyMap<string, string> | undefined,
@@ -19,11 +19,11 @@ export function restoringProblem(
     return value !== null && value !== before?.get(name)
   })
   if (set === undefined) return undefined
-  if (!isBackedUp(topic)) return `${set}: internal topics cannot be restored`
+  if (!isTopicIncludedInBackup(topic)) return `${set}: internal topics cannot be restored`
   if (before !== undefined) {
     return `${set} can only be set when a topic is created, and removed later`
   }
-  return levelOf(state) < FeatureLevel.TIERS ? TOO_EARLY : undefined
+  return activeFeatureLevelOf(state) < FeatureLevel.TIERS ? TOO_EARLY : undefined
 }
 
 const TOO_EARLY = `Topics can be restored once ${CHRONIK_FEATURE_NAME} is ${FeatureLevel.TIERS}: run "chronik cluster upgrade"`

@@ -2,14 +2,14 @@
 
 import { schemaValidationConfigs } from '../base/config/schema-registry-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
-import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 /** Returns undefined if the topic may have these configs. */
 export function schemaValidationProblem(
   state: Pick<MetadataImage, 'features'>,
   configs: ReadonlyMap<string, string | null>,
 ): string | undefined {
-  if (levelOf(state) >= FeatureLevel.SCHEMA_REGISTRY) return undefined
+  if (activeFeatureLevelOf(state) >= FeatureLevel.SCHEMA_REGISTRY) return undefined
   const set = Object.keys(schemaValidationConfigs).find((name) => (configs.get(name) ?? null) !== null)
   return set && `${set} needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SCHEMA_REGISTRY}: run "chronik cluster upgrade"`
 }

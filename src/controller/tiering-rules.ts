@@ -1,17 +1,17 @@
 // Validates enabling and disabling tiered storage for a topic.
 
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import type { RawConfigValues } from '../base/config/resolve.ts'
 import { TIERING_CONFIGS, enableTieringProblem, disableTieringProblem } from '../base/config/tiered-topics.ts'
 import { type TopicConfigs, topicConfigs } from '../base/config/topic-configs.ts'
 import { parseConfig } from '../base/config/parse.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
-import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
   /** Whether an object store is configured. */
   readonly hasObjectStore: boolean
   /** Resolves the effective configs of a topic with the overrides `own`. */
-  readonly inForce: (own: ConfigTexts) => TopicConfigs
+  readonly inForce: (own: RawConfigValues) => TopicConfigs
 }
 
 /** Reads only the topic's overrides, because no broker config provides a default for `remote.storage.enable`. */
@@ -41,7 +41,7 @@ export function tieringProblem(
   if (!is) return disableTieringProblem(configs)
   if (isInternal) return 'remote.storage.enable: internal topics cannot be tiered'
   if (!was && !hasObjectStore) return NO_STORE
-  if (!was && levelOf(state) < FeatureLevel.TIERS) return TOO_EARLY
+  if (!was && activeFeatureLevelOf(state) < FeatureLevel.TIERS) return TOO_EARLY
   return enableTieringProblem(configs)
 }
 

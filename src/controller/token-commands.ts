@@ -12,9 +12,9 @@ import {
   defineCommand,
   COMMAND_OK,
   commandError,
-  RESULT_FIELDS,
+  COMMAND_RESULT_FIELDS,
 } from './commands.ts'
-import { levelOf } from './metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 
@@ -32,7 +32,7 @@ const changeToken = json.object({
   /** Relative to now. If negative, `renew` uses the default period, and `expire` takes effect immediately. */
   afterMs: json.number,
 })
-export type ChangeToken = json.Infer<typeof changeToken>
+export type RenewOrExpireTokenArgs = json.Infer<typeof changeToken>
 
 const delegationToken: json.Type<DelegationToken> = json.object({
   ...PARTIES,
@@ -43,7 +43,7 @@ const delegationToken: json.Type<DelegationToken> = json.object({
 })
 
 /** `token` is the token after the change; null on an error. */
-const tokenResult = json.object({ ...RESULT_FIELDS, token: json.nullable(delegationToken) })
+const tokenResult = json.object({ ...COMMAND_RESULT_FIELDS, token: json.nullable(delegationToken) })
 type TokenDecision = MetadataDecision<json.Infer<typeof tokenResult>>
 
 const LENGTH_MAX = 1000
@@ -97,7 +97,7 @@ function decideCreateToken(
   [{ owner, requester, renewers, lifetimeMs }]: readonly [CreateToken],
   { broker: configs, bounds, newId, nowMs }: CommandContext,
 ): TokenDecision {
-  if (levelOf(state) < FeatureLevel.DELEGATION_TOKENS) {
+  if (activeFeatureLevelOf(state) < FeatureLevel.DELEGATION_TOKENS) {
     const text = `Delegation tokens need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.DELEGATION_TOKENS}: run "chronik cluster upgrade".`
     return refused('UNSUPPORTED_VERSION', text)
   }
@@ -127,7 +127,7 @@ function decideCreateToken(
 
 function decideChangeToken(
   state: MetadataState,
-  [{ id, by, ...asked }]: readonly [ChangeToken],
+  [{ id, by, ...asked }]: readonly [RenewOrExpireTokenArgs],
   { broker, nowMs }: CommandContext,
 ): TokenDecision {
   const token = state.delegationTokens.get(id)

@@ -4,18 +4,18 @@ import type { NodeId } from '../base/brand.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
 
-export interface TokenExpiryOptions {
+export interface ExpiredTokenRemoverOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly nodeId: NodeId
   readonly controller: MetadataView
 }
 
-export class TokenExpiry {
-  readonly #options: TokenExpiryOptions
+export class ExpiredTokenRemover {
+  readonly #options: ExpiredTokenRemoverOptions
   #timer: Timer | undefined
 
   /** Polls until `close`. */
-  constructor(options: TokenExpiryOptions) {
+  constructor(options: ExpiredTokenRemoverOptions) {
     this.#options = options
     this.#scheduleCheck()
   }

@@ -2,7 +2,7 @@
 
 import type { OffsetEntry, OffsetRecord } from './group-records.ts'
 
-export interface CommittedEntry {
+export interface CommittedOffsetEntry {
   readonly topic: string
   readonly partition: number
   readonly entry: OffsetEntry
@@ -46,7 +46,7 @@ export class CommittedOffsets {
   }
 
   /** Yields the group's offsets, optionally filtered by the topics in `only`. The offsets of other topics are not scanned. */
-  *of(group: string, only?: ReadonlySet<string>): Generator<CommittedEntry, void, void> {
+  *of(group: string, only?: ReadonlySet<string>): Generator<CommittedOffsetEntry, void, void> {
     const topics = this.#groups.get(group)
     if (topics === undefined) return
     const names = only !== undefined && only.size < topics.size ? only : topics.keys()

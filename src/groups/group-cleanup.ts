@@ -2,7 +2,7 @@
 // that have neither members nor offsets.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
+import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.ts'
 import type { Group } from './group.ts'
 import type { CoordinatedGroups } from './coordinated-groups.ts'
 import { topicIdOf } from './group-records.ts'
@@ -101,7 +101,7 @@ export class GroupCleanup {
     flush()
   }
 
-  #isExpired(group: Group, offset: CommittedEntry): boolean {
+  #isExpired(group: Group, offset: CommittedOffsetEntry): boolean {
     const sinceMs = group.unusedSinceMs(offset)
     if (sinceMs === undefined) return false
     const nowMs = this.#host.env.clock.nowMs()

@@ -7,7 +7,7 @@ import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/coor
 import { ClassicGroup } from './classic/classic-group.ts'
 import { joinGroupErrorFields, syncGroupErrorFields } from './classic/classic-member.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
-import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
+import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.ts'
 import {
   type ConsumerGroupDescription,
   describeConsumerGroup,
@@ -41,7 +41,7 @@ import type {
   SyncGroupResponse,
 } from './group-api.ts'
 import { GroupError } from './group-write-batch.ts'
-import { groupPartition } from './group-partition.ts'
+import { offsetsPartitionForGroup } from './group-partition.ts'
 import { OffsetsPartition } from './offsets-partition.ts'
 import { commitGroupOffsets } from './offset-commit.ts'
 import { deleteOffsets } from './offset-delete.ts'
@@ -71,7 +71,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
         description: 'the offsets topic',
         partitionCount: () => metadata.offsetsPartitionCount(),
         create: () => metadata.createOffsetsTopic(),
-        partitionOf: groupPartition,
+        partitionOf: offsetsPartitionForGroup,
       },
     })
   }
@@ -100,7 +100,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   /** Yields the groups that this node coordinates, with their committed offsets. */
-  *coordinatedGroups(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedEntry> }> {
+  *coordinatedGroups(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedOffsetEntry> }> {
     for (const offsetsPartition of this.#router.all()) {
       if (offsetsPartition.unavailable !== ErrorCode.NONE) continue
       for (const group of offsetsPartition.host.groups.values()) {

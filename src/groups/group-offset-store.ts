@@ -2,7 +2,7 @@
 
 import { NO_PRODUCER_ID } from '../records/batch-header.ts'
 import type { TransactionEnd } from '../replicated-log/coordinator-partition.ts'
-import { type CommittedEntry, CommittedOffsets } from './committed-offsets.ts'
+import { type CommittedOffsetEntry, CommittedOffsets } from './committed-offsets.ts'
 import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
 import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
 import { TransactionalOffsets } from './transactional-offsets.ts'
@@ -70,10 +70,10 @@ export class GroupOffsetStore {
   }
 
   /** The latest offset for each of the group's partitions, across all stages, optionally filtered by the topics in `only`. */
-  latest(group: string, only?: ReadonlySet<string>): Iterable<CommittedEntry> {
+  latest(group: string, only?: ReadonlySet<string>): Iterable<CommittedOffsetEntry> {
     const committed = this.committed.of(group, only)
     if (!this.hasPending(group)) return committed
-    const latest = new Map<string, CommittedEntry>()
+    const latest = new Map<string, CommittedOffsetEntry>()
     for (const stage of [committed, this.#transactional.of(group), this.inFlight.of(group)]) {
       for (const offset of stage) {
         if (only?.has(offset.topic) === false) continue

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { groupPartition, javaHashCode } from './group-partition.ts'
+import { offsetsPartitionForGroup, javaHashCode } from './group-partition.ts'
 
 test("matches Java's String.hashCode", () => {
   const known: [string, number][] = [
@@ -17,7 +17,7 @@ test("matches Java's String.hashCode", () => {
 })
 
 test('a group id that hashes to the minimum int32 gets a valid partition', () => {
-  assert.equal(groupPartition('polygenelubricants', 50), 0)
-  assert.equal(groupPartition('hello', 50), 22)
-  assert.equal(groupPartition('The quick brown fox jumps over the lazy dog', 50), (2 ** 31 - 609428141) % 50)
+  assert.equal(offsetsPartitionForGroup('polygenelubricants', 50), 0)
+  assert.equal(offsetsPartitionForGroup('hello', 50), 22)
+  assert.equal(offsetsPartitionForGroup('The quick brown fox jumps over the lazy dog', 50), (2 ** 31 - 609428141) % 50)
 })

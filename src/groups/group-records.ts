@@ -1,7 +1,12 @@
 // The `__consumer_offsets` records for committed offsets and classic groups, byte-compatible with Kafka. The key's first int16 gives
 // the record type, and a null value is a tombstone. Other record types (of other group protocols) are skipped, as in Kafka.
 
-import { decodeVersioned, encodeVersioned, type InputOf, type ValueOf } from '../protocol/message.ts'
+import {
+  decodeVersioned,
+  encodeVersioned,
+  type EncodableMessageOf,
+  type DecodedMessageOf,
+} from '../protocol/message.ts'
 import { groupMetadataKey, groupMetadataValue } from '../protocol/persisted/group-metadata.ts'
 import { offsetCommitKey, offsetCommitValue } from '../protocol/persisted/offset-commit.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -22,7 +27,7 @@ export interface OffsetEntry {
   readonly topicId: string
 }
 
-export type GroupMetadata = ValueOf<typeof groupMetadataValue>
+export type GroupMetadata = DecodedMessageOf<typeof groupMetadataValue>
 
 export interface OffsetRecord {
   readonly type: 'offset'
@@ -78,7 +83,7 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
 
 function encodeOffset(entry: OffsetEntry): Uint8Array {
   const { offset, leaderEpoch, metadata, commitTimestampMs, expireTimestampMs, topicId } = entry
-  const value: InputOf<typeof offsetCommitValue> = {
+  const value: EncodableMessageOf<typeof offsetCommitValue> = {
     offset,
     leaderEpoch,
     metadata,

@@ -3,7 +3,7 @@
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Group } from './group.ts'
-import type { GroupStateRecord, RecordTable, RecordType } from './heartbeat/record-table.ts'
+import type { GroupStateRecord, GroupStateRecordTable, GroupStateRecordType } from './heartbeat/record-table.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 /** An error response. If the callback of `CoordinatedGroups.write` returns one, nothing is written. */
@@ -20,7 +20,7 @@ export class GroupError {
 export class GroupWriteBatch {
   readonly records: OffsetsTopicRecord[] = []
   #group: Group | undefined
-  readonly #undo: { readonly table: RecordTable; readonly record: GroupStateRecord }[] = []
+  readonly #undo: { readonly table: GroupStateRecordTable; readonly record: GroupStateRecord }[] = []
   readonly #effects: (() => void)[] = []
 
   constructor(group: Group | undefined) {
@@ -33,15 +33,20 @@ export class GroupWriteBatch {
   }
 
   /** Applies a record and adds it to the batch. A null value deletes the key, and is a no-op if the key does not exist. */
-  put<Value>(table: RecordTable, recordType: RecordType<Value>, subject: string, value: NoInfer<Value> | null): void {
+  put<Value>(
+    table: GroupStateRecordTable,
+    recordType: GroupStateRecordType<Value>,
+    subject: string,
+    value: NoInfer<Value> | null,
+  ): void {
     if (value === null && table.get(recordType, subject) === undefined) return
     this.records.push(this.putInMemory(table, recordType, subject, value))
   }
 
   /** Like `put`, but does not persist the record. Use it only for changes that may be lost on failover. */
   putInMemory<Value>(
-    table: RecordTable,
-    recordType: RecordType<Value>,
+    table: GroupStateRecordTable,
+    recordType: GroupStateRecordType<Value>,
     subject: string,
     value: NoInfer<Value> | null,
   ): GroupStateRecord {

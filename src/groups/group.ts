@@ -3,7 +3,7 @@
 // writes.
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
-import type { CommittedEntry } from './committed-offsets.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import type {
   GroupRequestContext,
   HeartbeatRequest,
@@ -45,7 +45,7 @@ export interface Group {
   /** Whether the group is deleted automatically once it has no offsets. */
   readonly isExpirable: boolean
   /** The handler for classic protocol members. Absent for classic groups themselves, and for types that admit no classic members. */
-  readonly classicProtocol?: ClassicProtocol
+  readonly classicProtocol?: ClassicProtocolHandlers
 
   /** Returns NONE if the offsets may be committed. Called in the same event loop turn as the append. */
   checkCommit(claim: CommitterIdentity, offsets: readonly OffsetRecord[]): ErrorCode
@@ -55,7 +55,7 @@ export interface Group {
   checkOffsetDelete(): ErrorCode
   isSubscribedTo(topic: string): boolean
   /** When the offset's retention period began, in Unix milliseconds; undefined while it may be in use (KIP-211). */
-  unusedSinceMs(offset: CommittedEntry): number | undefined
+  unusedSinceMs(offset: CommittedOffsetEntry): number | undefined
 
   /**
    * Called by DeleteGroups before it writes the tombstones. The deletion proceeds only if this resolves with NONE and the group is
@@ -73,7 +73,7 @@ export interface Group {
 
 export type LeavingMember = LeaveGroupRequest['members'][number]
 
-export interface LeftMember {
+export interface MemberLeaveResult {
   readonly memberId: string
   readonly groupInstanceId: string | null
   readonly errorCode: ErrorCode
@@ -81,11 +81,11 @@ export interface LeftMember {
 
 export interface LeaveResult {
   readonly errorCode: ErrorCode
-  readonly members: readonly LeftMember[]
+  readonly members: readonly MemberLeaveResult[]
 }
 
 /** The handlers for JoinGroup, SyncGroup, Heartbeat and LeaveGroup. */
-export interface ClassicProtocol {
+export interface ClassicProtocolHandlers {
   join(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse>
   sync(request: SyncGroupRequest): Promise<SyncGroupResponse>
   heartbeat(request: HeartbeatRequest): Promise<ErrorCode>

@@ -1,11 +1,11 @@
 // The offset commits that this coordinator has appended but not yet applied. Deleting a group or a topic must write tombstones for
 // these offsets too, because they precede the deletion in the log.
 
-import type { CommittedEntry } from './committed-offsets.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
 
 interface InFlight {
   /** The most recently appended offset for this key. */
-  offset: CommittedEntry
+  offset: CommittedOffsetEntry
   count: number
   transactionalCount: number
 }
@@ -22,12 +22,12 @@ export class InFlightOffsets {
     return this.#groups.get(group)?.get(partitionKey(topic, partition))
   }
 
-  *of(group: string): Generator<CommittedEntry, void, void> {
+  *of(group: string): Generator<CommittedOffsetEntry, void, void> {
     for (const { offset } of this.#groups.get(group)?.values() ?? []) yield offset
   }
 
   /** Tracks the offsets, and returns a function that removes them again. */
-  add(group: string, offsets: readonly CommittedEntry[], isTransactional: boolean): () => void {
+  add(group: string, offsets: readonly CommittedOffsetEntry[], isTransactional: boolean): () => void {
     const count = (by: number): void => {
       const keys = this.#groups.get(group) ?? new Map<string, InFlight>()
       for (const offset of offsets) {

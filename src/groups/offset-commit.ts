@@ -3,7 +3,7 @@
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
-import type { CommittedEntry } from './committed-offsets.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import type {
   GroupCoordinatorOptions,
   GroupMetadataPort,
@@ -91,7 +91,7 @@ export async function appendOffsets(
   }
   const isOfMember = request.generationIdOrMemberEpoch >= 0
   const isOfLink = context.isOfLink === true && !isOfMember
-  const offsets: CommittedEntry[] = []
+  const offsets: CommittedOffsetEntry[] = []
   /** The result for each partition, unless the append itself fails. */
   const answers = request.topics.map((topic) => {
     const name = byId ? metadata.topicName(topic.topicId) : topic.name

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorRoute } from '../replicated-log/coordinator-router.ts'
-import type { CommittedEntry } from './committed-offsets.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
 import type { OffsetsPartition } from './offsets-partition.ts'
@@ -84,7 +84,7 @@ async function fetchGroup(
   let error =
     offsetsPartition === undefined ? errorCode : (await offsetsPartition.confirm()) || offsetsPartition.unavailable
   if (offsetsPartition === undefined || error !== ErrorCode.NONE) return failedGroup(groupId, error)
-  const isOutlived = ({ topic, entry }: CommittedEntry): boolean => {
+  const isOutlived = ({ topic, entry }: CommittedOffsetEntry): boolean => {
     const id = topicIdOf(entry)
     const exists = metadata.partitionCount(topic) !== undefined
     return exists && id !== undefined && id !== metadata.topicId(topic)
@@ -125,7 +125,7 @@ function committedOf(
   offsetsPartition: OffsetsPartition,
   groupId: string,
   asked: readonly RequestedTopic[] | undefined,
-): readonly CommittedEntry[] {
+): readonly CommittedOffsetEntry[] {
   if (asked === undefined) return [...offsetsPartition.offsets.committed.of(groupId)]
   return asked.flatMap(({ name: topic, partitionIndexes }) =>
     partitionIndexes.flatMap((partition) => {
@@ -137,7 +137,7 @@ function committedOf(
 }
 
 function allTopics(
-  keys: Iterable<CommittedEntry>,
+  keys: Iterable<CommittedOffsetEntry>,
   answer: (topic: string, partition: number) => Omit<FetchedPartition, 'partitionIndex'> | undefined,
   ids: GroupMetadataPort | undefined,
 ): FetchedTopic[] {

@@ -6,8 +6,8 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { type CoordinatorWriteOptions, CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
-import type { CommittedEntry, IsTopicDeleted } from './committed-offsets.ts'
-import type { ClassicProtocol, CommitterIdentity, Group } from './group.ts'
+import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.ts'
+import type { ClassicProtocolHandlers, CommitterIdentity, Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { CoordinatedGroups } from './coordinated-groups.ts'
 import type { OffsetRecord } from './group-records.ts'
@@ -28,7 +28,7 @@ export interface OffsetsPartitionOptions extends GroupCoordinatorOptions {
 
 export interface OffsetCommit extends CommitterIdentity {
   readonly groupId: string
-  readonly offsets: readonly CommittedEntry[]
+  readonly offsets: readonly CommittedOffsetEntry[]
   /** A restore's commit skips the membership check. */
   readonly isOfRestore: boolean
   readonly transaction?: CoordinatorWriteOptions['transaction']
@@ -93,7 +93,7 @@ export class OffsetsPartition {
   // The API methods below may be called only while `unavailable` is NONE.
 
   /** Returns the handler for the group's classic protocol requests. */
-  classicProtocol(groupId: string): ClassicProtocol {
+  classicProtocol(groupId: string): ClassicProtocolHandlers {
     return this.group(groupId)?.classicProtocol ?? this.host.classic
   }
 

@@ -10,7 +10,7 @@ import {
   type KeyValue,
 } from './group-records.ts'
 import type { GroupKind } from './heartbeat/heartbeat-group.ts'
-import { type GroupStateRecord, RecordTable, type RecordType } from './heartbeat/record-table.ts'
+import { type GroupStateRecord, GroupStateRecordTable, type GroupStateRecordType } from './heartbeat/record-table.ts'
 import { GROUP_KINDS } from './kinds.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
@@ -18,11 +18,11 @@ export type OffsetsTopicRecord = GroupRecord | GroupStateRecord
 
 export type StoredGroup =
   | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
-  | { readonly kind: GroupKind; readonly table: RecordTable }
+  | { readonly kind: GroupKind; readonly table: GroupStateRecordTable }
 
 interface KnownType {
   readonly kind: GroupKind
-  readonly type: RecordType<unknown>
+  readonly type: GroupStateRecordType<unknown>
 }
 
 const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
@@ -74,7 +74,7 @@ export class StoredGroups {
     const { kind } = RECORD_TYPES.get(record.recordType.id)!
     const own = known !== undefined && known.kind === kind ? known.table : undefined
     if (own === undefined && record.value === null) return
-    const table = own ?? new RecordTable(group)
+    const table = own ?? new GroupStateRecordTable(group)
     table.apply(record)
     if (table.isEmpty) this.#groups.delete(group)
     else if (own === undefined) this.#groups.set(group, { kind, table })

@@ -2,7 +2,7 @@
 // writes have the same key, the later record wins regardless of marker order, because compaction keeps the later record. A pending
 // offset is therefore dropped as soon as a later record for its key takes effect.
 
-import type { CommittedEntry } from './committed-offsets.ts'
+import type { CommittedOffsetEntry } from './committed-offsets.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { partitionKey } from './in-flight-offsets.ts'
 
@@ -59,7 +59,7 @@ export class TransactionalOffsets {
   }
 
   /** Yields the group's pending offsets, in log order for each key. */
-  *of(group: string): Generator<CommittedEntry, void, void> {
+  *of(group: string): Generator<CommittedOffsetEntry, void, void> {
     for (const ofKey of this.#groups.get(group)?.values() ?? []) {
       for (const { record } of ofKey) {
         if (record.entry !== null) yield { ...record, entry: record.entry }

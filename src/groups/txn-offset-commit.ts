@@ -11,7 +11,7 @@ import type { AddPartitionToTxn, AddPartitionToTxnResult } from '../replicated-l
 import type { TransactionalAppender, TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { checkGroupFeatureLevel } from './feature-level.ts'
 import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
-import { groupPartition } from './group-partition.ts'
+import { offsetsPartitionForGroup } from './group-partition.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
 import {
   appendOffsets,
@@ -56,7 +56,7 @@ export async function commitTransactionalOffsets(
     return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const count = metadata.offsetsPartitionCount()
-  const partition = count === undefined ? -1 : groupPartition(request.groupId, count)
+  const partition = count === undefined ? -1 : offsetsPartitionForGroup(request.groupId, count)
   const appender = port.appenderOf(partition)
   if (appender === undefined) return refuse(ErrorCode.NOT_COORDINATOR)
   const guard = appender.beginJoin({ producerId, producerEpoch })

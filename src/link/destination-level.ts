@@ -2,7 +2,7 @@
 
 import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
-import { levelOfCluster } from '../restore/required-level.ts'
+import { fetchClusterFeatureLevel } from '../restore/required-level.ts'
 
 const LAST_RELEVANT = Math.max(FeatureLevel.LINK_REPORTS, FeatureLevel.WIDE_BATCH_HEADERS)
 
@@ -20,6 +20,6 @@ export class DestinationFeatureLevel {
 
   /** Throws KafkaError, RequestError. */
   async refresh(): Promise<void> {
-    if (!this.has(LAST_RELEVANT)) this.#level = Math.max(this.#level, await levelOfCluster(this.#destination))
+    if (!this.has(LAST_RELEVANT)) this.#level = Math.max(this.#level, await fetchClusterFeatureLevel(this.#destination))
   }
 }

@@ -10,7 +10,7 @@ export const LINK_COMPLETE_ADVICE =
 
 type Choice = Pick<LinkOptions, 'includesTopic' | 'selection'>
 
-export class LinkCompletion {
+export class LinkCompletionDetector {
   readonly #choice: Choice
   #isComplete = false
   /**

@@ -8,16 +8,16 @@ import { fetchAllGroupOffsets, type GroupCommittedOffsets } from '../client/admi
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { raceTimeout } from '../env/retry.ts'
-import { ConfirmedOffsets } from './copy/confirmed-offsets.ts'
+import { GroupOffsetHoldback } from './copy/confirmed-offsets.ts'
 import { OffsetCopier, groupOffsetsErrorReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
 import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
 import { DestinationFeatureLevel } from './destination-level.ts'
-import { LINK_COMPLETE_ADVICE, LinkCompletion } from './link-completion.ts'
+import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from './link-completion.ts'
 import { LinkProblems } from './link-problems.ts'
 import { isExpectedLinkError, type LinkProgress } from './link-types.ts'
-import { ReportWriter } from './report-writer.ts'
+import { LinkProblemReportWriter } from './report-writer.ts'
 
 const DISCOVERY_MS_MAX = 10_000
 const OFFSETS_INTERVAL_MS = 1_000
@@ -31,15 +31,15 @@ const RETRY_MS = 500
 const RELEASE_MS = 3_000
 const LOG_INTERVAL_MS = 60_000
 
-export class LinkRun {
+export class RunningClusterLink {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
   readonly offsets: OffsetCopier
   readonly problems: LinkProblems
-  readonly completion: LinkCompletion
+  readonly completion: LinkCompletionDetector
   readonly level: DestinationFeatureLevel
-  readonly #reports: ReportWriter
-  readonly #confirmedOffsets = new ConfirmedOffsets()
+  readonly #reports: LinkProblemReportWriter
+  readonly #confirmedOffsets = new GroupOffsetHoldback()
   readonly #options: DiscoveryOptions
   readonly #discovery: TopicDiscovery
   readonly #quietLog: QuietLog
@@ -68,8 +68,8 @@ export class LinkRun {
     this.writer = new LinkStateWriter(destination, this.copier, this.#quietLog)
     this.offsets = new OffsetCopier(options)
     this.problems = new LinkProblems(source.env.clock, log)
-    this.completion = new LinkCompletion(options)
-    this.#reports = new ReportWriter(options)
+    this.completion = new LinkCompletionDetector(options)
+    this.#reports = new LinkProblemReportWriter(options)
     this.#discovery = new TopicDiscovery(options, this)
   }
 

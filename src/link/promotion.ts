@@ -19,7 +19,7 @@ import {
 } from './link-types.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
-import { persistentObstacles, SourceActivityMonitor } from './switchover/source-activity-monitor.ts'
+import { findLastingPromotionObstacles, SourceActivityMonitor } from './switchover/source-activity-monitor.ts'
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
@@ -51,7 +51,7 @@ export async function promote(options: PromoteOptions): Promise<PromotionResult>
   const listed = await retryKafkaRequest(source, { timeoutMs: source.requestTimeoutMs }, () =>
     readSourceTopics(options),
   )
-  refuseIfAny(linked.flatMap((link) => persistentObstacles(link, listed)))
+  refuseIfAny(linked.flatMap((link) => findLastingPromotionObstacles(link, listed)))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
   return finished({

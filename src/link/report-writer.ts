@@ -4,7 +4,7 @@ import { assert } from '../base/assert.ts'
 import {
   type LinkProblem,
   LINK_REPORT_LENGTH_MAX,
-  linkReportLength,
+  linkReportTextLength,
   summarizeLinkProblems,
 } from '../base/link-report.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
@@ -14,7 +14,7 @@ import type { LinkOptions } from './link-types.ts'
 /** An unchanged report is rewritten this many times per lease. */
 const REPORTS_PER_LEASE = 3
 
-export class ReportWriter {
+export class LinkProblemReportWriter {
   readonly #options: LinkOptions
   #last: { readonly text: string; readonly atMs: number } | undefined
 
@@ -26,7 +26,7 @@ export class ReportWriter {
   async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     const { destination, selection = '' } = this.#options
     const problems = summarizeLinkProblems(all)
-    assert(linkReportLength(problems) <= LINK_REPORT_LENGTH_MAX, 'a link report exceeds its limit')
+    assert(linkReportTextLength(problems) <= LINK_REPORT_LENGTH_MAX, 'a link report exceeds its limit')
     const text = JSON.stringify([leaseMs, problems])
     const atMs = destination.env.clock.monotonicMs()
     const renewMs = leaseMs === 0 ? Infinity : leaseMs / REPORTS_PER_LEASE

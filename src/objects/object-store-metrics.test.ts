@@ -6,7 +6,7 @@ import { Metrics } from '../base/metrics/registry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
-import { MeteredStore, ObjectStoreMetrics } from './object-store-metrics.ts'
+import { MeteredObjectStore, ObjectStoreMetrics } from './object-store-metrics.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 
 test('requests are counted with their outcome, bytes and duration', async () => {
@@ -14,7 +14,7 @@ test('requests are counted with their outcome, bytes and duration', async () => 
   const s3 = new SimS3(simulation)
   const env = simulation.host('node').boot()
   const metrics = new Metrics()
-  const store = new MeteredStore(s3.storeOf(env), new ObjectStoreMetrics(metrics), env.clock)
+  const store = new MeteredObjectStore(s3.storeOf(env), new ObjectStoreMetrics(metrics), env.clock)
   await simulation.settle(
     (async () => {
       await store.put('a', objectBody(new Uint8Array(1000)))

@@ -34,7 +34,7 @@ export class ObjectStoreMetrics {
   }
 }
 
-export class MeteredStore implements ObjectStore {
+export class MeteredObjectStore implements ObjectStore {
   readonly #store: ObjectStore
   readonly #metrics: ObjectStoreMetrics
   readonly #clock: Clock

@@ -8,7 +8,7 @@ import { SelfTestingObjectStore } from './self-testing-store.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { ObjectStoreError, LIST_PAGE_OBJECTS_MAX } from './object-store.ts'
 import type { S3CredentialsProvider } from './s3-keys.ts'
-import { PART_BYTES, type S3Options } from './s3-options.ts'
+import { S3_MULTIPART_PART_BYTES, type S3Options } from './s3-options.ts'
 
 const IGNORED_RANGE =
   'the store, or a proxy in front of it, ignores the Range header: every read downloads its object from the start, which is very slow'
@@ -68,7 +68,7 @@ export function s3OptionsOf(
       'x-amz-storage-class': configs['chronik.s3.storage.class'],
     }),
     usesProxy: configs['chronik.s3.proxy.enable'],
-    partBytes: PART_BYTES,
+    partBytes: S3_MULTIPART_PART_BYTES,
     pageObjects: LIST_PAGE_OBJECTS_MAX,
   }
 }

@@ -9,7 +9,14 @@ import type { ByteRange } from './object-store.ts'
 import { s3FailureOfResponse, s3FailureOfBadResponse, s3FailureOfNetError, type S3Failure } from './s3-errors.ts'
 import type { S3CredentialsProvider } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
-import { encodedPath, encodedQuery, sha256, signedHeaders, type S3Keys, UNSIGNED_PAYLOAD } from './s3-signature.ts'
+import {
+  encodedPath,
+  encodedQuery,
+  sha256,
+  signS3RequestHeaders,
+  type S3Keys,
+  UNSIGNED_PAYLOAD,
+} from './s3-signature.ts'
 import { isCompleteXmlDocument, xmlRootName } from './s3-xml.ts'
 
 export interface S3Request {
@@ -53,7 +60,7 @@ const BACKOFF_MS_MAX = 20_000
 const EXPECT_CONTINUE_BYTES_MIN = 1024 * 1024
 
 /** Whether the response holds the whole object. Also checks Content-Range, because `rclone serve s3` sends ranges with status 200. */
-export const isWholeObject = ({ status, headers }: OutgoingAnswer): boolean =>
+export const isWholeObjectResponse = ({ status, headers }: OutgoingAnswer): boolean =>
   status === 200 && headers['content-range'] === undefined
 
 export class S3Client {
@@ -135,7 +142,7 @@ export class S3Client {
         url: `${this.#origin}${target.path}${target.query === '' ? '' : `?${target.query}`}`,
         method,
         headers: {
-          ...signedHeaders(target, { keys, region, nowMs: this.nowMs }),
+          ...signS3RequestHeaders(target, { keys, region, nowMs: this.nowMs }),
           ...(asks ? { expect: '100-continue' } : {}),
         },
         ...(body === undefined ? {} : { body }),
@@ -149,7 +156,7 @@ export class S3Client {
       })
       const isQuick = this.#env.clock.monotonicMs() - startMs < IDLE_TIMEOUT_MS / 2
       if (asks && isQuick && answer.status < 300) this.#uploadIdleTimeoutMs = IDLE_TIMEOUT_MS
-      if (range !== undefined && isWholeObject(answer) && answer.body.length > 0) this.hasIgnoredRange = true
+      if (range !== undefined && isWholeObjectResponse(answer) && answer.body.length > 0) this.hasIgnoredRange = true
       return (await this.#failureOf(answer, request)) ?? answer
     } catch (error) {
       if (!(error instanceof NetError)) throw error

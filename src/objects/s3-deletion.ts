@@ -9,7 +9,7 @@ import { deleteObjectsXml, xmlElementText, xmlElements } from './s3-xml.ts'
 const BULK_KEYS_MAX = 1000
 const SINGLE_AT_A_TIME = 8
 
-export class S3Deletion {
+export class S3ObjectDeleter {
   readonly #client: S3Client
   /** Whether the store supports bulk deletion. Undefined until it has been tried. */
   #supportsBulk: boolean | undefined

@@ -10,7 +10,7 @@ const LIST_BYTES_MAX = 16 * 1024 * 1024
 /** The most continuation tokens that are cached, one for each listing that may still be in progress. */
 const TOKENS_MAX = 100
 
-export class S3Listing {
+export class S3BucketLister {
   readonly #client: S3Client
   /**
    * Continuation tokens, keyed by the prefix and the last name of the previous page. Every store paginates correctly with its own

@@ -9,7 +9,7 @@ import { testBytes } from '../env/testing/test-bytes.ts'
 import { assertObjectStoreError } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import type { ObjectStore } from './object-store.ts'
-import { FAILED_COMPLETIONS } from './testing/s3-anomalies.ts'
+import { FAILED_MULTIPART_BODIES } from './testing/s3-anomalies.ts'
 import { SimS3 } from './testing/sim-s3.ts'
 import type { TestS3Request } from './testing/test-s3.ts'
 
@@ -33,7 +33,7 @@ function replace(s3: SimS3, matches: (request: TestS3Request) => boolean, text: 
 const same = (actual: Uint8Array, expected: Uint8Array): void => assert.equal(Buffer.compare(actual, expected), 0)
 
 test('a completion without its success element fails the put and aborts the upload', async () => {
-  for (const text of [...FAILED_COMPLETIONS, '<html>ok</html>']) {
+  for (const text of [...FAILED_MULTIPART_BODIES, '<html>ok</html>']) {
     await withStore(async (store, s3) => {
       replace(
         s3,

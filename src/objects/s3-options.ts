@@ -23,4 +23,4 @@ export interface S3Options {
 }
 
 /** With this part size, a 1 GB segment takes six requests. S3 accepts up to 5 GB in one, but a failure would resend all of it. */
-export const PART_BYTES = 256 * 1024 * 1024
+export const S3_MULTIPART_PART_BYTES = 256 * 1024 * 1024

@@ -5,7 +5,7 @@ import { crc32c } from '../base/crc32c.ts'
 import type { OutgoingAnswer } from '../env/outgoing-http.ts'
 import { type ByteRange, GET_BYTES_MAX, ObjectStoreError } from './object-store.ts'
 import { CRC_HEADER, crc32cText } from './s3-checksum.ts'
-import { isWholeObject, type S3Client } from './s3-client.ts'
+import { isWholeObjectResponse, type S3Client } from './s3-client.ts'
 
 export interface ObjectHead {
   readonly bytes: number
@@ -58,7 +58,7 @@ export async function getObjectRange(client: S3Client, name: string, range: Byte
     range,
     bytesMax: range.to - range.from,
     defectOf: async (answer) =>
-      isWholeObject(answer)
+      isWholeObjectResponse(answer)
         ? defectOfWhole(answer, range, await existingHead(client, name, doing))
         : defectOfPart(answer, range),
   })

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { isoTimeOf, parseS3Time } from './iso-time.ts'
-import { encodedPath, encodedQuery, sha256, signedHeaders } from './s3-signature.ts'
+import { encodedPath, encodedQuery, sha256, signS3RequestHeaders } from './s3-signature.ts'
 
 const signer = {
   keys: { accessKeyId: 'AKIAIOSFODNN7EXAMPLE', secretAccessKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY' },
@@ -42,7 +42,7 @@ const examples = [
 for (const { what, request, signature } of examples) {
   test(`signs ${what} as the documentation does`, () => {
     const { method, path, headers = {}, query = {}, content = '' } = request
-    const signed = signedHeaders(
+    const signed = signS3RequestHeaders(
       {
         method,
         headers,

@@ -35,7 +35,7 @@ export const UNSIGNED_PAYLOAD = 'UNSIGNED-PAYLOAD'
 const ALGORITHM = 'AWS4-HMAC-SHA256'
 
 /** Returns the request's headers plus those of the signature. Omits `host`, which the HTTP client sets. */
-export function signedHeaders(
+export function signS3RequestHeaders(
   request: SignableRequest,
   { keys, region, nowMs }: S3Signer,
 ): Readonly<Record<string, string>> {

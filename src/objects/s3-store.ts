@@ -4,20 +4,20 @@ import { checkObjectName } from './checked-name.ts'
 import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 import { checksumOf, chunksOf, CRC_HEADER } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
-import { S3Deletion } from './s3-deletion.ts'
-import { S3Listing } from './s3-listing.ts'
+import { S3ObjectDeleter } from './s3-deletion.ts'
+import { S3BucketLister } from './s3-listing.ts'
 import { putMultipartObject } from './s3-multipart.ts'
 import { headObject, getObject, getObjectRange } from './s3-reading.ts'
 
 export class S3Store implements ObjectStore {
   readonly #client: S3Client
-  readonly #deletion: S3Deletion
-  readonly #listing: S3Listing
+  readonly #deletion: S3ObjectDeleter
+  readonly #listing: S3BucketLister
 
   constructor(client: S3Client) {
     this.#client = client
-    this.#deletion = new S3Deletion(client)
-    this.#listing = new S3Listing(client)
+    this.#deletion = new S3ObjectDeleter(client)
+    this.#listing = new S3BucketLister(client)
   }
 
   async put(name: string, body: ObjectBody): Promise<void> {

@@ -4,9 +4,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ATTRIBUTES_FIELD_POS, stampBatch } from '../records/batch-header.ts'
-import { at as readAt, completed, producer, expectAccepted, refusal, values } from './testing/partition-requests.ts'
-import { batchOf, fixture } from './testing/fixture.ts'
+import { ATTRIBUTES_FIELD_POS, setBatchOffsetAndEpoch } from '../records/batch-header.ts'
+import {
+  fetchRequestAt as readAt,
+  awaitCommitErrorCode,
+  idempotentProducerFields,
+  expectAccepted,
+  produceExpectingError,
+  fetchedRecordValues,
+} from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 
 const RESTORING = { 'chronik.restoring': true }
 const DAY_MS = 86_400_000
@@ -16,17 +23,17 @@ function batchAt(offset: number, count: number, options = {}): Uint8Array {
     Array.from({ length: count }, (_, i) => `record ${offset + i}`),
     options,
   )
-  stampBatch(bytes, 0, asOffset(offset), asLeaderEpoch(900))
+  setBatchOffsetAndEpoch(bytes, 0, asOffset(offset), asLeaderEpoch(900))
   return bytes
 }
 
 test('batches are restored unchanged at their original offsets, and only at the log end', async () => {
-  const { partition } = fixture({ config: RESTORING })
+  const { partition } = createPartitionFixture({ config: RESTORING })
   const batches = [batchAt(0, 2), batchAt(2, 3)]
   const before = batches.map((batch) => Buffer.from(batch.subarray(ATTRIBUTES_FIELD_POS)))
   const first = partition.restore({ records: Buffer.concat(batches), at: 0 })
   assert.ok(first.kind === 'accepted' && first.baseOffset === 0)
-  assert.equal(await completed(partition, first), ErrorCode.NONE)
+  assert.equal(await awaitCommitErrorCode(partition, first), ErrorCode.NONE)
   const { records } = await partition.fetch(readAt(0))
   const read = Buffer.concat(records?.chunks ?? [])
   assert.ok(before.every((content) => read.includes(content)))
@@ -38,7 +45,7 @@ test('batches are restored unchanged at their original offsets, and only at the 
 })
 
 test('input that is not a contiguous sequence of complete batches is rejected entirely', () => {
-  const { partition } = fixture({ config: RESTORING })
+  const { partition } = createPartitionFixture({ config: RESTORING })
   const damagedBatch = batchAt(0, 2)
   damagedBatch[ATTRIBUTES_FIELD_POS + 45]! ^= 1
   const bad: readonly (Uint8Array | null)[] = [
@@ -57,9 +64,9 @@ test('input that is not a contiguous sequence of complete batches is rejected en
 })
 
 test('a restore blocks producers and retention; afterwards no batch counts as a duplicate of a restored one', async () => {
-  const { partition, clock } = fixture({ config: { ...RESTORING, 'retention.ms': DAY_MS } })
-  assert.equal(refusal(partition, batchOf(['new'])), ErrorCode.NOT_ENOUGH_REPLICAS)
-  const last = batchAt(0, 1, producer(7))
+  const { partition, clock } = createPartitionFixture({ config: { ...RESTORING, 'retention.ms': DAY_MS } })
+  assert.equal(produceExpectingError(partition, batchOf(['new'])), ErrorCode.NOT_ENOUGH_REPLICAS)
+  const last = batchAt(0, 1, idempotentProducerFields(7))
   partition.restore({ records: last.slice(), at: 0 })
   clock.jump(10 * DAY_MS)
   assert.equal(await partition.applyRetention(), false)
@@ -67,7 +74,7 @@ test('a restore blocks producers and retention; afterwards no batch counts as a 
   const stranger = partition.restore({ records: batchAt(1, 1), at: 1 })
   assert.deepEqual([stranger.kind, 'error' in stranger && stranger.error], ['refused', ErrorCode.INVALID_REQUEST])
   clock.jump(-10 * DAY_MS)
-  const next = expectAccepted(partition, batchOf(['next'], producer(7)))
+  const next = expectAccepted(partition, batchOf(['next'], idempotentProducerFields(7)))
   assert.deepEqual([next.baseOffset, await next.completed], [1, ErrorCode.NONE])
-  assert.deepEqual(await values(partition.fetch(readAt(0))), ['0:record 0', '1:next'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(readAt(0))), ['0:record 0', '1:next'])
 })

@@ -12,7 +12,7 @@ import {
 } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
-import { WIDE_TIMESTAMP_MESSAGE } from '../records/validate.ts'
+import { UNSAFE_TIMESTAMP_ERROR_TEXT } from '../records/validate.ts'
 import { rejectionErrorCode } from './errors.ts'
 import type { ProduceResult, ProduceTarget } from './produce.ts'
 import { TRANSACTIONS_LEVEL_MESSAGE } from './transactions/participant.ts'
@@ -33,7 +33,7 @@ export interface RestoredRecords {
  * If the log already extends past `at`, succeeds without appending and returns the log end. If it ends before `at`, fails with
  * OFFSET_OUT_OF_RANGE.
  */
-export function appendRestored(
+export function appendRestoredBatches(
   target: ProduceTarget & CopiedBatchTarget,
   { records, at }: RestoredRecords,
 ): ProduceResult {
@@ -56,7 +56,7 @@ export function appendRestored(
     return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, TRANSACTIONS_LEVEL_MESSAGE)
   }
   if (target.formatLevel() < FeatureLevel.WIDE_TIMESTAMPS && hasTimestampsBeyondSafeRange(batches)) {
-    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, WIDE_TIMESTAMP_MESSAGE)
+    return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, UNSAFE_TIMESTAMP_ERROR_TEXT)
   }
   // Shift the producer ids into a range that no live producer uses. `chronik restore` does this too, but its 0.2.0 version did not.
   remapRestoredProducerIds(batches)

@@ -37,7 +37,7 @@ export function commitErrorCode(outcome: CommitOutcome): ErrorCode {
 }
 
 /** The error code for a read barrier. A failed barrier wrote nothing, so the client may retry, on another node if necessary. */
-export function barrierErrorCode(outcome: CommitOutcome): ErrorCode {
+export function readBarrierErrorCode(outcome: CommitOutcome): ErrorCode {
   return outcome.kind === 'committed' ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
 }
 

@@ -6,8 +6,8 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { ReadRequest, StoredBytes } from '../storage/store.ts'
-import { barrierErrorCode, storeErrorCode } from './errors.ts'
+import type { ReadRequest, LogReadResult } from '../storage/store.ts'
+import { readBarrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import { findNextNonEmptyBatch, trimToFirstRecord } from './records-ahead.ts'
 import type { ReadCommittedView } from './transactions/read-committed-view.ts'
@@ -44,7 +44,7 @@ export interface PartitionFetchResult {
   readonly lastStableOffset: Offset
   readonly logStart: Offset
   /** Undefined or empty if there is nothing to read. */
-  readonly records: StoredBytes | undefined
+  readonly records: LogReadResult | undefined
   /** For `read_committed`: the aborted transactions that have a batch among the records, by first offset. */
   readonly aborted?: readonly AbortedRange[] | undefined
   /**
@@ -67,7 +67,7 @@ export type ReadableLog = Pick<
 const NONE_OFFSET = asOffset(-1)
 
 /** The data sources of a fetch. */
-export interface FetchableRecords {
+export interface PartitionFetchSources {
   readonly log: ReadableLog
   readonly older: RemoteLog | undefined
   readonly stable: Pick<ReadCommittedView, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
@@ -75,7 +75,7 @@ export interface FetchableRecords {
 
 /** Returns synchronously if the bytes are in memory, if there are none, and for most errors. */
 export function readForFetch(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: FetchRequest,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
@@ -103,7 +103,7 @@ function followerServes(log: ReadableLog, request: FetchRequest): boolean {
  * ones.
  */
 function readAsFollower(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: FetchRequest,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { fetchOffset, lastFetchedEpoch } = request
@@ -113,7 +113,7 @@ function readAsFollower(
 }
 
 function readWithin(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: FetchRequest,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
@@ -138,7 +138,7 @@ function readWithin(
 }
 
 /** While transaction state loads, the client waits as if at the log end. The partition's listeners are woken once it has loaded. */
-function whileLoading(records: FetchableRecords): PartitionFetchResult {
+function whileLoading(records: PartitionFetchSources): PartitionFetchResult {
   const { hasFailed } = records.stable
   void records.stable.load()
   return hasFailed ? failedFetch(ErrorCode.KAFKA_STORAGE_ERROR) : answer(records, undefined)
@@ -153,17 +153,17 @@ function isBeyond(log: ReadableLog, { fetchOffset, lastFetchedEpoch }: FetchRequ
  * Handles a client that is ahead of this log, perhaps because a newer leader exists that this node has not heard of. Leadership is
  * confirmed before returning OFFSET_OUT_OF_RANGE, on which clients reset their position and could skip records (law R9).
  */
-async function fetchBeyondLogEnd(records: FetchableRecords, request: FetchRequest): Promise<PartitionFetchResult> {
+async function fetchBeyondLogEnd(records: PartitionFetchSources, request: FetchRequest): Promise<PartitionFetchResult> {
   const { log } = records
   const unavailable = outOfRange(log)
   if (unavailable !== ErrorCode.OFFSET_OUT_OF_RANGE) return failedFetch(unavailable)
-  const error = barrierErrorCode(await log.readBarrier())
+  const error = readBarrierErrorCode(await log.readBarrier())
   if (error !== ErrorCode.NONE) return failedFetch(error)
   return isBeyond(log, request) ? failedFetch(outOfRange(log)) : readForFetch(records, request)
 }
 
 function readBatches(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: BoundedRequest,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { log } = records
@@ -177,9 +177,9 @@ function readBatches(
 }
 
 function answerAfter(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: BoundedRequest,
-  reading: Promise<StoredBytes>,
+  reading: Promise<LogReadResult>,
 ): Promise<PartitionFetchResult> {
   return reading
     .then((stored) => answerWith(records, request, stored))
@@ -196,7 +196,11 @@ const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
 })
 
 /** Handles a failed local read. Falls back to tiered storage if the data is there, otherwise returns the error. */
-function onLocalReadFailed(records: FetchableRecords, asked: BoundedRequest, error: unknown): PartitionFetchResult {
+function onLocalReadFailed(
+  records: PartitionFetchSources,
+  asked: BoundedRequest,
+  error: unknown,
+): PartitionFetchResult {
   const { log, older } = records
   if (!isNotLocalError(error) || older === undefined) return failedFetch(readError(log, asked, error))
   const readRemote = async (bounds: FetchBounds): Promise<PartitionFetchResult> => {
@@ -212,9 +216,9 @@ function onLocalReadFailed(records: FetchableRecords, asked: BoundedRequest, err
 }
 
 function answerWith(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: BoundedRequest,
-  stored: StoredBytes,
+  stored: LogReadResult,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const wanted = trimToFirstRecord(stored, request.fetchOffset)
   if (wanted !== undefined) return deliver(records, request, wanted)
@@ -225,7 +229,7 @@ function answerWith(
 
 /** Skips ahead to the next existing records, for a read that found none at the requested offset. */
 async function readAhead(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: BoundedRequest,
   from: Offset,
 ): Promise<PartitionFetchResult> {
@@ -245,9 +249,9 @@ async function readAhead(
 
 /** Records go to a `read_committed` consumer only together with their aborted transactions. */
 function deliver(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   request: BoundedRequest,
-  read: StoredBytes,
+  read: LogReadResult,
 ): PartitionFetchResult | Promise<PartitionFetchResult> {
   const { stableEnd } = request
   const stored = withinBounds(read, request)
@@ -265,9 +269,9 @@ function deliver(
 }
 
 function undeliverable(
-  { log }: FetchableRecords,
+  { log }: PartitionFetchSources,
   request: FetchRequest,
-  stored: StoredBytes,
+  stored: LogReadResult,
   error: unknown,
 ): PartitionFetchResult {
   stored.release?.()
@@ -285,7 +289,7 @@ function readError(log: ReadableLog, request: FetchRequest, error: unknown): Err
   return refused === ErrorCode.NONE ? outOfRange(log) : refused
 }
 
-function withinBounds(stored: StoredBytes, request: FetchRequest): StoredBytes | undefined {
+function withinBounds(stored: LogReadResult, request: FetchRequest): LogReadResult | undefined {
   if (stored.bytes <= request.maxBytes || request.minOneBatch) return stored
   stored.release?.()
   return undefined
@@ -302,7 +306,7 @@ function outOfRange(log: ReadableLog): ErrorCode {
 }
 
 function divergence(
-  records: FetchableRecords,
+  records: PartitionFetchSources,
   lastFetchedEpoch: LeaderEpoch,
   fetchOffset: Offset,
 ): PartitionFetchResult | undefined {
@@ -314,8 +318,8 @@ function divergence(
 }
 
 function answer(
-  { log, stable }: FetchableRecords,
-  records: StoredBytes | undefined,
+  { log, stable }: PartitionFetchSources,
+  records: LogReadResult | undefined,
   stableEnd = stable.readableEnd,
   aborted?: readonly AbortedRange[],
 ): PartitionFetchResult {

@@ -11,10 +11,10 @@ import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import { soleVoterOf } from '../replicated-log/testing/standalone.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../replication/options.ts'
-import { SMALL_LOG } from '../storage/testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../storage/testing/batches.ts'
 import { StoreTestMachine } from '../storage/testing/world.ts'
-import { completed, producer } from './testing/partition-requests.ts'
-import { batchOf, fixture, request } from './testing/fixture.ts'
+import { awaitCommitErrorCode, idempotentProducerFields } from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, acksAllProduceRequest } from './testing/fixture.ts'
 
 const BATCH_BYTES = 1500
 const VALUE = 'v'.repeat(BATCH_BYTES)
@@ -39,20 +39,20 @@ async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   const store = await world.open({ tailCacheBytes: 1, freeBytesMin: 20_000 })
   const node = MultiRaft.standalone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
-  const config = { ...SMALL_LOG, segmentBytes: BATCH_BYTES }
+  const config = { ...SMALL_LOG_CONFIG, segmentBytes: BATCH_BYTES }
   const id = asLogId('t-0')
   const log = await world.do(host.open({ id, directory: 't-0', config, voters: soleVoterOf(store) }))
   const older = new Bucket()
-  const { partition } = fixture({ log, older })
+  const { partition } = createPartitionFixture({ log, older })
   await world.do(partition.producers.settled())
   await world.do(store.raiseLevel(FeatureLevel.TIERS))
   const { files } = world.host
   const commits: Promise<ErrorCode>[] = []
   /** Returns false if the write was rejected. */
   const write = async (): Promise<boolean> => {
-    const result = partition.produce(request(batchOf([VALUE], producer(commits.length))))
+    const result = partition.produce(acksAllProduceRequest(batchOf([VALUE], idempotentProducerFields(commits.length))))
     if (result.kind === 'refused') return false
-    commits.push(completed(partition, result))
+    commits.push(awaitCommitErrorCode(partition, result))
     await world.pass(20)
     return true
   }

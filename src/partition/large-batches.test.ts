@@ -5,12 +5,12 @@ import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { filterBatch } from '../records/filter.ts'
 import { expectAccepted } from './testing/partition-requests.ts'
-import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
+import { batchOf, createPartitionFixture, NOW_MS } from './testing/fixture.ts'
 
 const BYTES = 70 * 1024 * 1024
 
 test('an accepted large batch can be found by timestamp and compacted', async () => {
-  const { partition } = fixture({ config: { 'max.message.bytes': 2 * BYTES } })
+  const { partition } = createPartitionFixture({ config: { 'max.message.bytes': 2 * BYTES } })
   const batch = batchOf(['x'.repeat(BYTES)], { codec: 'gzip' })
   assert.equal(await expectAccepted(partition, batch).completed, ErrorCode.NONE)
   assert.equal(filterBatch(batch, 0, () => true).kept, 1)

@@ -7,7 +7,7 @@ import {
   linkedTopicReadOnlyMessage,
   LinkPhase,
   type TopicLink,
-  QUERY_LOG_END_OFFSET,
+  LOG_END_QUERY_SENTINEL,
 } from '../base/topic-link.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -16,12 +16,12 @@ import { copiedBatchesProblem } from '../records/copied-batches.ts'
 import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import { buildMarker } from '../records/markers.ts'
 import { appendCopiedBatches, type CopiedBatchTarget } from './append-restored.ts'
-import { barrierErrorCode, commitErrorCode } from './errors.ts'
+import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
 import type { ProduceRefused, ProduceTarget } from './produce.ts'
 
 export interface LinkedWrite {
   readonly generation: number
-  /** The base offset of `records`. They are skipped if the log already extends past it. See also `QUERY_LOG_END_OFFSET`. */
+  /** The base offset of `records`. They are skipped if the log already extends past it. See also `LOG_END_QUERY_SENTINEL`. */
   readonly at: number
   /** The source's log start offset. This log adopts it, up to its own end offset. */
   readonly logStart: number
@@ -104,7 +104,7 @@ export class LinkedLog {
       return failedLinkedWrite(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (this.isFenced(write)) return failedLinkedWrite(ErrorCode.FENCED_STATE_EPOCH)
-    const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== QUERY_LOG_END_OFFSET
+    const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== LOG_END_QUERY_SENTINEL
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure
     const end = log.logEnd
@@ -143,7 +143,7 @@ export class LinkedLog {
     if (!producers.isLoaded) await producers.settled()
     // If nothing will be appended, confirm leadership explicitly, or a deposed leader could report a stale log end (law R9).
     const appends = write.records !== null && write.at === log.logEnd.offset
-    return appends ? ErrorCode.NONE : barrierErrorCode(await log.readBarrier())
+    return appends ? ErrorCode.NONE : readBarrierErrorCode(await log.readBarrier())
   }
 
   #append({ records, at, logStart }: LinkedWrite): LinkedWriteResult | undefined {

@@ -8,7 +8,7 @@ import * as header from '../records/batch-header.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { barrierErrorCode, storeErrorCode } from './errors.ts'
+import { readBarrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
 import type { ReadCommittedView } from './transactions/read-committed-view.ts'
 import { readLocalOrRemote, seekTimestampLocalOrRemote } from './whole-log.ts'
@@ -47,7 +47,7 @@ const SCAN_BYTES = 1024 * 1024
 const NO_OFFSET = asOffset(-1)
 
 /** The data sources of an offset lookup. */
-export interface SearchableRecords {
+export interface OffsetLookupSources {
   readonly log: ReplicatedLog
   readonly older: RemoteLog | undefined
   /** `remote.storage.enable` */
@@ -55,7 +55,7 @@ export interface SearchableRecords {
   readonly stable: Pick<ReadCommittedView, 'readableEnd' | 'hasFailed' | 'load'>
 }
 
-export async function listOffset(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
+export async function listOffset(records: OffsetLookupSources, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) return failed(refused)
@@ -78,12 +78,12 @@ export async function listOffset(records: SearchableRecords, request: ListOffset
   }
 }
 
-function latestTiered({ log, older, isTiered }: SearchableRecords): ListOffsetResult {
+function latestTiered({ log, older, isTiered }: OffsetLookupSources): ListOffsetResult {
   const end = isTiered ? older?.state?.end.offset : undefined
   return end === undefined ? NO_SUCH_OFFSET : found(log, asOffset(end - 1), -1)
 }
 
-function earliestPending({ log, older, isTiered }: SearchableRecords): ListOffsetResult {
+function earliestPending({ log, older, isTiered }: OffsetLookupSources): ListOffsetResult {
   if (!isTiered || older === undefined) return NO_SUCH_OFFSET
   const end = older.state?.end.offset
   // This node does not know yet what tiered storage holds.
@@ -93,7 +93,7 @@ function earliestPending({ log, older, isTiered }: SearchableRecords): ListOffse
 
 /** Confirms leadership. On success, everything acknowledged before the request lies below the high watermark. */
 async function confirm(log: ReplicatedLog, request: ListOffsetRequest): Promise<ErrorCode> {
-  const error = barrierErrorCode(await log.readBarrier())
+  const error = readBarrierErrorCode(await log.readBarrier())
   if (error !== ErrorCode.NONE) return error
   const { role } = log
   const refused = checkLeader(role, request.currentLeaderEpoch)
@@ -105,7 +105,7 @@ async function confirm(log: ReplicatedLog, request: ListOffsetRequest): Promise<
 
 /** Calls `answer` with the end of what the client may read. For `read_committed`, first waits for the transaction state to load. */
 async function belowEnd(
-  { log, stable }: SearchableRecords,
+  { log, stable }: OffsetLookupSources,
   request: ListOffsetRequest,
   answer: (end: Offset) => ListOffsetResult | Promise<ListOffsetResult>,
 ): Promise<ListOffsetResult> {
@@ -118,7 +118,7 @@ async function belowEnd(
   return failed(stable.hasFailed ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-async function latest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
+async function latest(records: OffsetLookupSources, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
@@ -126,7 +126,7 @@ async function latest(records: SearchableRecords, request: ListOffsetRequest): P
   return belowEnd(records, request, (offset) => ({ error, offset, timestampMs: -1, leaderEpoch }))
 }
 
-async function largest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
+async function largest(records: OffsetLookupSources, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
@@ -136,7 +136,7 @@ async function largest(records: SearchableRecords, request: ListOffsetRequest): 
 }
 
 /** Looks up an offset by timestamp. A miss is reported only after confirming leadership, because a newer leader may have a match. */
-async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetResult> {
+async function byTimestamp(records: OffsetLookupSources, request: ListOffsetRequest): Promise<ListOffsetResult> {
   const { log } = records
   const search = async (end: Offset): Promise<ListOffsetResult> =>
     answerOf(log, await firstAtOrAfter(records, request.timestampMs, end))
@@ -166,7 +166,11 @@ interface Hit {
 }
 
 /** The first record at or after `timestampMs`, by the records' own timestamps. */
-async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, end: Offset): Promise<Hit | undefined> {
+async function firstAtOrAfter(
+  records: OffsetLookupSources,
+  timestampMs: number,
+  end: Offset,
+): Promise<Hit | undefined> {
   const { log } = records
   // Cap the range at the current high watermark, because a snapshot install may have reset the log since `end` was determined.
   const below = asOffset(Math.min(end, log.highWatermark))
@@ -207,7 +211,7 @@ function firstIn(bytes: Uint8Array, timestampMs: number, logStart: Offset): Hit 
  * watermark, truncated, or below the log start (Kafka would return that unreadable record). So this searches down from the bound in
  * doubling steps and then bisects, which takes a few lookups however large the log is.
  */
-async function findMaxTimestamp(records: SearchableRecords, end: Offset): Promise<Hit | undefined> {
+async function findMaxTimestamp(records: OffsetLookupSources, end: Offset): Promise<Hit | undefined> {
   const { log, older } = records
   const olderMs = log.localStart > log.logStart ? ((await older?.maxTimestampMs()) ?? -1) : -1
   // `none` is the search's exclusive upper bound: no record has this timestamp or a later one.

@@ -6,13 +6,19 @@ import { asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import type { Partition } from './partition.ts'
-import { at, errorOf, expectAccepted, producer, values } from './testing/partition-requests.ts'
-import { batchOf, fixture } from './testing/fixture.ts'
+import {
+  fetchRequestAt,
+  errorOf,
+  expectAccepted,
+  idempotentProducerFields,
+  fetchedRecordValues,
+} from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 
 /** Four records of one producer. The first two are not on local disk. */
 async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Partition }> {
-  const { log, partition } = fixture()
-  for (let i = 0; i < 4; i++) await expectAccepted(partition, batchOf([`${i}`], producer(i))).completed
+  const { log, partition } = createPartitionFixture()
+  for (let i = 0; i < 4; i++) await expectAccepted(partition, batchOf([`${i}`], idempotentProducerFields(i))).completed
   assert.ok(await partition.producers.ensureSnapshotCovers(asOffset(2)))
   assert.ok(await log.release(asOffset(2)))
   return { log, partition }
@@ -20,9 +26,9 @@ async function begunLater(): Promise<{ log: ReplicatedLogDouble; partition: Part
 
 test('consumers see the original log start, and are never made to skip non-local records', async () => {
   const { partition } = await begunLater()
-  assert.equal(await errorOf(partition.fetch(at(1))), ErrorCode.KAFKA_STORAGE_ERROR)
-  assert.deepEqual(await values(partition.fetch(at(2))), ['2:2', '3:3'])
-  assert.equal((await partition.fetch(at(2))).logStart, 0)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(1))), ErrorCode.KAFKA_STORAGE_ERROR)
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(2))), ['2:2', '3:3'])
+  assert.equal((await partition.fetch(fetchRequestAt(2))).logStart, 0)
   const offsetAt = async (timestampMs: number) =>
     (await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })).offset
   assert.deepEqual([await offsetAt(-2), await offsetAt(-4)], [0, 2])
@@ -34,7 +40,7 @@ test('DeleteRecords can move the log start to an offset below the local log star
   const { log, partition } = await begunLater()
   assert.deepEqual(await partition.deleteRecords(1), { error: ErrorCode.NONE, logStart: 1 })
   assert.deepEqual([log.logStart, log.localStart], [1, 2])
-  assert.equal(await errorOf(partition.fetch(at(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
   assert.deepEqual(await partition.deleteRecords(3), { error: ErrorCode.NONE, logStart: 3 })
   assert.deepEqual([log.logStart, log.localStart], [3, 3])
 })
@@ -42,9 +48,9 @@ test('DeleteRecords can move the log start to an offset below the local log star
 test('after a restart, producer state is rebuilt from a snapshot and the local records', async () => {
   const { log, partition } = await begunLater()
   partition.close()
-  const { partition: again } = fixture({ log })
+  const { partition: again } = createPartitionFixture({ log })
   await again.producers.settled()
-  assert.equal(expectAccepted(again, batchOf(['0'], producer(0))).baseOffset, 0)
-  assert.equal(expectAccepted(again, batchOf(['3'], producer(3))).baseOffset, 3)
-  assert.equal(expectAccepted(again, batchOf(['4'], producer(4))).baseOffset, 4)
+  assert.equal(expectAccepted(again, batchOf(['0'], idempotentProducerFields(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again, batchOf(['3'], idempotentProducerFields(3))).baseOffset, 3)
+  assert.equal(expectAccepted(again, batchOf(['4'], idempotentProducerFields(4))).baseOffset, 4)
 })

@@ -6,40 +6,53 @@ import { asNodeId, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
 import { recordsOf } from '../records/read.ts'
-import { at, errorOf, expectAccepted, producer, refusal, values } from './testing/partition-requests.ts'
-import { batchOf, fixture, NOW_MS, request } from './testing/fixture.ts'
+import {
+  fetchRequestAt,
+  errorOf,
+  expectAccepted,
+  idempotentProducerFields,
+  produceExpectingError,
+  fetchedRecordValues,
+} from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, NOW_MS, acksAllProduceRequest } from './testing/fixture.ts'
 
 test('produced records become readable once committed, not before', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   const first = expectAccepted(partition, batchOf(['a', 'b']))
   const second = expectAccepted(partition, batchOf(['c']))
   assert.deepEqual([first.baseOffset, second.baseOffset], [0, 2])
-  assert.deepEqual(await values(partition.fetch(at(0))), [])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0))), [])
   log.commit(asOffset(2))
   assert.equal(await first.completed, ErrorCode.NONE)
-  assert.deepEqual(await values(partition.fetch(at(0))), ['0:a', '1:b'])
-  assert.deepEqual(await values(partition.fetch(at(1))), ['0:a', '1:b'])
-  assert.deepEqual(await values(partition.fetch(at(2))), [])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0))), ['0:a', '1:b'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(1))), ['0:a', '1:b'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(2))), [])
   log.commit()
   assert.equal(await second.completed, ErrorCode.NONE)
-  assert.deepEqual(await values(partition.fetch(at(2))), ['2:c'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(2))), ['2:c'])
 })
 
 test('a fetch returns complete batches: at least one, and more only within the byte limit', async () => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   const one = batchOf(['a'])
   await expectAccepted(partition, one).completed
   await expectAccepted(partition, batchOf(['b'])).completed
   const size = one.length
-  assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 1 }))), ['0:a'])
-  assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 1, minOneBatch: false }))), [])
-  assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 2 * size - 1 }))), ['0:a'])
-  assert.deepEqual(await values(partition.fetch(at(0, { maxBytes: 2 * size }))), ['0:a', '1:b'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0, { maxBytes: 1 }))), ['0:a'])
+  assert.deepEqual(
+    await fetchedRecordValues(partition.fetch(fetchRequestAt(0, { maxBytes: 1, minOneBatch: false }))),
+    [],
+  )
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0, { maxBytes: 2 * size - 1 }))), ['0:a'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0, { maxBytes: 2 * size }))), [
+    '0:a',
+    '1:b',
+  ])
 })
 
 test('losing the majority or leadership gives an unknown outcome, never success or "not written"', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   const waiting = expectAccepted(partition, batchOf(['a']))
   log.failWaiting()
@@ -47,43 +60,43 @@ test('losing the majority or leadership gives an unknown outcome, never success 
   const deposed = expectAccepted(partition, batchOf(['b']))
   log.loseLeadership()
   assert.equal(await deposed.completed, ErrorCode.REQUEST_TIMED_OUT)
-  assert.equal(refusal(partition, batchOf(['c'])), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(await errorOf(partition.fetch(at(0))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(produceExpectingError(partition, batchOf(['c'])), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(0))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
 test('a full disk, too few replicas, and bad batches are refused with their own errors', () => {
-  const { log, partition } = fixture({ config: { 'min.insync.replicas': 2 } })
+  const { log, partition } = createPartitionFixture({ config: { 'min.insync.replicas': 2 } })
   log.voters = [1, 2, 3].map(asNodeId)
-  assert.equal(refusal(partition, batchOf(['a'])), ErrorCode.NOT_ENOUGH_REPLICAS)
-  assert.equal(partition.produce({ ...request(batchOf(['a'])), acks: 1 }).kind, 'accepted')
+  assert.equal(produceExpectingError(partition, batchOf(['a'])), ErrorCode.NOT_ENOUGH_REPLICAS)
+  assert.equal(partition.produce({ ...acksAllProduceRequest(batchOf(['a'])), acks: 1 }).kind, 'accepted')
   log.refuseWith = 'storage-full'
-  const full = refusal(partition, batchOf(['a']), { inSyncReplicas: 2 })
+  const full = produceExpectingError(partition, batchOf(['a']), { inSyncReplicas: 2 })
   assert.equal(full, ErrorCode.KAFKA_STORAGE_ERROR)
   log.refuseWith = undefined
   const damaged = batchOf(['a'])
   damaged[damaged.length - 1]! ^= 1
-  assert.equal(refusal(partition, damaged, { acks: 1 }), ErrorCode.CORRUPT_MESSAGE)
-  assert.equal(refusal(partition, null, { acks: 1 }), ErrorCode.INVALID_RECORD)
-  const transactional = batchOf(['a'], { ...producer(0), transactional: true })
-  assert.equal(refusal(partition, transactional, { acks: 1 }), ErrorCode.NOT_ENOUGH_REPLICAS)
+  assert.equal(produceExpectingError(partition, damaged, { acks: 1 }), ErrorCode.CORRUPT_MESSAGE)
+  assert.equal(produceExpectingError(partition, null, { acks: 1 }), ErrorCode.INVALID_RECORD)
+  const transactional = batchOf(['a'], { ...idempotentProducerFields(0), transactional: true })
+  assert.equal(produceExpectingError(partition, transactional, { acks: 1 }), ErrorCode.NOT_ENOUGH_REPLICAS)
 })
 
 test('min.insync.replicas is capped at the number of replicas', async () => {
-  const { log, partition } = fixture({ config: { 'min.insync.replicas': 3 } })
+  const { log, partition } = createPartitionFixture({ config: { 'min.insync.replicas': 3 } })
   assert.equal(await expectAccepted(partition, batchOf(['a'])).completed, ErrorCode.NONE)
   log.voters = [1, 2].map(asNodeId)
-  assert.equal(refusal(partition, batchOf(['b'])), ErrorCode.NOT_ENOUGH_REPLICAS)
-  const both = partition.produce({ ...request(batchOf(['b'])), inSyncReplicas: 2 })
+  assert.equal(produceExpectingError(partition, batchOf(['b'])), ErrorCode.NOT_ENOUGH_REPLICAS)
+  const both = partition.produce({ ...acksAllProduceRequest(batchOf(['b'])), inSyncReplicas: 2 })
   assert.ok(both.kind === 'accepted')
   // With two replicas a majority is both of them, so no acknowledgements are needed beyond the commit.
   assert.equal(both.voters, undefined)
 })
 
 test('message sizes and timestamps are validated against the topic config', () => {
-  const { partition } = fixture({ config: { 'max.message.bytes': 100 } })
-  assert.equal(refusal(partition, batchOf(['x'.repeat(100)])), ErrorCode.MESSAGE_TOO_LARGE)
+  const { partition } = createPartitionFixture({ config: { 'max.message.bytes': 100 } })
+  assert.equal(produceExpectingError(partition, batchOf(['x'.repeat(100)])), ErrorCode.MESSAGE_TOO_LARGE)
   const late = batchOf(['a', 'b'], { timestampsMs: [NOW_MS, NOW_MS + 3_600_001] })
-  const result = partition.produce(request(late))
+  const result = partition.produce(acksAllProduceRequest(late))
   assert.ok(result.kind === 'refused')
   assert.equal(result.error, ErrorCode.INVALID_TIMESTAMP)
   assert.deepEqual(
@@ -93,17 +106,17 @@ test('message sizes and timestamps are validated against the topic config', () =
 })
 
 test('a batch that does not fit into a frame between nodes is refused, whatever the topic allows', () => {
-  const { partition } = fixture({ config: { 'max.message.bytes': 2 ** 31 - 1 } })
+  const { partition } = createPartitionFixture({ config: { 'max.message.bytes': 2 ** 31 - 1 } })
   const huge = batchOf(['x'.repeat(120 << 20)])
-  assert.equal(refusal(partition, huge), ErrorCode.MESSAGE_TOO_LARGE)
+  assert.equal(produceExpectingError(partition, huge), ErrorCode.MESSAGE_TOO_LARGE)
 })
 
 test("LogAppendTime sets the broker's time and a correct CRC", async () => {
-  const { partition } = fixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
+  const { partition } = createPartitionFixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
   const result = expectAccepted(partition, batchOf(['a'], { timestampsMs: [123] }))
   assert.equal(result.logAppendTimeMs, NOW_MS)
   await result.completed
-  const { records } = await partition.fetch(at(0))
+  const { records } = await partition.fetch(fetchRequestAt(0))
   const [chunk] = records?.chunks ?? []
   assert.ok(chunk !== undefined)
   assert.deepEqual(
@@ -115,13 +128,13 @@ test("LogAppendTime sets the broker's time and a correct CRC", async () => {
 })
 
 test('a batch is stored bit for bit, except for its base offset and leader epoch', async () => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   for (const codec of ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const) {
     const sent = batchOf(['some', 'values'], { codec })
     const copy = sent.slice()
     const { baseOffset, completed } = expectAccepted(partition, sent)
     await completed
-    const { records } = await partition.fetch(at(baseOffset))
+    const { records } = await partition.fetch(fetchRequestAt(baseOffset))
     const stored = records?.chunks[0]
     assert.ok(stored !== undefined)
     const unstamped = [...header.batchPositionsIn(copy)].length === 1 ? copy : assert.fail()
@@ -133,10 +146,10 @@ test('a batch is stored bit for bit, except for its base offset and leader epoch
 })
 
 test('a duplicate returns the original offset once the original is committed', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
-  const original = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
-  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
+  const original = expectAccepted(partition, batchOf(['a', 'b'], idempotentProducerFields(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], idempotentProducerFields(0)))
   assert.equal(duplicate.baseOffset, original.baseOffset)
   assert.equal(log.logEnd.offset, 2)
   let answered = false
@@ -150,9 +163,9 @@ test('a duplicate returns the original offset once the original is committed', a
 })
 
 test("a duplicate returns the original's log append time", () => {
-  const { clock, partition } = fixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
+  const { clock, partition } = createPartitionFixture({ config: { 'message.timestamp.type': 'LogAppendTime' } })
   const timeOf = (): number => {
-    const result = partition.produce(request(batchOf(['a'], producer(0))))
+    const result = partition.produce(acksAllProduceRequest(batchOf(['a'], idempotentProducerFields(0))))
     assert.ok(result.kind === 'accepted')
     return result.logAppendTimeMs
   }
@@ -162,36 +175,45 @@ test("a duplicate returns the original's log append time", () => {
 })
 
 test('a duplicate of a batch with an unknown outcome has an unknown outcome too', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
-  expectAccepted(partition, batchOf(['a'], producer(0)))
-  const duplicate = expectAccepted(partition, batchOf(['a'], producer(0)))
+  expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   log.loseLeadership()
   assert.equal(await duplicate.completed, ErrorCode.REQUEST_TIMED_OUT)
 })
 
 test('gaps, old epochs and new epochs that do not start at 0 are refused', async () => {
-  const { partition } = fixture()
-  expectAccepted(partition, batchOf(['a'], producer(0)))
+  const { partition } = createPartitionFixture()
+  expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   const outOfOrder = ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-  assert.equal(refusal(partition, batchOf(['c'], producer(2))), outOfOrder)
-  assert.equal(refusal(partition, batchOf(['c'], producer(1, 1))), outOfOrder)
-  expectAccepted(partition, batchOf(['b'], producer(0, 1)))
-  assert.equal(refusal(partition, batchOf(['c'], producer(1, 0))), ErrorCode.INVALID_PRODUCER_EPOCH)
+  assert.equal(produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(2))), outOfOrder)
+  assert.equal(produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(1, 1))), outOfOrder)
+  expectAccepted(partition, batchOf(['b'], idempotentProducerFields(0, 1)))
+  assert.equal(
+    produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(1, 0))),
+    ErrorCode.INVALID_PRODUCER_EPOCH,
+  )
 })
 
 test("during a leadership transfer, all of a producer's in-flight batches get the same error", () => {
-  const { log, partition } = fixture()
-  expectAccepted(partition, batchOf(['a'], producer(0)))
+  const { log, partition } = createPartitionFixture()
+  expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   log.handsOver = true
-  assert.equal(refusal(partition, batchOf(['b'], producer(1))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(
+    produceExpectingError(partition, batchOf(['b'], idempotentProducerFields(1))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
+  assert.equal(
+    produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(2))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
   log.handsOver = false
-  expectAccepted(partition, batchOf(['b'], producer(1)))
+  expectAccepted(partition, batchOf(['b'], idempotentProducerFields(1)))
 })
 
 test('waiting readers are woken by commits, elections and closing the partition', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   let wakes = 0
   const listener = { onProgress: () => wakes++ }
@@ -211,35 +233,35 @@ test('waiting readers are woken by commits, elections and closing the partition'
 })
 
 test('only an established leader reports an offset as out of range', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a'])).completed
-  assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
   log.loseLeadership()
   log.lead({ established: false })
-  assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_NOT_AVAILABLE)
-  assert.deepEqual(await values(partition.fetch(at(0))), ['0:a'])
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(2))), ErrorCode.OFFSET_NOT_AVAILABLE)
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0))), ['0:a'])
   log.commit()
-  assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
 test('leader epochs fence clients, and a diverged client learns the point of divergence', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a', 'b'])).completed
   log.loseLeadership()
   log.lead()
   await expectAccepted(partition, batchOf(['c'])).completed
   const epoch = log.role.epoch
   assert.equal(epoch, 3)
-  const fenced = partition.fetch(at(0, { currentLeaderEpoch: 1 }))
+  const fenced = partition.fetch(fetchRequestAt(0, { currentLeaderEpoch: 1 }))
   assert.equal(await errorOf(fenced), ErrorCode.FENCED_LEADER_EPOCH)
-  const unknown = partition.fetch(at(0, { currentLeaderEpoch: 4 }))
+  const unknown = partition.fetch(fetchRequestAt(0, { currentLeaderEpoch: 4 }))
   assert.equal(await errorOf(unknown), ErrorCode.UNKNOWN_LEADER_EPOCH)
-  const split = await partition.fetch(at(3, { currentLeaderEpoch: 3, lastFetchedEpoch: 1 }))
+  const split = await partition.fetch(fetchRequestAt(3, { currentLeaderEpoch: 3, lastFetchedEpoch: 1 }))
   assert.deepEqual(split.diverging, { epoch: 1, endOffset: 2 })
-  const absent = await partition.fetch(at(2, { lastFetchedEpoch: 2 }))
+  const absent = await partition.fetch(fetchRequestAt(2, { lastFetchedEpoch: 2 }))
   assert.deepEqual(absent.diverging, { epoch: 1, endOffset: 2 })
-  const same = partition.fetch(at(2, { currentLeaderEpoch: 3, lastFetchedEpoch: 1 }))
-  assert.deepEqual(await values(same), ['2:c'])
+  const same = partition.fetch(fetchRequestAt(2, { currentLeaderEpoch: 3, lastFetchedEpoch: 1 }))
+  assert.deepEqual(await fetchedRecordValues(same), ['2:c'])
   const end = await partition.endOfEpoch({ leaderEpoch: 1, currentLeaderEpoch: 3 })
   assert.deepEqual(end, { error: 0, leaderEpoch: 1, endOffset: 2 })
   const last = await partition.endOfEpoch({ leaderEpoch: 3, currentLeaderEpoch: 3 })
@@ -248,12 +270,12 @@ test('leader epochs fence clients, and a diverged client learns the point of div
   assert.equal(none.endOffset, -1)
   const ofKafka = await partition.endOfEpoch({ leaderEpoch: 0, currentLeaderEpoch: 3 })
   assert.deepEqual(ofKafka, { error: 0, leaderEpoch: 0, endOffset: 3 })
-  const before = partition.fetch(at(2, { currentLeaderEpoch: 3, lastFetchedEpoch: 0 }))
-  assert.deepEqual(await values(before), ['2:c'])
+  const before = partition.fetch(fetchRequestAt(2, { currentLeaderEpoch: 3, lastFetchedEpoch: 0 }))
+  assert.deepEqual(await fetchedRecordValues(before), ['2:c'])
 })
 
 test('ListOffsets: latest, earliest, by timestamp and max timestamp, all below the high watermark', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const times = (...timestampsMs: number[]) => ({ timestampsMs })
   await expectAccepted(partition, batchOf(['a', 'b'], times(1000, 3000))).completed
   await expectAccepted(partition, batchOf(['c', 'd'], { ...times(2000, 2500), codec: 'gzip' })).completed
@@ -282,7 +304,7 @@ test('ListOffsets: latest, earliest, by timestamp and max timestamp, all below t
 })
 
 test('the max timestamp belongs to a record that is still readable', async () => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   const largest = async () => {
     const answer = await partition.listOffset({ timestampMs: -3, currentLeaderEpoch: -1 })
     return [answer.offset, answer.timestampMs]
@@ -297,7 +319,7 @@ test('the max timestamp belongs to a record that is still readable', async () =>
 })
 
 test('the latest offset needs confirmed leadership and a committed leader epoch', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const latest = () => partition.listOffset({ timestampMs: -1, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
   assert.equal((await latest()).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -310,7 +332,7 @@ test('the latest offset needs confirmed leadership and a committed leader epoch'
 })
 
 test('records are deleted up to the high watermark at most', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a', 'b'])).completed
   log.autoCommit = false
   expectAccepted(partition, batchOf(['c']))
@@ -319,13 +341,13 @@ test('records are deleted up to the high watermark at most', async () => {
   assert.deepEqual(await partition.deleteRecords(1), { error: 0, logStart: 1 })
   assert.deepEqual(await partition.deleteRecords(0), { error: 0, logStart: 1 })
   assert.deepEqual(await partition.deleteRecords(-1), { error: 0, logStart: 2 })
-  assert.equal(await errorOf(partition.fetch(at(1))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(1))), ErrorCode.OFFSET_OUT_OF_RANGE)
   log.loseLeadership()
   assert.equal((await partition.deleteRecords(-1)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
 test('retention also deletes records without a timestamp, and their age survives a leader change', async () => {
-  const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
+  const { log, clock, partition } = createPartitionFixture({ config: { 'retention.ms': 1000 } })
   await expectAccepted(partition, batchOf(['a'], { timestampsMs: [-1] })).completed
   log.loseLeadership()
   assert.equal(await partition.applyRetention(), false)
@@ -336,7 +358,7 @@ test('retention also deletes records without a timestamp, and their age survives
 })
 
 test('without a cleanup policy everything is kept, and records can still be deleted', async () => {
-  const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000, 'cleanup.policy': [] } })
+  const { log, clock, partition } = createPartitionFixture({ config: { 'retention.ms': 1000, 'cleanup.policy': [] } })
   await expectAccepted(partition, batchOf(['a', 'b'])).completed
   clock.stall(1001)
   assert.equal(await partition.applyRetention(), false)
@@ -345,7 +367,7 @@ test('without a cleanup policy everything is kept, and records can still be dele
 })
 
 test('retention that is raised while a check runs keeps the records', async () => {
-  const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
+  const { log, clock, partition } = createPartitionFixture({ config: { 'retention.ms': 1000 } })
   await expectAccepted(partition, batchOf(['a'])).completed
   clock.stall(1001)
   partition.producers.ensureSnapshotCovers = () => {
@@ -357,7 +379,7 @@ test('retention that is raised while a check runs keeps the records', async () =
 })
 
 test('retention moves the log start of an established leader only', async () => {
-  const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
+  const { log, clock, partition } = createPartitionFixture({ config: { 'retention.ms': 1000 } })
   await expectAccepted(partition, batchOf(['a'])).completed
   clock.stall(1001)
   log.loseLeadership()

@@ -12,8 +12,8 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog, Role } from '../replicated-log/replicated-log.ts'
-import { appendRestored, type RestoredRecords } from './append-restored.ts'
-import { barrierErrorCode, commitErrorCode } from './errors.ts'
+import { appendRestoredBatches, type RestoredRecords } from './append-restored.ts'
+import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
 import { readForFetch, type PartitionFetchResult, type FetchRequest } from './fetch.ts'
 import type { CompactionResult } from './compaction/compaction.ts'
 import { Compactor } from './compaction/compactor.ts'
@@ -21,16 +21,16 @@ import { checkLeader } from './leader-check.ts'
 import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
 import { SegmentRetention } from './retention/segment-retention.ts'
-import { appendProduced, type ProduceRequest, type ProduceResult } from './produce.ts'
+import { appendProducedBatch, type ProduceRequest, type ProduceResult } from './produce.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
 import { isSameRetention } from './retention/retention.ts'
-import { AbortedIndex } from './transactions/aborted-index.ts'
+import { AbortedTxnIndex } from './transactions/aborted-index.ts'
 import { PartitionTransactions } from './transactions/participant.ts'
 import { ReadCommittedView } from './transactions/read-committed-view.ts'
-import { countUndelivered } from './transactions/undelivered.ts'
+import { countMarkerAndAbortedOffsets } from './transactions/undelivered.ts'
 
 /** A reader that waits for new data in a partition. */
-export interface ProgressListener {
+export interface PartitionDataListener {
   /** The high watermark, the last stable offset or the log start moved, leadership changed, or the partition closed. Must not throw. */
   onProgress(): void
 }
@@ -74,10 +74,10 @@ export class Partition {
   readonly formatLevel: () => number
   readonly traffic: PartitionTraffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
   readonly #clock: Env['clock']
-  readonly #abortedIndex: AbortedIndex
+  readonly #abortedIndex: AbortedTxnIndex
   readonly #compactor: Compactor
   readonly #retention: SegmentRetention
-  readonly #listeners = new Bag<ProgressListener>()
+  readonly #listeners = new Bag<PartitionDataListener>()
   readonly #stopObserving: () => void
   #closed = false
 
@@ -102,7 +102,7 @@ export class Partition {
         this.#wake()
       },
     })
-    const index = new AbortedIndex({ ...shared, producers, onLoaded: () => this.#wake() })
+    const index = new AbortedTxnIndex({ ...shared, producers, onLoaded: () => this.#wake() })
     const stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
     this.producers = producers
     this.#abortedIndex = index
@@ -184,7 +184,7 @@ export class Partition {
   /** A lower bound on the markers and aborted records in the range, which consumer lag excludes. */
   countUndelivered(from: Offset, to: Offset): Promise<number> {
     const { log, stable, producers } = this
-    return countUndelivered({ log, stable, ledger: producers.state.ledger }, from, to)
+    return countMarkerAndAbortedOffsets({ log, stable, ledger: producers.state.ledger }, from, to)
   }
 
   get role(): Role {
@@ -196,17 +196,17 @@ export class Partition {
   }
 
   /**
-   * Appends one client batch. The append is synchronous, so calls keep their order in the log. For an accepted batch, `onceAcknowledgeable`
-   * reports the commit outcome.
+   * Appends one client batch. The append is synchronous, so calls keep their order in the log. For an accepted batch,
+   * `onProduceCommitOutcome` reports the commit outcome.
    */
   produce(request: ProduceRequest): ProduceResult {
     this.linked.forgetCopiedProducers()
-    return this.linked.refusal(request.records) ?? appendProduced(this, request, this.#clock.nowMs())
+    return this.linked.refusal(request.records) ?? appendProducedBatch(this, request, this.#clock.nowMs())
   }
 
   /** Like `produce`, for batches from a restore. */
   restore(records: RestoredRecords): ProduceResult {
-    return appendRestored(this, records)
+    return appendRestoredBatches(this, records)
   }
 
   fetch(request: FetchRequest): PartitionFetchResult | Promise<PartitionFetchResult> {
@@ -270,7 +270,7 @@ export class Partition {
 
   /** Confirms leadership with a majority, for responses that must not be stale (law R9). */
   async confirmLeadership(): Promise<ErrorCode> {
-    return barrierErrorCode(await this.log.readBarrier())
+    return readBarrierErrorCode(await this.log.readBarrier())
   }
 
   /**
@@ -346,11 +346,11 @@ export class Partition {
   }
 
   /** Wakes `listener` on every progress until it is removed. */
-  addListener(listener: ProgressListener): BagHandle<ProgressListener> {
+  addListener(listener: PartitionDataListener): BagHandle<PartitionDataListener> {
     return this.#listeners.add(listener)
   }
 
-  removeListener(placed: BagHandle<ProgressListener>): void {
+  removeListener(placed: BagHandle<PartitionDataListener>): void {
     this.#listeners.remove(placed)
   }
 

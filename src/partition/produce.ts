@@ -64,7 +64,7 @@ export interface ProduceRefused {
   readonly recordErrors: readonly RecordError[]
 }
 
-/** The batch was appended, or is a duplicate of one in the log. `onceAcknowledgeable` reports the commit outcome. */
+/** The batch was appended, or is a duplicate of one in the log. `onProduceCommitOutcome` reports the commit outcome. */
 export interface ProduceAccepted {
   readonly kind: 'accepted'
   /** Undefined for a duplicate whose original offset is no longer known. */
@@ -83,7 +83,7 @@ export type ProduceResult = ProduceRefused | ProduceAccepted
  * Reports the outcome once an accepted batch is committed on enough replicas, or has failed. As with `onceCommitted`, `settle` may be
  * called synchronously, and must neither throw nor touch a log.
  */
-export function onceAcknowledgeable(
+export function onProduceCommitOutcome(
   log: ReplicatedLog,
   { end, voters }: ProduceAccepted,
   settle: (outcome: CommitOutcome, token: number) => void,
@@ -100,7 +100,7 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-export function appendProduced(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
+export function appendProducedBatch(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
   const result = decide(target, request, nowMs)
   const { records } = request
   // The batch may not have been validated yet, so check its length.

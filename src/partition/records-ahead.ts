@@ -5,14 +5,14 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../records/read.ts'
-import type { StoredBytes } from '../storage/store.ts'
+import type { LogReadResult } from '../storage/store.ts'
 import { readLocalOrRemote, type LocalAndRemoteLog } from './whole-log.ts'
 
 /** The size of each read of the search. Small, because empty batches take little space. */
 const SEARCH_BYTES = 256 * 1024
 
 /** Drops the batches before the first record at or after `from`. Returns undefined if there is no such record. */
-export function trimToFirstRecord(stored: StoredBytes, from: Offset): StoredBytes | undefined {
+export function trimToFirstRecord(stored: LogReadResult, from: Offset): LogReadResult | undefined {
   const first = stored.chunks[0]
   if (first !== undefined && first.length > 0 && hasRecordFrom(first, 0, from)) return stored
   let left = 0

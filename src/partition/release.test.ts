@@ -11,11 +11,11 @@ import { LogApplier } from '../replicated-log/log-applier.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { soleVoterOf } from '../replicated-log/testing/standalone.ts'
 import type { Store } from '../storage/store.ts'
-import { SMALL_LOG } from '../storage/testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../storage/testing/batches.ts'
 import { StoreTestMachine } from '../storage/testing/world.ts'
 import { type Partition } from './partition.ts'
-import { expectAccepted, producer } from './testing/partition-requests.ts'
-import { batchOf, fixture } from './testing/fixture.ts'
+import { expectAccepted, idempotentProducerFields } from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 
 interface Opened {
   readonly store: Store
@@ -24,7 +24,10 @@ interface Opened {
 }
 
 /** A segment holds one batch. */
-async function opened(world: StoreTestMachine, config: Parameters<typeof fixture>[0] = {}): Promise<Opened> {
+async function opened(
+  world: StoreTestMachine,
+  config: Parameters<typeof createPartitionFixture>[0] = {},
+): Promise<Opened> {
   const store = await world.open({ directBytesMin: 1, tailCacheBytes: 1 })
   const node = MultiRaft.standalone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
@@ -32,18 +35,18 @@ async function opened(world: StoreTestMachine, config: Parameters<typeof fixture
     host.open({
       id: asLogId('t-0'),
       directory: 't-0',
-      config: { ...SMALL_LOG, segmentBytes: 50 },
+      config: { ...SMALL_LOG_CONFIG, segmentBytes: 50 },
       voters: soleVoterOf(store),
     }),
   )
-  const { partition } = fixture({ ...config, log })
+  const { partition } = createPartitionFixture({ ...config, log })
   await world.do(partition.producers.settled())
   return { store, log, partition }
 }
 
 const writeFour = async (world: StoreTestMachine, { store, partition }: Opened): Promise<void> => {
   for (let i = 0; i < 4; i++) {
-    await world.do(expectAccepted(partition, batchOf([`${i}`], producer(i))).completed)
+    await world.do(expectAccepted(partition, batchOf([`${i}`], idempotentProducerFields(i))).completed)
     await world.do(store.flush())
   }
 }
@@ -68,8 +71,8 @@ test('only sealed, committed segments are deleted locally, given the feature lev
   const again = await opened(world)
   assert.deepEqual([again.log.logStart, again.log.localStart, again.log.highWatermark], [0, 3, 4])
   // A retry of the first batch is still detected as a duplicate, although that batch is no longer on local disk.
-  assert.equal(expectAccepted(again.partition, batchOf(['0'], producer(0))).baseOffset, 0)
-  assert.equal(expectAccepted(again.partition, batchOf(['4'], producer(4))).baseOffset, 4)
+  assert.equal(expectAccepted(again.partition, batchOf(['0'], idempotentProducerFields(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again.partition, batchOf(['4'], idempotentProducerFields(4))).baseOffset, 4)
 })
 
 test('compacted logs, and logs that are read in full at startup, keep all their segments locally', async () => {

@@ -6,23 +6,23 @@ import { asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
-import { type StoredBytes, StoreError } from '../storage/store.ts'
+import { type LogReadResult, StoreError } from '../storage/store.ts'
 import type { PartitionFetchResult } from './fetch.ts'
-import { at, errorOf, expectAccepted, values } from './testing/partition-requests.ts'
-import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
+import { fetchRequestAt, errorOf, expectAccepted, fetchedRecordValues } from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, NOW_MS } from './testing/fixture.ts'
 import { FakeRemoteLog } from './testing/fake-remote-log.ts'
 
 /** Ten batches of one record each. Offsets below 6 are in tiered storage, and those below 4 are only there. */
 async function tiered() {
   const log = new ReplicatedLogDouble()
-  const writer = fixture({ log }).partition
+  const writer = createPartitionFixture({ log }).partition
   for (let i = 0; i < 10; i++) {
     // The second record has the largest timestamp.
     const timestampsMs = [NOW_MS + (i === 1 ? 1 : i - 20)]
     await expectAccepted(writer, batchOf([`${i}`], { timestampsMs })).completed
   }
   const older = new FakeRemoteLog(log, asOffset(6))
-  const { partition } = fixture({ log, older, config: { 'remote.storage.enable': true } })
+  const { partition } = createPartitionFixture({ log, older, config: { 'remote.storage.enable': true } })
   assert.ok(await log.release(asOffset(4)))
   return { log, older, partition }
 }
@@ -39,11 +39,16 @@ async function elsewhere(
 
 test('locally deleted records are read from tiered storage, up to the local log start', async () => {
   const { partition } = await tiered()
-  assert.deepEqual(await values(elsewhere(partition.fetch(at(0)))), ['0:0', '1:1', '2:2', '3:3'])
-  assert.deepEqual((await values(partition.fetch(at(4)))).length, 6)
-  const small = await elsewhere(partition.fetch(at(2)), { maxBytes: 1, minOneBatch: true })
+  assert.deepEqual(await fetchedRecordValues(elsewhere(partition.fetch(fetchRequestAt(0)))), [
+    '0:0',
+    '1:1',
+    '2:2',
+    '3:3',
+  ])
+  assert.deepEqual((await fetchedRecordValues(partition.fetch(fetchRequestAt(4)))).length, 6)
+  const small = await elsewhere(partition.fetch(fetchRequestAt(2)), { maxBytes: 1, minOneBatch: true })
   assert.deepEqual([small.records?.next, small.logStart], [3, 0])
-  const none = await elsewhere(partition.fetch(at(2)), { maxBytes: 1, minOneBatch: false })
+  const none = await elsewhere(partition.fetch(fetchRequestAt(2)), { maxBytes: 1, minOneBatch: false })
   assert.equal(none.records, undefined)
 })
 
@@ -52,9 +57,9 @@ test('records that are deleted locally during a read are read from tiered storag
   const { read } = log
   log.read = (request) => {
     void log.release(asOffset(6))
-    return Promise.resolve().then(() => read.call(log, request)) as unknown as StoredBytes
+    return Promise.resolve().then(() => read.call(log, request)) as unknown as LogReadResult
   }
-  assert.deepEqual(await values(elsewhere(partition.fetch(at(4)))), ['4:4', '5:5'])
+  assert.deepEqual(await fetchedRecordValues(elsewhere(partition.fetch(fetchRequestAt(4)))), ['4:4', '5:5'])
 })
 
 test('no object store error makes a client reset its offset', async () => {
@@ -66,13 +71,13 @@ test('no object store error makes a client reset its offset', async () => {
     new StoreError('corrupt', 'damaged'),
   ]) {
     older.failure = failure
-    assert.equal(await errorOf(elsewhere(partition.fetch(at(0)))), ErrorCode.KAFKA_STORAGE_ERROR)
+    assert.equal(await errorOf(elsewhere(partition.fetch(fetchRequestAt(0)))), ErrorCode.KAFKA_STORAGE_ERROR)
   }
   older.failure = undefined
-  const late = partition.fetch(at(0))
+  const late = partition.fetch(fetchRequestAt(0))
   await log.advanceLogStart(asOffset(2))
-  assert.deepEqual(await values(elsewhere(late)), ['0:0', '1:1', '2:2', '3:3'])
-  assert.equal(await errorOf(partition.fetch(at(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.deepEqual(await fetchedRecordValues(elsewhere(late)), ['0:0', '1:1', '2:2', '3:3'])
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(0))), ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
 test('timestamp lookups cover both local and tiered records', async () => {
@@ -101,7 +106,7 @@ test('timestamp lookups cover both local and tiered records', async () => {
 
 test('a topic without tiered storage has no tiered or pending offsets', async () => {
   const { log, older } = await tiered()
-  const { partition } = fixture({ log, older })
+  const { partition } = createPartitionFixture({ log, older })
   for (const timestampMs of [-5, -6]) {
     const found = await partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
     assert.deepEqual([found.error, found.offset, found.leaderEpoch], [ErrorCode.NONE, -1, -1])

@@ -3,14 +3,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { batchOf, fixture, request } from './testing/fixture.ts'
+import { batchOf, createPartitionFixture, acksAllProduceRequest } from './testing/fixture.ts'
 
 function producer() {
-  const { partition } = fixture({ config: { 'max.message.bytes': 200 } })
+  const { partition } = createPartitionFixture({ config: { 'max.message.bytes': 200 } })
   /** Sends a batch and returns its error code. */
   const send = (values: readonly string[], baseSequence: number): number => {
     const batch = batchOf(values, { producer: { producerId: 7, producerEpoch: 0, baseSequence } })
-    const result = partition.produce(request(batch))
+    const result = partition.produce(acksAllProduceRequest(batch))
     return result.kind === 'refused' ? result.error : ErrorCode.NONE
   }
   return { send }

@@ -4,18 +4,18 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
-import { StoreError, type StoredBytes } from '../storage/store.ts'
-import { at, errorOf, expectAccepted, values } from './testing/partition-requests.ts'
-import { batchOf, fixture } from './testing/fixture.ts'
+import { StoreError, type LogReadResult } from '../storage/store.ts'
+import { fetchRequestAt, errorOf, expectAccepted, fetchedRecordValues } from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 
 test('a possibly deposed leader returns nothing that makes clients reset their position', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a'], { timestampsMs: [10] })).completed
   const byTime = (timestampMs: number) => partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
   // Another node may have appended and committed records from offset 1 on.
-  assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  const newer = at(1, { lastFetchedEpoch: 2 })
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  const newer = fetchRequestAt(1, { lastFetchedEpoch: 2 })
   assert.equal(await errorOf(partition.fetch(newer)), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(11)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(-3)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -23,7 +23,7 @@ test('a possibly deposed leader returns nothing that makes clients reset their p
   // A match below the high watermark is correct, whoever leads.
   assert.equal((await byTime(10)).offset, 0)
   log.barrier = { kind: 'committed' }
-  assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
+  assert.equal(await errorOf(partition.fetch(fetchRequestAt(2))), ErrorCode.OFFSET_OUT_OF_RANGE)
   assert.equal(await errorOf(partition.fetch(newer)), ErrorCode.OFFSET_OUT_OF_RANGE)
   assert.deepEqual([(await byTime(11)).error, (await byTime(11)).offset], [ErrorCode.NONE, -1])
   assert.equal((await byTime(-3)).offset, 0)
@@ -31,19 +31,19 @@ test('a possibly deposed leader returns nothing that makes clients reset their p
 })
 
 test('records that arrive while leadership is being confirmed are found', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const barrier = Promise.withResolvers<CommitOutcome>()
   log.readBarrier = () => barrier.promise
-  const fetched = partition.fetch(at(1))
+  const fetched = partition.fetch(fetchRequestAt(1))
   const listed = partition.listOffset({ timestampMs: 11, currentLeaderEpoch: -1 })
   await expectAccepted(partition, batchOf(['a', 'b'], { timestampsMs: [10, 11] })).completed
   barrier.resolve({ kind: 'committed' })
-  assert.deepEqual(await values(fetched), ['0:a', '1:b'])
+  assert.deepEqual(await fetchedRecordValues(fetched), ['0:a', '1:b'])
   assert.equal((await listed).offset, 1)
 })
 
 test('a possibly deposed leader does not report an unknown epoch, which also makes consumers reset', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a'])).completed
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
   // The consumer's committed offset has epoch 2, which another node leads, but its metadata has epoch 1.
@@ -58,11 +58,11 @@ test('a possibly deposed leader does not report an unknown epoch, which also mak
 })
 
 test('no offset is reported out of range if a new leader reset the log during a disk read', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await expectAccepted(partition, batchOf(['a'])).completed
-  const disk = Promise.withResolvers<StoredBytes>()
-  log.read = () => disk.promise as unknown as StoredBytes
-  const fetched = partition.fetch(at(0))
+  const disk = Promise.withResolvers<LogReadResult>()
+  log.read = () => disk.promise as unknown as LogReadResult
+  const fetched = partition.fetch(fetchRequestAt(0))
   log.loseLeadership()
   disk.reject(new StoreError('offset-out-of-range', 'offset 0 is outside 0 … 0'))
   assert.equal(await errorOf(fetched), ErrorCode.NOT_LEADER_OR_FOLLOWER)

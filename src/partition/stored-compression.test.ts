@@ -6,37 +6,43 @@ import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, codecIdAt, crcAt } from '../records/batch-header.ts'
 import { codecOf } from '../records/codecs.ts'
-import { at, expectAccepted, producer, refusal, values } from './testing/partition-requests.ts'
-import { batchOf, fixture } from './testing/fixture.ts'
+import {
+  fetchRequestAt,
+  expectAccepted,
+  idempotentProducerFields,
+  produceExpectingError,
+  fetchedRecordValues,
+} from './testing/partition-requests.ts'
+import { batchOf, createPartitionFixture } from './testing/fixture.ts'
 
 test('a topic with a compression.type stores batches with that codec, however they arrived', async () => {
   const text = 'the same again, '.repeat(50)
   for (const type of ['gzip', 'snappy', 'lz4', 'zstd', 'uncompressed'] as const) {
-    const { partition } = fixture({ config: { 'compression.type': type } })
+    const { partition } = createPartitionFixture({ config: { 'compression.type': type } })
     const codec = type === 'uncompressed' ? 'none' : type
     for (const came of ['none', 'gzip', codec] as const) {
-      const options = { codec: came, ...producer(partition.log.logEnd.offset) }
+      const options = { codec: came, ...idempotentProducerFields(partition.log.logEnd.offset) }
       await expectAccepted(partition, batchOf([text], options)).completed
     }
-    const { records } = await partition.fetch(at(0))
+    const { records } = await partition.fetch(fetchRequestAt(0))
     const stored = (records?.chunks ?? []).flatMap((chunk) =>
       [...batchPositionsIn(chunk)].map((place) => codecOf(codecIdAt(chunk, place))),
     )
     assert.deepEqual(stored, [codec, codec, codec])
     assert.deepEqual(
-      await values(partition.fetch(at(0))),
+      await fetchedRecordValues(partition.fetch(fetchRequestAt(0))),
       [0, 1, 2].map((i) => `${i}:${text}`),
     )
     const [first = new Uint8Array()] = records?.chunks ?? []
     assert.equal(crc32c(first.subarray(ATTRIBUTES_FIELD_POS, batchBytesAt(first, 0))), crcAt(first, 0))
-    const retry = expectAccepted(partition, batchOf([text], producer(0)))
+    const retry = expectAccepted(partition, batchOf([text], idempotentProducerFields(0)))
     assert.equal(retry.baseOffset, 0)
   }
 })
 
 test('a batch that is too large after recompression is rejected', () => {
   const config = { 'compression.type': 'uncompressed', 'max.message.bytes': 1000 } as const
-  const { partition } = fixture({ config })
+  const { partition } = createPartitionFixture({ config })
   const large = batchOf(['x'.repeat(2000)], { codec: 'gzip' })
-  assert.equal(refusal(partition, large), ErrorCode.MESSAGE_TOO_LARGE)
+  assert.equal(produceExpectingError(partition, large), ErrorCode.MESSAGE_TOO_LARGE)
 })

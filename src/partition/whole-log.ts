@@ -3,7 +3,7 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type ReadRequest, StoreError, type StoredBytes } from '../storage/store.ts'
+import { type ReadRequest, StoreError, type LogReadResult } from '../storage/store.ts'
 
 export interface LocalAndRemoteLog {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
@@ -14,7 +14,10 @@ export interface LocalAndRemoteLog {
 type SeekableLog = Pick<ReplicatedLog, 'id' | 'logStart' | 'seekTimestamp'>
 
 /** Like `ReplicatedLog.read`, but falls back to tiered storage, which may be slow or fail with ObjectStoreError. */
-export async function readLocalOrRemote({ log, older }: LocalAndRemoteLog, request: ReadRequest): Promise<StoredBytes> {
+export async function readLocalOrRemote(
+  { log, older }: LocalAndRemoteLog,
+  request: ReadRequest,
+): Promise<LogReadResult> {
   try {
     return await log.read(request)
   } catch (error) {
@@ -27,7 +30,7 @@ export async function readLocalOrRemote({ log, older }: LocalAndRemoteLog, reque
 export async function readFromRemoteLog(
   { log, older }: LocalAndRemoteLog & { readonly older: RemoteLog },
   request: ReadRequest,
-): Promise<StoredBytes> {
+): Promise<LogReadResult> {
   const below = asOffset(Math.min(request.below, Math.max(log.localStart, request.from + 1)))
   try {
     return await older.read({ ...request, below })

@@ -9,7 +9,7 @@ import { NetError } from '../env/network.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { CallError } from './rpc.ts'
 import { ClusterNode, type ClusterHandlers } from './cluster-node.ts'
-import { Formation } from './formation.ts'
+import { ClusterFormation } from './formation.ts'
 import { encodeFormationStatus, FORMATION_STATUS_VERSION } from './formation-status.ts'
 import { hostName, RAFT_PORT, SECRET } from './transport/testing/sim-node.ts'
 import type { PeerAddress } from './transport/transport.ts'
@@ -231,11 +231,11 @@ test('R6: all frames from a replaced directory are ignored, except formation mes
   assert.deepEqual(formation.missing, [])
 })
 
-/** Creates a `Formation` that only receives messages and never forms a cluster. */
-function formationOf({ cluster, env, store }: Member): Formation {
+/** Creates a `ClusterFormation` that only receives messages and never forms a cluster. */
+function formationOf({ cluster, env, store }: Member): ClusterFormation {
   const { timers, log } = env
   const { directoryId, presentId, replacedDirectories } = store
-  return new Formation({
+  return new ClusterFormation({
     timers,
     log,
     self: { nodeId: cluster.nodeId, directoryId, presentId },

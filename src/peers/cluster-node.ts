@@ -13,13 +13,13 @@ import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
 import { Rpc } from './rpc.ts'
 import { DiskHealth } from './disk-health.ts'
-import type { Formation } from './formation.ts'
+import type { ClusterFormation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
 import type { LivenessHandlers } from './liveness/liveness-options.ts'
 import { type NodeBuildInfo, PeerBuildTracker } from './peer-build-tracker.ts'
-import type { Encryption } from './transport/encryption.ts'
-import { StopOrder } from './stop-order.ts'
+import type { PeerEncryptionMode } from './transport/encryption.ts'
+import { ShutdownSequencer } from './stop-order.ts'
 import type { FrameSendOptions } from './transport/frames.ts'
 import type { FrameEntryQueue } from './transport/send-queue.ts'
 import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transport } from './transport/transport.ts'
@@ -51,7 +51,7 @@ export interface ClusterJoinOptions {
   readonly peers: readonly PeerAddress[]
   readonly secret?: Uint8Array
   /** See TransportOptions. */
-  readonly encryption?: Encryption
+  readonly encryption?: PeerEncryptionMode
   readonly frameBytesMax: number
   readonly handlers: ClusterHandlers
 }
@@ -83,14 +83,14 @@ export class ClusterNode {
   readonly bootId: string
   readonly store: ClusterNodeOptions['store']
   readonly calls: Rpc
-  readonly stopOrder: StopOrder
+  readonly stopOrder: ShutdownSequencer
   readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
   #diskHealth: DiskHealth | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
-  #formation: Formation | undefined
+  #formation: ClusterFormation | undefined
   #onClient: ((from: NodeId, connection: Connection) => void) | undefined
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
@@ -107,7 +107,7 @@ export class ClusterNode {
     })
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
-    this.stopOrder = new StopOrder({
+    this.stopOrder = new ShutdownSequencer({
       nodeId,
       peers: () => this.#peers,
       calls: this.calls,
@@ -363,7 +363,7 @@ export class ClusterNode {
 
   // ── How the cluster forms ───────────────────────────────────────────────────────────────────────────────────────────
 
-  setFormation(formation: Formation): void {
+  setFormation(formation: ClusterFormation): void {
     this.#formation = formation
   }
 

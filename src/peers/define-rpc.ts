@@ -3,13 +3,13 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { FeatureLevelRange } from '../base/format-level.ts'
-import { CallMethod } from './methods.ts'
+import { RpcMethodId } from './methods.ts'
 import type { RpcBody } from './rpc-bodies.ts'
 import { CallError, type RpcTransport } from './rpc.ts'
 
 export interface RpcDefinitionOptions<Request, Response> {
   /** Selects the RPC's number. */
-  readonly name: keyof typeof CallMethod
+  readonly name: keyof typeof RpcMethodId
   /** Tells apart RPCs that share a number. It is sent as the first byte of the request. */
   readonly kind?: number
   /** The feature level that the RPC belongs to. `Level.FIRST` if it depends on none. */
@@ -30,7 +30,7 @@ export type RpcResponseOf<Rpc> = Rpc extends RpcDefinition<infer _, infer Respon
 export class MalformedRpcError extends CallError {}
 
 /** The highest RPC number that the first release supports. Assumed for that release, which does not report `lastCall`. */
-const LAST_CALL_OF_FIRST_RELEASE = CallMethod.ACCEPT_NEW_DISK
+const LAST_CALL_OF_FIRST_RELEASE = RpcMethodId.ACCEPT_NEW_DISK
 
 export class RpcDefinition<Request, Response> {
   /** The RPC's name, followed by its kind if it has one. */
@@ -43,7 +43,7 @@ export class RpcDefinition<Request, Response> {
 
   constructor({ name, kind, since, request, response }: RpcDefinitionOptions<Request, Response>) {
     this.name = kind === undefined ? name : `${name}/${kind}`
-    this.id = CallMethod[name]
+    this.id = RpcMethodId[name]
     this.kind = kind
     this.since = since
     this.request = request

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
-import { Formation, PlaceTaken, type FormedCluster } from './formation.ts'
+import { ClusterFormation, PlaceTaken, type FormedCluster } from './formation.ts'
 import { decodeFormationStatus, encodeFormationStatus, type FormationStatus } from './formation-status.ts'
 
 const FORMED: FormedCluster = {
@@ -34,7 +34,7 @@ class Node {
   noteFails = false
   placeFails = false
   readonly #time = new FakeClock()
-  readonly formation: Formation
+  readonly formation: ClusterFormation
 
   constructor(options: { formed?: FormedCluster; directory?: string; present?: string } = {}) {
     const { formed, directory = 'd1', present = directory } = options
@@ -46,7 +46,7 @@ class Node {
       for (const id of ids) this.replaced.set(id.slice(0, id.indexOf('+')), id)
     }
     const { replaced } = this
-    this.formation = new Formation({
+    this.formation = new ClusterFormation({
       timers: this.#time,
       log: this.log,
       self: { nodeId: asNodeId(1), directoryId: directory, presentId: present },

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
-import { Formation, FormationError, type FormedCluster } from './formation.ts'
+import { ClusterFormation, FormationError, type FormedCluster } from './formation.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
 const address = (id: number, host = 'localhost'): PeerAddress => ({ nodeId: asNodeId(id), host, port: 9192 + id })
@@ -21,7 +21,7 @@ interface Statement {
 /** One process of one node. Its messages wait in `said` until the test delivers them. */
 class Founder {
   readonly identity: NodeIdentity
-  readonly formation: Formation
+  readonly formation: ClusterFormation
   readonly said: Statement[] = []
   readonly log = new FakeLogger('warn')
   readonly adopted: FormedCluster[] = []
@@ -39,7 +39,7 @@ class Founder {
     const nodeId = asNodeId(id)
     this.identity = { nodeId, directoryId: directory, bootId: `b${id}` }
 
-    this.formation = new Formation({
+    this.formation = new ClusterFormation({
       timers: this.#time,
       log: this.log,
       self: { nodeId, directoryId: directory, presentId: directory },

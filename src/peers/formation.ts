@@ -40,7 +40,7 @@ export interface FormedCluster {
   readonly voters: readonly Voter[]
 }
 
-export interface FormationOptions {
+export interface ClusterFormationOptions {
   readonly timers: Timers
   readonly log: Logger
   readonly self: { readonly nodeId: NodeId } & Pick<Store, 'directoryId' | 'presentId'>
@@ -70,8 +70,8 @@ export interface FormationOptions {
 const STATUS_INTERVAL_MS = 50
 const WARN_INTERVAL_MS = 10_000
 
-export class Formation {
-  readonly #options: FormationOptions
+export class ClusterFormation {
+  readonly #options: ClusterFormationOptions
   readonly #list: string
   /** The latest status from each peer's current process. */
   readonly #peerStatuses = new Map<NodeId, { readonly identity: NodeIdentity; readonly status: FormationStatus }>()
@@ -88,7 +88,7 @@ export class Formation {
   #lacksMajority = false
   #lossAccepted = false
 
-  constructor(options: FormationOptions) {
+  constructor(options: ClusterFormationOptions) {
     this.#options = options
     this.#formed = options.formed
     this.#list = canonicalList(options.peers)

@@ -1,7 +1,7 @@
 // The numbers of the RPCs between nodes. They are sent on the wire, so never change or reuse one. Each RPC is defined next to its
 // handler, with `defineRpc`.
 
-export const CallMethod = {
+export const RpcMethodId = {
   CONTROLLER: 1,
   FETCH_RANGE: 2,
   TRANSFER: 3,
@@ -29,4 +29,4 @@ export const CallMethod = {
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */
-export const HIGHEST_RPC_ID = Math.max(...Object.values(CallMethod))
+export const HIGHEST_RPC_ID = Math.max(...Object.values(RpcMethodId))

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { FakeClock, flushPromises } from '../env/testing/fake-clock.ts'
-import { CallError, type CallHandler } from './rpc.ts'
-import { CallMethod } from './methods.ts'
+import { CallError, type RawRpcHandler } from './rpc.ts'
+import { RpcMethodId } from './methods.ts'
 import { PeerBuildTracker } from './peer-build-tracker.ts'
 
 const PEER = asNodeId(2)
@@ -15,13 +15,13 @@ class Requester {
   readonly timers = new FakeClock()
   readonly answers: (() => Promise<Uint8Array>)[] = []
   asked = 0
-  handler: CallHandler | undefined
+  handler: RawRpcHandler | undefined
   readonly levels = new PeerBuildTracker({
     clock: this.timers,
     timers: this.timers,
     calls: {
       handle: (method, handler) => {
-        assert.equal(method, CallMethod.BUILD)
+        assert.equal(method, RpcMethodId.BUILD)
         this.handler = handler
       },
       call: () => {
@@ -55,7 +55,7 @@ test('a build reports its feature levels and its version', async () => {
     levels: { min: 1, max: 2 },
     version: '0.2.0',
     knownSinceMs,
-    lastCall: CallMethod.SHARE_PAUSE,
+    lastCall: RpcMethodId.SHARE_PAUSE,
   })
 })
 

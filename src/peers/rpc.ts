@@ -27,13 +27,13 @@ export function isUnsupportedRpcError(error: unknown, method: number): boolean {
 
 const noMethod = (method: number): string => `no method ${method} here yet`
 
-export type CallHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>
+export type RawRpcHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>
 
 export interface RpcTransport {
   /** Fails with CallError. */
   call(to: NodeId, method: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>
   /** With `kind`, the handler gets only the requests that begin with that byte. */
-  handle(method: number, handler: CallHandler, kind?: number): void
+  handle(method: number, handler: RawRpcHandler, kind?: number): void
   reportMalformed?(peer: NodeId, method: number, error: CallError): void
 }
 
@@ -59,7 +59,7 @@ export class Rpc implements RpcTransport {
   readonly #log: RpcOptions['log']
   readonly #send: RpcOptions['send']
   /** Keyed by method, then by kind. */
-  readonly #handlers = new Map<number, Map<number | undefined, CallHandler>>()
+  readonly #handlers = new Map<number, Map<number | undefined, RawRpcHandler>>()
   /** The methods for which each peer has sent a malformed body in its current session. */
   readonly #malformed = new Map<NodeId, Set<number>>()
   readonly #pending = new Map<number, Pending>()
@@ -75,7 +75,7 @@ export class Rpc implements RpcTransport {
     this.#send = options.send
   }
 
-  handle(method: number, handler: CallHandler, kind?: number): void {
+  handle(method: number, handler: RawRpcHandler, kind?: number): void {
     const kinds = this.#handlers.get(method) ?? new Map()
     assert(kind === undefined || !kinds.has(kind), 'an RPC is served twice')
     this.#handlers.set(method, kinds.set(kind, handler))

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import { CallError, type CallHandler } from './rpc.ts'
-import { CallMethod } from './methods.ts'
-import { StopOrder } from './stop-order.ts'
+import { CallError, type RawRpcHandler } from './rpc.ts'
+import { RpcMethodId } from './methods.ts'
+import { ShutdownSequencer } from './stop-order.ts'
 
 const buildWith = (lastCall: number | undefined) =>
   lastCall === undefined ? undefined : { levels: { min: 1, max: 1 }, lastCall }
@@ -14,11 +14,11 @@ const buildWith = (lastCall: number | undefined) =>
 /** Nodes whose RPCs are delivered under the test's control. */
 class Nodes {
   readonly ids: readonly NodeId[]
-  readonly orders = new Map<NodeId, StopOrder>()
+  readonly orders = new Map<NodeId, ShutdownSequencer>()
   readonly boots = new Map<NodeId, number>()
   readonly down = new Set<NodeId>()
   readonly lastCalls = new Map<NodeId, number | undefined>()
-  readonly #handlers = new Map<NodeId, CallHandler>()
+  readonly #handlers = new Map<NodeId, RawRpcHandler>()
   /** Messages in flight: first a request, then its response. */
   readonly waiting: (() => Promise<void>)[] = []
 
@@ -27,10 +27,10 @@ class Nodes {
     for (const id of this.ids) this.boot(id)
   }
 
-  boot(id: NodeId): StopOrder {
+  boot(id: NodeId): ShutdownSequencer {
     this.down.delete(id)
     this.boots.set(id, (this.boots.get(id) ?? 0) + 1)
-    const order = new StopOrder({
+    const order = new ShutdownSequencer({
       nodeId: id,
       peers: () => this.ids.filter((peer) => peer !== id),
       calls: {
@@ -47,14 +47,14 @@ class Nodes {
       },
       isUp: (peer) => !this.down.has(peer),
       bootIdOf: (peer) => (this.down.has(peer) ? undefined : `${this.boots.get(peer)}`),
-      buildOf: (peer) => buildWith(this.lastCalls.has(peer) ? this.lastCalls.get(peer) : CallMethod.STOPPING),
+      buildOf: (peer) => buildWith(this.lastCalls.has(peer) ? this.lastCalls.get(peer) : RpcMethodId.STOPPING),
     })
     this.orders.set(id, order)
     for (const other of this.orders.values()) if (other !== order) other.peerUp(id)
     return order
   }
 
-  order(id: number): StopOrder {
+  order(id: number): ShutdownSequencer {
     return this.orders.get(asNodeId(id))!
   }
 
@@ -190,8 +190,8 @@ test('the wire format of the STOPPING RPC is stable', async () => {
   const reaches = '0100' + '05' + '02' + '00000002'
   const [one, two] = [asNodeId(1), asNodeId(2)]
   const sent: string[] = []
-  let handler: CallHandler | undefined
-  const order = new StopOrder({
+  let handler: RawRpcHandler | undefined
+  const order = new ShutdownSequencer({
     nodeId: one,
     peers: () => [two],
     calls: {
@@ -203,7 +203,7 @@ test('the wire format of the STOPPING RPC is stable', async () => {
     },
     isUp: () => true,
     bootIdOf: () => 'boot',
-    buildOf: () => buildWith(CallMethod.STOPPING),
+    buildOf: () => buildWith(RpcMethodId.STOPPING),
   })
   const answer = await handler!(two, Buffer.from('0000' + '0000000000000007' + '01' + '00', 'hex'))
   assert.equal(Buffer.from(answer).toString('hex'), '0000' + '0000000000000000' + '00' + reaches)

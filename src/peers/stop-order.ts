@@ -35,7 +35,7 @@ export const SHUTDOWN_ORDER_RPC = defineRpc({
 
 type Stopping = RpcRequestOf<typeof SHUTDOWN_ORDER_RPC>
 
-export interface StopOrderOptions {
+export interface ShutdownSequencerOptions {
   readonly nodeId: NodeId
   readonly peers: () => readonly NodeId[]
   readonly calls: RpcTransport
@@ -58,15 +58,15 @@ export function machineShutdownPosition(turns: readonly number[], machine: numbe
   return round * TURNS_PER_ROUND + ((machine * TURNS_PER_MACHINE) % TURNS_PER_ROUND)
 }
 
-export class StopOrder {
-  readonly #options: StopOrderOptions
+export class ShutdownSequencer {
+  readonly #options: ShutdownSequencerOptions
   #own = { turn: 0, leaves: false }
   /** The highest shutdown position that any peer has reported. */
   #latest = 0
   /** The latest message from each peer. It is kept after the process exits, until a new one runs on that node. */
   readonly #peerStates = new Map<NodeId, Stopping & { readonly bootId: string }>()
 
-  constructor(options: StopOrderOptions) {
+  constructor(options: ShutdownSequencerOptions) {
     this.#options = options
     SHUTDOWN_ORDER_RPC.serve(options.calls, (request, from) => {
       this.#recordPeerState(from, request)

@@ -10,8 +10,8 @@ import {
   MessageFormat,
   peekVersion,
   defineVersionedRecord,
-  type InputOf,
-  type ValueOf,
+  type EncodableMessageOf,
+  type DecodedMessageOf,
 } from './message.ts'
 import { consumerProtocolSubscription } from './persisted/consumer-protocol.ts'
 import { offsetCommitKey } from './persisted/offset-commit.ts'
@@ -57,7 +57,7 @@ type EntryInput = { readonly id: number; readonly note?: string | null | undefin
 
 test('types are inferred from the schema', () => {
   const read: Same<
-    ValueOf<typeof sample>,
+    DecodedMessageOf<typeof sample>,
     {
       readonly name: string
       readonly count: number
@@ -69,12 +69,12 @@ test('types are inferred from the schema', () => {
       readonly blob: Uint8Array | null
     }
   > = true
-  const written: Same<InputOf<typeof sample>['entries'], readonly EntryInput[] | null> = true
-  const omittable: Same<InputOf<typeof sample>['count'], number | undefined> = true
+  const written: Same<EncodableMessageOf<typeof sample>['entries'], readonly EntryInput[] | null> = true
+  const omittable: Same<EncodableMessageOf<typeof sample>['count'], number | undefined> = true
   assert.ok(read && written && omittable)
 })
 
-function hexOf(value: InputOf<typeof sample>, version: number): string {
+function hexOf(value: EncodableMessageOf<typeof sample>, version: number): string {
   return Buffer.concat(sample.encode(value, version)).toString('hex')
 }
 
@@ -99,7 +99,7 @@ test('tagged fields are written in order, and only when they differ from their d
 
 test('unknown tags are skipped; tags out of order, repeated or of a wrong size are refused', () => {
   const head = '01' + 'ffffffffffffffff' + '01' + '00'
-  const read = (tags: string): ValueOf<typeof sample> => sample.decode(Buffer.from(head + tags, 'hex'), 2)
+  const read = (tags: string): DecodedMessageOf<typeof sample> => sample.decode(Buffer.from(head + tags, 'hex'), 2)
   assert.deepEqual(read('02' + '0005' + '0200000007' + '09020102').more, [7])
   for (const tags of [
     '02' + '09020102' + '0005' + '0200000007',
@@ -116,7 +116,8 @@ test('unknown tags are skipped; tags out of order, repeated or of a wrong size a
 })
 
 test('null is a length of -1, and only where it is allowed', () => {
-  const read = (hex: string, version: number): ValueOf<typeof sample> => sample.decode(Buffer.from(hex, 'hex'), version)
+  const read = (hex: string, version: number): DecodedMessageOf<typeof sample> =>
+    sample.decode(Buffer.from(hex, 'hex'), version)
   assert.equal(read('0000' + 'ffffffffffffffff' + '0000' + 'ffffffff', 1).entries, null)
   for (const [hex, version] of [
     ['0000' + 'ffffffff', 0],

@@ -2,11 +2,11 @@
 // so decoding and encoding need no version checks.
 
 import { assert } from '../base/assert.ts'
-import { fieldDefaultOf, sameValue } from './defaults.ts'
+import { fieldDefaultOf, equalsFieldDefault } from './defaults.ts'
 import { compileStructFields, type StructValues, type StructLayoutField } from './field-walks.ts'
 import {
   bytesCodec,
-  checkLength,
+  checkLengthIsNonNull,
   checkNullAllowed,
   SCALAR_CODECS,
   stringCodec,
@@ -47,7 +47,7 @@ function arrayCodec(element: ValueCodec, { flexible }: MessageVersion, options: 
     bytesMin: flexible ? 1 : 4,
     decode(reader) {
       const length = flexible ? reader.compactLength() : reader.int32()
-      if (!checkLength(reader, length, options)) return null
+      if (!checkLengthIsNonNull(reader, length, options)) return null
       reader.claimElements(length, elementBytesMin)
       if (length === 0) return []
       // Start with an array literal to save memory: many arrays have one element, and a push onto `[]` makes V8 allocate 17 slots.
@@ -190,7 +190,7 @@ function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Stru
 function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: StructValues): void {
   const isPresent = ({ name, default: standard, writesNull }: TaggedField): boolean => {
     const given = value[name]
-    return writesNull || (given !== undefined && !sameValue(given, standard))
+    return writesNull || (given !== undefined && !equalsFieldDefault(given, standard))
   }
   const present = tagged.filter(isPresent)
   writer.unsignedVarint(present.length)
@@ -205,7 +205,7 @@ function encodeTagged(writer: Writer, tagged: readonly TaggedField[], value: Str
 }
 
 function refuseAbsent(writer: Writer, field: Field, given: unknown, defaults: StructValues): void {
-  if (given === undefined || sameValue(given, defaults[field.name])) return
+  if (given === undefined || equalsFieldDefault(given, defaults[field.name])) return
   writer.field = field.name
   writer.fail('the field is set, but this API version does not have it')
 }

@@ -36,7 +36,7 @@ function zeroOf(node: TypeNode): unknown {
 }
 
 /** Whether `given` equals the default value `standard`. Fields omitted from a struct count as their defaults. */
-export function sameValue(given: unknown, standard: unknown): boolean {
+export function equalsFieldDefault(given: unknown, standard: unknown): boolean {
   if (given === standard || given === undefined) return true
   if (given === null || standard === null) return false
   if (Array.isArray(given)) return given.length === 0 && Array.isArray(standard)
@@ -44,6 +44,6 @@ export function sameValue(given: unknown, standard: unknown): boolean {
   if (typeof given !== 'object' || typeof standard !== 'object') return false
   const values = given as Values
   const defaults = standard as Values
-  for (const name in defaults) if (!sameValue(values[name], defaults[name])) return false
+  for (const name in defaults) if (!equalsFieldDefault(values[name], defaults[name])) return false
   return true
 }

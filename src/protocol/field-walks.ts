@@ -2,7 +2,7 @@
 // so each struct gets generated functions with the loop unrolled. The generated source contains only names from our own schemas. If
 // the process forbids code generation, the shared loop is used instead.
 
-import { sameValue } from './defaults.ts'
+import { equalsFieldDefault } from './defaults.ts'
 import type { ValueCodec } from './primitive-codecs.ts'
 import type { Reader } from './reader.ts'
 import type { Writer } from './writer.ts'
@@ -110,5 +110,5 @@ function generatedWalk(layout: StructLayout): StructFieldsCodec {
     };`
   // oxlint-disable-next-line no-implied-eval -- the head of this file says why, and what the text is made of
   const generate = new Function('layout', 'asStruct', 'sameValue', text)
-  return generate(layout, asStruct, sameValue) as StructFieldsCodec
+  return generate(layout, asStruct, equalsFieldDefault) as StructFieldsCodec
 }

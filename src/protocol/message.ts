@@ -171,8 +171,8 @@ export type ResponseOf<A> = A extends { readonly response: MessageFormat<infer R
 /** The response type of an API, as the server encodes it. */
 export type ResponseInputOf<A> = A extends { readonly response: MessageFormat<infer _, infer R> } ? R : never
 
-export type ValueOf<M> = M extends MessageFormat<infer V, infer _> ? V : never
-export type InputOf<M> = M extends MessageFormat<infer _, infer I> ? I : never
+export type DecodedMessageOf<M> = M extends MessageFormat<infer V, infer _> ? V : never
+export type EncodableMessageOf<M> = M extends MessageFormat<infer _, infer I> ? I : never
 
 /** A record that carries its version as a leading int16: Kafka's persisted records and the consumer protocol's blobs. */
 export function defineVersionedRecord<const F extends readonly Field[]>(

@@ -66,7 +66,7 @@ export const SCALAR_CODECS: { readonly [K in FixedKind]: ValueCodec } = {
 }
 
 /** Returns false for a length of -1, which means null. Throws for other negative lengths, and for null where it is not allowed. */
-export function checkLength(reader: Reader, length: number, { nullable }: Nullability): boolean {
+export function checkLengthIsNonNull(reader: Reader, length: number, { nullable }: Nullability): boolean {
   if (length >= 0) return true
   if (length !== -1) reader.fail(`length ${length}`)
   if (!nullable) reader.fail('null is not allowed')
@@ -82,7 +82,7 @@ export function stringCodec({ flexible }: MessageVersion, options: Nullability):
     bytesMin: flexible ? 1 : 2,
     decode(reader) {
       const length = flexible ? reader.compactLength() : reader.int16()
-      return checkLength(reader, length, options) ? reader.string(length) : null
+      return checkLengthIsNonNull(reader, length, options) ? reader.string(length) : null
     },
     encode(writer, value) {
       if (value !== null) return writer.string(value as string, flexible)
@@ -104,7 +104,7 @@ export function bytesCodec({ flexible }: MessageVersion, options: Nullability): 
     bytesMin: flexible ? 1 : 4,
     decode(reader) {
       const length = flexible ? reader.compactLength() : reader.int32()
-      return checkLength(reader, length, options) ? reader.bytes(length) : null
+      return checkLengthIsNonNull(reader, length, options) ? reader.bytes(length) : null
     },
     encode(writer, value) {
       if (value === null) {

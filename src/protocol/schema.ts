@@ -44,7 +44,7 @@ export interface PhantomValueTypes<Out, In> {
   readonly [shape]?: readonly [Out, In]
 }
 /** A node that reads values of type `Out` and writes values of type `In`. */
-export type Type<Out, In = Out> = TypeNode & PhantomValueTypes<Out, In>
+export type WireType<Out, In = Out> = TypeNode & PhantomValueTypes<Out, In>
 export type DecodedValue<T> = T extends { readonly [shape]?: readonly [infer O, unknown] } ? O : never
 export type EncodableValue<T> = T extends { readonly [shape]?: readonly [unknown, infer I] } ? I : never
 
@@ -105,46 +105,48 @@ type StructIn<F extends readonly Field[]> = Flat<
   }
 >
 
-export const bool: Type<boolean> = { kind: 'bool' }
-export const int8: Type<number> = { kind: 'int8' }
-export const int16: Type<number> = { kind: 'int16' }
-export const int32: Type<number> = { kind: 'int32' }
+export const bool: WireType<boolean> = { kind: 'bool' }
+export const int8: WireType<number> = { kind: 'int8' }
+export const int16: WireType<number> = { kind: 'int16' }
+export const int32: WireType<number> = { kind: 'int32' }
 /**
  * An int64 that must be a safe integer; a value beyond ±2⁵³ invalidates the whole message. Use it for data that only Chronik writes,
  * and for messages about a single id.
  */
-export const int64: Type<number> = { kind: 'int64' }
+export const int64: WireType<number> = { kind: 'int64' }
 /** A safe integer, or `INT64_MAX` for Kafka's `Long.MAX_VALUE`. */
-export const int64OrMax: Type<number> = { kind: 'int64OrMax' }
+export const int64OrMax: WireType<number> = { kind: 'int64OrMax' }
 /** An int64 that is clamped to the safe integer range when read. Use it for offsets, times and sizes from another system. */
-export const int64Clamped: Type<number> = { kind: 'int64Clamped' }
+export const int64Clamped: WireType<number> = { kind: 'int64Clamped' }
 /** An int64 that is read as a bigint if it is not a safe integer. Use it for ids from another system that must stay distinct. */
-export const int64Exact: Type<number | bigint> = { kind: 'int64Exact' }
-export const uint16: Type<number> = { kind: 'uint16' }
-export const uint32: Type<number> = { kind: 'uint32' }
-export const float64: Type<number> = { kind: 'float64' }
+export const int64Exact: WireType<number | bigint> = { kind: 'int64Exact' }
+export const uint16: WireType<number> = { kind: 'uint16' }
+export const uint32: WireType<number> = { kind: 'uint32' }
+export const float64: WireType<number> = { kind: 'float64' }
 /** Kafka's text form: 22 characters of URL-safe base64. */
-export const uuid: Type<string> = { kind: 'uuid' }
-export const string: Type<string> = { kind: 'string' }
+export const uuid: WireType<string> = { kind: 'uuid' }
+export const string: WireType<string> = { kind: 'string' }
 /** Read as a view of the message, not a copy. */
-export const bytes: Type<Uint8Array> = { kind: 'bytes' }
+export const bytes: WireType<Uint8Array> = { kind: 'bytes' }
 /**
  * The type of a field of record batches. Decoding returns a view of the message. Encoding copies only small values, and concatenates
  * a list of batches.
  */
-export const records: Type<Uint8Array, Uint8Array | readonly Uint8Array[]> = { kind: 'records' }
+export const records: WireType<Uint8Array, Uint8Array | readonly Uint8Array[]> = { kind: 'records' }
 
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
-export function array<T extends TypeNode>(element: T): Type<readonly DecodedValue<T>[], readonly EncodableValue<T>[]> {
+export function array<T extends TypeNode>(
+  element: T,
+): WireType<readonly DecodedValue<T>[], readonly EncodableValue<T>[]> {
   return { kind: 'array', element }
 }
 
-export function nullable<T extends TypeNode>(inner: T): Type<DecodedValue<T> | null, EncodableValue<T> | null> {
+export function nullable<T extends TypeNode>(inner: T): WireType<DecodedValue<T> | null, EncodableValue<T> | null> {
   return { kind: 'nullable', inner }
 }
 
-export function struct<const F extends readonly Field[]>(fields: F): Type<StructOut<F>, StructIn<F>> & StructNode {
+export function struct<const F extends readonly Field[]>(fields: F): WireType<StructOut<F>, StructIn<F>> & StructNode {
   return { kind: 'struct', fields }
 }
 

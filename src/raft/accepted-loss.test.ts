@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import { firstEpochOfNextEra } from '../base/era.ts'
 import {
-  acceptLossEvents,
+  buildDataLossAcceptEvents,
   decideDataLoss,
   lossStateOf,
   type ReplicaLossState,
@@ -80,7 +80,7 @@ test('no loss is accepted while there is a leader, a healthy majority or an unre
 
 test('no events go to a healthy replica, or to a suspect that has a leader or has reached the term', () => {
   const say = (core: SingleReplicaHarness['raft'], above: number) =>
-    acceptLossEvents(core, stored(core), { term: term(above), nowMs: 0 }).length
+    buildDataLossAcceptEvents(core, stored(core), { term: term(above), nowMs: 0 }).length
   const suspect = new SingleReplicaHarness({ suspect: true })
   assert.deepEqual([say(suspect.raft, 2), say(suspect.raft, 1)], [1, 0])
   assert.equal(say(new SingleReplicaHarness().raft, 2), 0)
@@ -91,14 +91,14 @@ test('no events go to a healthy replica, or to a suspect that has a leader or ha
 test('no events go to a suspect whose log is not yet durable, because a crash could shorten it', () => {
   const { raft } = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = { ...stored(raft, 6), durable: at(1, 5) }
-  assert.deepEqual(acceptLossEvents(raft, shape, { term: term(2), nowMs: 0 }), [])
+  assert.deepEqual(buildDataLossAcceptEvents(raft, shape, { term: term(2), nowMs: 0 }), [])
 })
 
 test('R10: a suspect first discards a log that ends below its removed tombstones', () => {
   const torso = new SingleReplicaHarness({ suspect: true, end: 6 })
   const shape = stored(torso.raft, 7)
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
-  for (const event of acceptLossEvents(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
+  for (const event of buildDataLossAcceptEvents(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
 })
 
@@ -121,7 +121,7 @@ test('the healthy replica becomes leader, keeps its whole log and heals the othe
   turns()
   assert.equal(cluster.leaders().length, 0)
   const accepted = { term: term(1_000_000), nowMs: 0 }
-  for (const event of acceptLossEvents(cluster.core(2), stored(cluster.core(2)), accepted)) {
+  for (const event of buildDataLossAcceptEvents(cluster.core(2), stored(cluster.core(2)), accepted)) {
     cluster.step(cluster.node(2), event as Parameters<Cluster['step']>[1])
   }
   turns()

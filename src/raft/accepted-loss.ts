@@ -70,7 +70,7 @@ function isIncompleteAfterReset(
  * Returns the events that make a replica accept data loss, or none if the replica does not qualify. If its log is incomplete, the
  * events discard the log instead, and the loss must be accepted in a second attempt.
  */
-export function acceptLossEvents(
+export function buildDataLossAcceptEvents(
   core: Core,
   stored: LogDurabilityState,
   {

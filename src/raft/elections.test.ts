@@ -7,7 +7,7 @@ import { Raft } from './raft.ts'
 import { Cluster } from './testing/cluster.ts'
 import { StoredReplica } from './testing/disk-model.ts'
 import { NO_VOTE, TIMING } from './testing/test-node.ts'
-import { testDirectoryIdOf, firstVoters } from './testing/voters.ts'
+import { testDirectoryIdOf, voterSetOfSize } from './testing/voters.ts'
 import { crashAndNotifyPeers, deliverAll, tickUntilLeader, electFirstNode } from './testing/scripts.ts'
 
 const three = (): Cluster => electFirstNode(new Cluster({ voters: 3 }))
@@ -72,7 +72,7 @@ test('a new group waits for a preferred voter only while its node is up and elig
     new Raft({
       self: asNodeId(2),
       directoryId: testDirectoryIdOf(2),
-      voters: firstVoters(3),
+      voters: voterSetOfSize(3),
       hardState: NO_VOTE,
       log: new StoredReplica(NO_VOTE),
       timing: TIMING,

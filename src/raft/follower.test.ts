@@ -9,7 +9,7 @@ import {
   crashAndNotifyPeers,
   deliverAll,
   tickUntilLeader,
-  electUnannounced,
+  electLeaderAndDropMessages,
   electFirstNode,
 } from './testing/scripts.ts'
 import { at } from './testing/single.ts'
@@ -30,7 +30,7 @@ function diverged(): Cluster {
   cluster.settle()
   crashAndNotifyPeers(cluster, 2)
   cluster.connect(1, 3)
-  electUnannounced(cluster, 3)
+  electLeaderAndDropMessages(cluster, 3)
   cluster.trace.length = 0
   return cluster
 }
@@ -62,7 +62,7 @@ test("3.5: the leader finds a follower's divergence point in one round trip, fro
 test('R1: of several epoch starts at one offset, a truncation removes only those above its epoch', () => {
   const cluster = three()
   crashAndNotifyPeers(cluster, 1)
-  electUnannounced(cluster, 2)
+  electLeaderAndDropMessages(cluster, 2)
   assert.deepEqual(cluster.core(2).end, at(2, 0))
   cluster.isolate(2)
   cluster.start(1)
@@ -220,7 +220,7 @@ test('R10: a new leader adopts the highest log start offset of its voters', () =
   cluster.settle()
   assert.equal(cluster.core(3).logStart, 0)
   crashAndNotifyPeers(cluster, 1)
-  electUnannounced(cluster, 3)
+  electLeaderAndDropMessages(cluster, 3)
   assert.equal(cluster.core(3).logStart, offset)
   assert.equal(cluster.core(3).commit.offset, offset)
 })
@@ -284,7 +284,7 @@ test('R10: an install does not commit the epoch starts that it carries', () => {
   const { cluster, offset } = passedBy()
   crashAndNotifyPeers(cluster, 1)
   cluster.connect(2, 3)
-  electUnannounced(cluster, 2)
+  electLeaderAndDropMessages(cluster, 2)
   const epoch = cluster.core(2).term
   assert.deepEqual(cluster.core(2).end, at(epoch, offset))
   const installed = (): boolean => cluster.trace.some((line) => line.startsWith('3 install'))

@@ -6,7 +6,7 @@ import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
 import { epochEraOf } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { LogResetPoint } from './events.ts'
-import type { AppendAck, AppendRequest, BatchOffsetRange, ClearSuspectRequest, InstallRequest } from './messages.ts'
+import type { AppendAck, AppendRequest, BatchOffsetRange, RestoreVotingRequest, InstallRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
 export class Follower<B extends BatchOffsetRange> {
@@ -20,7 +20,7 @@ export class Follower<B extends BatchOffsetRange> {
   /** True if the leader expects an acknowledgement even if nothing has changed. */
   #ackRequested = false
   #round = 0
-  /** The leader's latest `round` when this replica last discarded its log in this term. Used to ignore outdated `ClearSuspectRequest`s. */
+  /** The leader's latest `round` when this replica last discarded its log in this term. Used to ignore outdated `RestoreVotingRequest`s. */
   #forgotInRound = 0
   /** Set once this leader has reset the log (law R10): the position of the reset, and the install's `tombstonesRemovedBelow`. */
   #reset: { readonly at: Position; readonly below: Offset } | undefined
@@ -240,7 +240,7 @@ export class Follower<B extends BatchOffsetRange> {
    * vote for the leader, because it may have forgotten a vote in this term. A request is ignored if the replica has discarded its log
    * again since the request's round.
    */
-  clear(from: NodeId, { at, round }: ClearSuspectRequest): void {
+  clear(from: NodeId, { at, round }: RestoreVotingRequest): void {
     const { hardState, suspect, term, durability } = this.#replica
     if (!suspect || this.#verified === undefined || from !== this.#leader) return
     if (round <= this.#forgotInRound) return

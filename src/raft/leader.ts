@@ -39,7 +39,7 @@ export interface LeaderOptions<B extends BatchOffsetRange> {
 }
 
 /** The ways in which a leader ends its own leadership. */
-export type LeadershipEndAction =
+export type StepDownOrCampaignAction =
   | { readonly kind: 'step-down' }
   /** Campaign at once, and on winning begin the next epoch with these voters. */
   | { readonly kind: 'campaign'; readonly voters: VoterSet }
@@ -92,7 +92,7 @@ export class RaftLeader<B extends BatchOffsetRange> {
     return this.#change.isDraining || this.#introduced !== undefined
   }
 
-  tick(nowMs: number): LeadershipEndAction | undefined {
+  tick(nowMs: number): StepDownOrCampaignAction | undefined {
     if (nowMs >= (this.#introduced?.untilMs ?? Infinity)) return this.#stepDown()
     if (nowMs >= this.#quorumUntilMs) {
       if (!this.tracker.reachesQuorum || nowMs >= this.#answersUntilMs) return this.#stepDown()
@@ -115,7 +115,7 @@ export class RaftLeader<B extends BatchOffsetRange> {
    * can be re-elected without the new voters. This is safe because no commit has counted the entry, so the result is the same as a
    * crash before the entry was synced.
    */
-  #stepDown(): LeadershipEndAction {
+  #stepDown(): StepDownOrCampaignAction {
     if (this.#introduced !== undefined) this.#replica.cut(this.#introduced.after)
     return { kind: 'step-down' }
   }

@@ -6,7 +6,7 @@ import { asOffset } from '../base/brand.ts'
 import { EpochTable, type EpochStart } from '../base/epoch-table.ts'
 import type { Position } from '../base/position.ts'
 import { LogView } from './log-view.ts'
-import { firstVoters } from './testing/voters.ts'
+import { voterSetOfSize } from './testing/voters.ts'
 import type { BatchOffsetRange } from './messages.ts'
 import { at, term } from './testing/single.ts'
 
@@ -16,7 +16,7 @@ const start = (epoch: number, offset: number): EpochStart => ({ epoch: term(epoc
 const logView = (logStart = 0): LogView<BatchOffsetRange> =>
   new LogView(
     { logStart: asOffset(logStart), end: at(4, 9), epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]) },
-    firstVoters(3),
+    voterSetOfSize(3),
   )
 
 test('R1: a log holds a position if it has the epoch and the epoch extends to the offset', () => {

@@ -151,7 +151,7 @@ export interface SnapshotPart {
 }
 
 /** Tells a damaged replica that it may vote again, provided that its log is durable up to `at` (law R5). */
-export interface ClearSuspectRequest {
+export interface RestoreVotingRequest {
   readonly kind: 'clear'
   readonly term: LeaderEpoch
   readonly at: Position
@@ -183,7 +183,7 @@ export type SendImmediatelyMessage<B extends BatchOffsetRange> =
   | AppendMismatch
   | AppendDeferred
   | InstallRequest
-  | ClearSuspectRequest
+  | RestoreVotingRequest
   | TimeoutNow
   | HigherTermNotice
 

@@ -160,7 +160,7 @@ export class ProgressTracker<B extends BatchOffsetRange> {
     const suspicion = follower.suspicion ?? follower.markSuspect(++this.#round)
     if (comparePositions(durable, suspicion.match) > 0) {
       suspicion.match = durable
-      // The follower may have ignored the last `ClearSuspectRequest` because it was too far behind, so allow another to be sent.
+      // The follower may have ignored the last `RestoreVotingRequest` because it was too far behind, so allow another to be sent.
       suspicion.cleared = false
     }
     if (logStart > suspicion.logStart) suspicion.logStart = logStart

@@ -189,7 +189,7 @@ export interface FollowerRecoveryProgress {
   logStart: Offset
   /** For a learner, the commit position that it must reach to be trusted again. */
   confirmed?: Position
-  /** True once the follower has been sent a `ClearSuspectRequest`. */
+  /** True once the follower has been sent a `RestoreVotingRequest`. */
   cleared: boolean
 }
 

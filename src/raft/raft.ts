@@ -23,8 +23,8 @@ import type { ProgressTracker } from './progress-tracker.ts'
 import type { BatchOffsetRange } from './messages.ts'
 import type { Progress } from './progress.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'
-import { type RaftRole, Roles } from './roles.ts'
-import { planNextSend, planInstallAtLocalStart } from './sending.ts'
+import { type RaftRole, RaftRoleTransitions } from './roles.ts'
+import { planNextSend, planSnapshotAtLocalLogStart } from './sending.ts'
 import type { RaftTiming } from './timing.ts'
 
 export type { RaftTiming } from './timing.ts'
@@ -42,7 +42,7 @@ export interface RaftOptions extends ReplicaOptions {
 export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
   readonly self: NodeId
   readonly #replica: Replica<B>
-  readonly #roles: Roles<B>
+  readonly #roles: RaftRoleTransitions<B>
   /** The configuration last reported to the driver. */
   #reportedVoters: VoterSet
 
@@ -50,7 +50,7 @@ export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
     const { timing, random, mayLead, nowMs } = options
     this.self = options.self
     this.#replica = new Replica(options)
-    this.#roles = new Roles({ replica: this.#replica, timing, random, mayLead, nowMs })
+    this.#roles = new RaftRoleTransitions({ replica: this.#replica, timing, random, mayLead, nowMs })
     this.#reportedVoters = this.voters
   }
 
@@ -171,7 +171,7 @@ export class Raft<B extends BatchOffsetRange = BatchOffsetRange> {
     const { log, commit } = this.#replica
     // Limit the install to committed epochs, because the receiver may be a learner. The log's first epoch is always included.
     const first = log.epochs.entries[0]?.epoch ?? commit.epoch
-    return planInstallAtLocalStart({ log, local }, first > commit.epoch ? first : commit.epoch)
+    return planSnapshotAtLocalLogStart({ log, local }, first > commit.epoch ? first : commit.epoch)
   }
 
   /** Records that the driver sent the plan from `nextFor`, up to `upTo`. No event may be processed between the two calls. */

@@ -31,7 +31,7 @@ import { ElectionTimer } from './election-timer.ts'
 
 export type RaftRole = 'follower' | 'pre-candidate' | 'candidate' | 'leader'
 
-export interface RolesOptions<B extends BatchOffsetRange> {
+export interface RaftRoleTransitionsOptions<B extends BatchOffsetRange> {
   readonly replica: Replica<B>
   readonly timing: RaftTiming
   /** Returns uniform numbers in [0, 1), to add jitter to election retries. */
@@ -40,7 +40,7 @@ export interface RolesOptions<B extends BatchOffsetRange> {
   readonly nowMs: number
 }
 
-export class Roles<B extends BatchOffsetRange> {
+export class RaftRoleTransitions<B extends BatchOffsetRange> {
   readonly #timing: RaftTiming
   readonly #replica: Replica<B>
   readonly #elections: Elections<B>
@@ -58,7 +58,7 @@ export class Roles<B extends BatchOffsetRange> {
   /** Set when a leader campaigns for the next term to change the voters: that term, and the configuration to begin it with. */
   #planned: { readonly term: LeaderEpoch; readonly voters: VoterSet } | undefined
 
-  constructor({ replica, timing, random, mayLead, nowMs }: RolesOptions<B>) {
+  constructor({ replica, timing, random, mayLead, nowMs }: RaftRoleTransitionsOptions<B>) {
     const { self } = replica
     this.#mayLead = (voter) => (voter === self ? this.#mayCampaign : mayLead(voter))
     this.#timing = timing

@@ -88,7 +88,7 @@ function install<B extends BatchOffsetRange>(leader: LeaderSendState<B>): NextIn
   const { log, limit } = leader
   // An install must contain an epoch start, so wait until `limit` allows the first one to be sent.
   if (limit.epoch < log.epochs.entries[0]!.epoch) return undefined
-  const plan = planInstallAtLocalStart(leader, limit.epoch)
+  const plan = planSnapshotAtLocalLogStart(leader, limit.epoch)
   const { tombstonesRemovedBelow } = plan
   if (tombstonesRemovedBelow <= plan.begin) return plan
   return { ...plan, keep: leader.log.before(tombstonesRemovedBelow) }
@@ -101,7 +101,7 @@ const firstSendableOffset = <B extends BatchOffsetRange>({ log, local }: Beginni
   asOffset(Math.max(log.logStart, local.localStart))
 
 /** Plans an install at the first offset that the leader can send. A follower whose log holds that position keeps its log. */
-export function planInstallAtLocalStart<B extends BatchOffsetRange>(
+export function planSnapshotAtLocalLogStart<B extends BatchOffsetRange>(
   leader: Beginning<B>,
   epochMax: LeaderEpoch,
 ): NextInstallSnapshot {

@@ -293,7 +293,7 @@ test('R5: a leader does not transfer leadership to a suspect', () => {
   assert.equal(cluster.core(1).acceptsAppends, true)
 })
 
-/** Returns a cluster in which damaged node 3 has caught up, and the leader's `ClearSuspectRequest` to it is still in flight. */
+/** Returns a cluster in which damaged node 3 has caught up, and the leader's `RestoreVotingRequest` to it is still in flight. */
 function aboutToBeTold(): Cluster {
   const cluster = three()
   cluster.append(1)
@@ -325,7 +325,7 @@ test('R5: the clear request is resent to a suspect that loses its log again befo
   assert.deepEqual(cluster.node(3).durable.end, cluster.core(1).end)
 })
 
-/** Returns a cluster in which node 3 has received its `ClearSuspectRequest` but has not yet synced the change. */
+/** Returns a cluster in which node 3 has received its `RestoreVotingRequest` but has not yet synced the change. */
 function cleared(): Cluster {
   const cluster = three()
   damaged(cluster, 3)

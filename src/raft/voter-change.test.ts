@@ -4,7 +4,7 @@
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import { acceptLossEvents } from './accepted-loss.ts'
+import { buildDataLossAcceptEvents } from './accepted-loss.ts'
 import { mayDeleteReplica, hardStateAfterRemoval } from './removal.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
@@ -268,7 +268,7 @@ test('accepting loss drops the floor, and can restore the voters', () => {
   single.step({ kind: 'leader-unsupported', nowMs: NOW })
   const voters = voterSetOf([1, 4, 5])
   const stored = { durable: single.raft.end, tombstonesRemovedBelow: asOffset(0) }
-  const events = acceptLossEvents(single.raft, stored, { term: term(9), voters, nowMs: NOW })
+  const events = buildDataLossAcceptEvents(single.raft, stored, { term: term(9), voters, nowMs: NOW })
   assert.ok(events.map((event) => single.step(event)).at(-1)?.votersChanged)
   assert.deepEqual(single.hardState, { term: 9, votedFor: 1, suspect: false })
   assert.deepEqual(sentMessageKinds(single.tick()), ['pre-vote to 4', 'pre-vote to 5'])

@@ -82,7 +82,7 @@ test('an int64 beyond the safe integers is never read as a safe one', () => {
 test('stamping changes nothing but base offset and leader epoch', () => {
   const bytes = rawBatch(5, 4)
   const before = bytes.slice()
-  header.stampBatch(bytes, 0, asOffset(2 ** 40 + 3), asLeaderEpoch(77))
+  header.setBatchOffsetAndEpoch(bytes, 0, asOffset(2 ** 40 + 3), asLeaderEpoch(77))
   assert.equal(header.baseOffsetAt(bytes, 0), 2 ** 40 + 3)
   assert.equal(header.leaderEpochAt(bytes, 0), 77)
   assert.deepEqual(bytes.subarray(8, 12), before.subarray(8, 12))
@@ -92,7 +92,7 @@ test('stamping changes nothing but base offset and leader epoch', () => {
 test('concatenated batches are found, stamped contiguously and summarised', () => {
   const bytes = new Uint8Array([...rawBatch(3, 0), ...rawBatch(0, 9), ...rawBatch(100, 1)])
   assert.deepEqual([...header.batchPositionsIn(bytes)], [0, 64, 125])
-  const summaries = header.stampBatches(bytes, asOffset(50), asLeaderEpoch(3))
+  const summaries = header.assignBatchOffsetsAndEpoch(bytes, asOffset(50), asLeaderEpoch(3))
   assert.deepEqual(summaries, header.summarizeBatches(bytes))
   assert.deepEqual(summaries, [
     { baseOffset: 50, lastOffset: 50, bytes: 64, maxTimestampMs: 1_700_000_000_001 },

@@ -160,7 +160,12 @@ export function incrementSequence(sequence: number, count: number): number {
 export const recordCountAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + RECORD_COUNT_FIELD_POS)
 
 /** Sets the base offset and leader epoch in place. Both lie outside the CRC, so it stays valid. */
-export function stampBatch(bytes: Uint8Array, at: number, baseOffset: Offset, leaderEpoch: LeaderEpoch): void {
+export function setBatchOffsetAndEpoch(
+  bytes: Uint8Array,
+  at: number,
+  baseOffset: Offset,
+  leaderEpoch: LeaderEpoch,
+): void {
   putInt64(bytes, at + BASE_OFFSET_FIELD_POS, baseOffset)
   putInt32(bytes, at + LEADER_EPOCH_FIELD_POS, leaderEpoch)
 }
@@ -216,12 +221,16 @@ export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
 }
 
 /** Assigns contiguous offsets from `baseOffset`, and the leader epoch, to concatenated batches in place. Returns their summaries. */
-export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch: LeaderEpoch): BatchSummary[] {
+export function assignBatchOffsetsAndEpoch(
+  bytes: Uint8Array,
+  baseOffset: Offset,
+  leaderEpoch: LeaderEpoch,
+): BatchSummary[] {
   let summaries: BatchSummary[] | undefined
   let next = baseOffset
   for (let at = 0; at < bytes.length;) {
     assert(completeBatchSizeAt(bytes, at) !== undefined, 'no whole batch is to be stamped')
-    stampBatch(bytes, at, next, leaderEpoch)
+    setBatchOffsetAndEpoch(bytes, at, next, leaderEpoch)
     const summary = summarizeBatch(bytes, at)
     at += summary.bytes
     // Start with an array literal to save memory: there is usually one batch, and a push onto `[]` makes V8 allocate 17 slots.

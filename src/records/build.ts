@@ -9,7 +9,7 @@ import { codecId, compress, type Codec } from './codecs.ts'
 import type { RecordHeader } from './record-cursor.ts'
 import { putVarint, putVarlong, varintBytes, varlongBytes } from './varint.ts'
 
-export interface NewRecord {
+export interface RecordToAppend {
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   /** Milliseconds since 1970. */
@@ -54,12 +54,12 @@ export class BatchBuilder {
   }
 
   /** Returns how much `bytes` would grow if this record were appended next. */
-  sizeOf(record: NewRecord): number {
+  sizeOf(record: RecordToAppend): number {
     const body = this.#bodyBytes(record)
     return varintBytes(body) + body
   }
 
-  append(record: NewRecord): void {
+  append(record: RecordToAppend): void {
     assert(Number.isSafeInteger(record.timestampMs), () => `timestamp ${record.timestampMs}`)
     if (this.#count === 0) this.#baseTimestampMs = record.timestampMs
     const body = this.#bodyBytes(record)
@@ -103,7 +103,7 @@ export class BatchBuilder {
     return assembleBatchWithCrc(head, compress(codec, payload, options.level))
   }
 
-  #bodyBytes(record: NewRecord): number {
+  #bodyBytes(record: RecordToAppend): number {
     const delta = this.#count === 0 ? 0 : record.timestampMs - this.#baseTimestampMs
     const headers = record.headers ?? []
     let total = 1 + varlongBytes(delta) + varintBytes(this.#count) + varintBytes(headers.length)
@@ -122,7 +122,7 @@ export class BatchBuilder {
 }
 
 /** Builds one batch from `records`, which must not be empty. */
-export function buildBatch(records: readonly NewRecord[], options: BatchOptions = {}): Uint8Array {
+export function buildBatch(records: readonly RecordToAppend[], options: BatchOptions = {}): Uint8Array {
   const builder = new BatchBuilder()
   for (const record of records) builder.append(record)
   return builder.build(options)

@@ -15,7 +15,7 @@ import { filterBatch } from './filter.ts'
 import { BadBatchError, recordsOf } from './read.ts'
 import {
   BOUNDARY_VALUES,
-  BOUNDARY_BATCH_INPUT_LENGTH,
+  BOUNDARY_BATCH_CHOICE_COUNT,
   type UncheckedBatchSpec,
   buildUncheckedBatch,
   NANOSECOND_TIMESTAMP,
@@ -25,7 +25,7 @@ import {
 
 const SEEDED = { seed: 53, numRuns: process.env['EXHAUSTIVE_TESTS'] === undefined ? 300 : 20_000 }
 const boundaryValue = fc.constantFrom(...BOUNDARY_VALUES)
-const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICE_COUNT).map(boundaryValueBatch)
 const RECORD = { timestamp: 5n, key: 0, valueBytes: 1 }
 
 const readBack = (batch: Uint8Array) =>

@@ -37,7 +37,7 @@ export function fourBytesEqual(bytes: Uint8Array, a: number, b: number): boolean
 }
 
 /** A hash of the four bytes at `at`, in `bits` bits. */
-export function hashWord(bytes: Uint8Array, at: number, bits: number): number {
+export function hashFourBytes(bytes: Uint8Array, at: number, bits: number): number {
   const word = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
   return Math.imul(word, 0x9e3779b1) >>> (32 - bits)
 }

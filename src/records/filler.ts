@@ -28,15 +28,15 @@ import {
   putInt16,
   putInt32,
   putInt64,
-  stampBatch,
+  setBatchOffsetAndEpoch,
 } from './batch-header.ts'
 
 /** The maximum number of offsets that one filler batch can cover. */
-export const FILLER_OFFSETS_MAX = 0x7fff_ffff
+export const FILLER_BATCH_OFFSET_SPAN_MAX = 0x7fff_ffff
 
 /** Builds a filler batch for the offsets `base` to `last`, inclusive. It has no producer and no timestamp. */
 export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch): Uint8Array {
-  assert(last >= base && last - base < FILLER_OFFSETS_MAX, () => `a filler from ${base} to ${last}`)
+  assert(last >= base && last - base < FILLER_BATCH_OFFSET_SPAN_MAX, () => `a filler from ${base} to ${last}`)
   const bytes = new Uint8Array(BATCH_HEADER_BYTES)
   putInt32(bytes, BATCH_LENGTH_FIELD_POS, BATCH_HEADER_BYTES - BATCH_LENGTH_OVERHEAD)
   bytes[MAGIC_FIELD_POS] = MAGIC_V2
@@ -47,7 +47,7 @@ export function fillerBatch(base: Offset, last: Offset, epoch: LeaderEpoch): Uin
   putInt16(bytes, PRODUCER_EPOCH_FIELD_POS, NO_PRODUCER_EPOCH)
   putInt32(bytes, BASE_SEQUENCE_FIELD_POS, NO_SEQUENCE)
   putInt32(bytes, CRC_FIELD_POS, crc32c(bytes.subarray(ATTRIBUTES_FIELD_POS)))
-  stampBatch(bytes, 0, base, epoch)
+  setBatchOffsetAndEpoch(bytes, 0, base, epoch)
   return bytes
 }
 

@@ -7,7 +7,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
 import { buildBatch, type BatchOptions } from './build.ts'
-import { fillerBatch, FILLER_OFFSETS_MAX, isFillerAt } from './filler.ts'
+import { fillerBatch, FILLER_BATCH_OFFSET_SPAN_MAX, isFillerAt } from './filler.ts'
 import { deleteHorizonAt, emptiedBatch, filterBatch } from './filter.ts'
 import { BadBatchError, recordsOf, type LogRecord } from './read.ts'
 import { setTimestamps } from './rewrite.ts'
@@ -20,7 +20,7 @@ function batchOf(
   options: BatchOptions = {},
 ): Uint8Array {
   const batch = buildBatch(records, options)
-  header.stampBatch(batch, 0, asOffset(500), asLeaderEpoch(3))
+  header.setBatchOffsetAndEpoch(batch, 0, asOffset(500), asLeaderEpoch(3))
   return batch
 }
 
@@ -125,7 +125,7 @@ test('a filler covers its offsets and contains nothing else', () => {
   assert.deepEqual([header.leaderEpochAt(filler, 0), header.maxTimestampAt(filler, 0)], [4, -1])
   assert.equal(header.producerIdAt(filler, 0), -1)
   assert.throws(() => fillerBatch(asOffset(3), asOffset(2), asLeaderEpoch(4)), /a filler from 3/)
-  assert.throws(() => fillerBatch(asOffset(0), asOffset(FILLER_OFFSETS_MAX), asLeaderEpoch(4)), /a filler/)
+  assert.throws(() => fillerBatch(asOffset(0), asOffset(FILLER_BATCH_OFFSET_SPAN_MAX), asLeaderEpoch(4)), /a filler/)
   assert.ok(!isFillerAt(batchOf([{ key: null, value: null, timestampMs: 1 }]), 0))
 })
 

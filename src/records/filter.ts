@@ -7,7 +7,7 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
 import { assembleBatchWithCrc } from './build.ts'
 import { codecOf, compress, STORED_UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
-import { BadBatchError, correctedOffsetDelta, openRecordCursor } from './read.ts'
+import { BadBatchError, clampRecordOffsetDelta, openRecordCursor } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 import { endOfVarint, putVarint, varintBytes, encodeBigIntVarlong } from './varint.ts'
@@ -61,7 +61,7 @@ export function filterBatch(
   for (let from = cursor.at, delta = -1; cursor.next(); from = cursor.at, records++) {
     const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
     const key = cursor.keyBytes < 0 ? null : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
-    delta = correctedOffsetDelta(cursor, records, delta, bytes, at)
+    delta = clampRecordOffsetDelta(cursor, records, delta, bytes, at)
     const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
     if (!keep({ offset, timestampMs, key, hasValue })) continue

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { buildBatch, type NewRecord } from './build.ts'
+import { buildBatch, type RecordToAppend } from './build.ts'
 import { CODECS, type Codec } from './codecs.ts'
 import { recordsOf } from './read.ts'
 import { copyBatchWithCodec } from './testing/recompressed.ts'
@@ -15,7 +15,7 @@ const java = (codec: Codec): Uint8Array => new Uint8Array(Buffer.from(JAVA[codec
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
 /** The records that the Java program appended. */
-const RECORDS: readonly NewRecord[] = Array.from({ length: 40 }, (_, i) => ({
+const RECORDS: readonly RecordToAppend[] = Array.from({ length: 40 }, (_, i) => ({
   timestampMs: 1_700_000_000_000 + (i % 7) * 50 - (i % 3) * 70_000,
   key: i % 5 === 0 ? null : text(`key-${i}`),
   value: i % 7 === 3 ? null : text(`value value value ${i} ${i * i} the end`),
@@ -29,7 +29,7 @@ const RECORDS: readonly NewRecord[] = Array.from({ length: 40 }, (_, i) => ({
 }))
 const PRODUCER = { producerId: 4000, producerEpoch: 3, baseSequence: 17 }
 
-function plain(record: NewRecord): unknown {
+function plain(record: RecordToAppend): unknown {
   const hex = (bytes: Uint8Array | null): string | null => (bytes === null ? null : Buffer.from(bytes).toString('hex'))
   const headers = (record.headers ?? []).map(({ key, value }) => [hex(key), hex(value)])
   return { at: record.timestampMs, key: hex(record.key), value: hex(record.value), headers }

@@ -3,7 +3,7 @@
 // output size and handle malicious input safely.
 
 import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
-import { copyLiteral, copyMatch, hashWord, fourBytesEqual } from './copy-match.ts'
+import { copyLiteral, copyMatch, hashFourBytes, fourBytesEqual } from './copy-match.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
@@ -223,7 +223,7 @@ function encodeBlock(source: Uint8Array, from: number, to: number, out: Uint8Arr
   let position = from
   let misses = 64
   while (position <= matchStartEnd) {
-    const hash = hashWord(source, position, HASH_BITS)
+    const hash = hashFourBytes(source, position, HASH_BITS)
     const candidate = table[hash]! - 1
     table[hash] = position + 1
     if (candidate < from || !fourBytesEqual(source, candidate, position)) {

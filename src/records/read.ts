@@ -89,7 +89,7 @@ function* readRecords(
     if (parts > partsMax) {
       throw new TooManyPartsError(`the batch at offset ${baseOffset} has more than ${partsMax} records and headers`)
     }
-    delta = correctedOffsetDelta(cursor, count, delta, bytes, at)
+    delta = clampRecordOffsetDelta(cursor, count, delta, bytes, at)
     const record = {
       offset: asOffset(baseOffset + delta),
       timestampMs: appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at),
@@ -114,7 +114,7 @@ function* readRecords(
  * with invalid deltas, which would make compaction keep the wrong record and consumers skip records. `index` is the record's index in
  * the batch at `at`, and `previous` is the result for the preceding record, or -1.
  */
-export function correctedOffsetDelta(
+export function clampRecordOffsetDelta(
   cursor: RecordCursor,
   index: number,
   previous: number,

@@ -6,7 +6,7 @@ import { baseSequenceAt, batchPositionsIn, producerEpochAt, producerIdAt } from 
 import { setProducer } from './rewrite.ts'
 
 /** Whether the batch has a producer id that a live producer may hold. */
-export function hasAssignableProducerIdAt(bytes: Uint8Array, at: number): boolean {
+export function hasUnreservedProducerIdAt(bytes: Uint8Array, at: number): boolean {
   const producerId = producerIdAt(bytes, at)
   return producerId >= 0 && producerId < RESTORED_PRODUCER_ID_MIN
 }
@@ -17,7 +17,7 @@ export function hasAssignableProducerIdAt(bytes: Uint8Array, at: number): boolea
  */
 export function remapRestoredProducerIds(batches: Uint8Array): void {
   for (const at of batchPositionsIn(batches)) {
-    if (!hasAssignableProducerIdAt(batches, at)) continue
+    if (!hasUnreservedProducerIdAt(batches, at)) continue
     setProducer(batches, at, {
       producerId: producerIdAt(batches, at) + RESTORED_PRODUCER_ID_MIN,
       producerEpoch: producerEpochAt(batches, at),

@@ -4,7 +4,7 @@
 // limit the output size and handle malicious input safely.
 
 import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
-import { copyLiteral, copyMatch, hashWord, fourBytesEqual } from './copy-match.ts'
+import { copyLiteral, copyMatch, hashFourBytes, fourBytesEqual } from './copy-match.ts'
 import { int32At, putInt32 } from './batch-header.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00)
@@ -172,7 +172,7 @@ function encodeRaw(
   let position = from
   let misses = 32
   while (position + 4 <= to) {
-    const hash = hashWord(source, position, HASH_BITS)
+    const hash = hashFourBytes(source, position, HASH_BITS)
     const candidate = table[hash]! - 1
     table[hash] = position + 1
     if (candidate < from || !fourBytesEqual(source, candidate, position)) {

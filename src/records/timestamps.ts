@@ -14,7 +14,7 @@ import type { RecordCursor } from './record-cursor.ts'
 const EXACT_BELOW = 2 ** 52
 
 /** Whether a base timestamp or delta is small enough to be added exactly as a JavaScript number. */
-export const isSafeTimestampOperand = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
+export const canAddTimestampExactly = (ms: number): boolean => ms < EXACT_BELOW && ms > -EXACT_BELOW
 
 /** Whether a record with this base timestamp and delta needs `Level.WIDE_TIMESTAMPS`. */
 export function isTimestampBeyondSafeRange(baseMs: number, deltaMs: number): boolean {
@@ -33,7 +33,7 @@ export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined 
 /** Returns the timestamp of the cursor's record, clamped to the safe integers. `baseMs` is the `baseTimestampAt` of the batch at `at`. */
 export function recordTimestamp(cursor: RecordCursor, baseMs: number, bytes: Uint8Array, at: number): number {
   const delta = cursor.timestampDelta
-  if (isSafeTimestampOperand(baseMs) && isSafeTimestampOperand(delta)) return baseMs + delta
+  if (canAddTimestampExactly(baseMs) && canAddTimestampExactly(delta)) return baseMs + delta
   return nearestSafe(Number(exactTimestamp(cursor, bytes, at)))
 }
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { buildBatch, assembleBatchWithCrc, type BatchOptions, type NewRecord } from './build.ts'
+import { buildBatch, assembleBatchWithCrc, type BatchOptions, type RecordToAppend } from './build.ts'
 import { CODECS, compress } from './codecs.ts'
 import { recordsOf } from './read.ts'
 import { setProducer, setTimestamps } from './rewrite.ts'
@@ -26,7 +26,7 @@ const RULES: ValidationRules = {
 }
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
 
-function records(count: number): NewRecord[] {
+function records(count: number): RecordToAppend[] {
   return Array.from({ length: count }, (_, i) => ({
     key: i % 3 === 0 ? null : text(`key ${i}`),
     value: i % 4 === 1 ? null : text(`value ${i}`),
@@ -87,7 +87,7 @@ test('a batch in every codec validates, stays unmodified and decodes to its reco
   }
 })
 
-function plain(record: NewRecord): unknown {
+function plain(record: RecordToAppend): unknown {
   const list = (bytes: Uint8Array | null): number[] | null => (bytes === null ? null : [...bytes])
   return {
     key: list(record.key),
@@ -272,7 +272,7 @@ test('a payload that decompresses to more than allowed is too large', () => {
 })
 
 test('errors for out-of-range timestamps and missing keys identify the records', () => {
-  const at = (timestampMs: number): NewRecord => ({ key: text('k'), value: null, timestampMs })
+  const at = (timestampMs: number): RecordToAppend => ({ key: text('k'), value: null, timestampMs })
   const rules = { ...RULES, timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 500 }
   const edges = buildBatch([at(NOW_MS - 1000), at(NOW_MS + 500), at(-1)])
   assert.equal(validateProducedBatch(edges, rules).kind, 'valid')

@@ -8,7 +8,7 @@ import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
 import { codecOf, decompress, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import { isSafeTimestampOperand, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
+import { canAddTimestampExactly, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
 
 export interface ValidationRules {
   readonly nowMs: number
@@ -161,7 +161,7 @@ function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
     : invalid('INVALID_TIMESTAMP', 'the maximum timestamp of the batch is out of range')
 }
 
-export const WIDE_TIMESTAMP_MESSAGE =
+export const UNSAFE_TIMESTAMP_ERROR_TEXT =
   'a timestamp is out of range: values beyond ±2^53 need a later feature level; run "chronik cluster upgrade"'
 
 function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
@@ -185,7 +185,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   let minTimestampMs = Infinity
   let maxTimestampMs = header.NO_TIMESTAMP
   let keyMissing = false
-  const isBaseNarrow = isSafeTimestampOperand(baseTimestampMs)
+  const isBaseNarrow = canAddTimestampExactly(baseTimestampMs)
   let index = 0
   for (; cursor.next(); index++) {
     if (index === count) return invalid('INVALID_RECORD', `the batch has more records than the ${count} declared`)
@@ -193,9 +193,9 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
       return invalid('INVALID_RECORD', `record ${index} has the offset delta ${cursor.offsetDelta}`)
     }
     let timestampMs = baseTimestampMs + cursor.timestampDelta
-    if (!isBaseNarrow || !isSafeTimestampOperand(cursor.timestampDelta)) {
+    if (!isBaseNarrow || !canAddTimestampExactly(cursor.timestampDelta)) {
       if (rules.wideTimestampsAllowed !== true && isTimestampBeyondSafeRange(baseTimestampMs, cursor.timestampDelta)) {
-        return invalid('INVALID_TIMESTAMP', WIDE_TIMESTAMP_MESSAGE)
+        return invalid('INVALID_TIMESTAMP', UNSAFE_TIMESTAMP_ERROR_TEXT)
       }
       timestampMs = recordTimestamp(cursor, baseTimestampMs, bytes, 0)
     }

@@ -15,7 +15,7 @@ import { readRecordBatches, type RecordBatch } from './record-batches.ts'
 import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
 /** The log metadata of the record that an entry came from. */
-export interface RecordContext {
+export interface CoordinatorRecordMetadata {
   readonly offset: number
   readonly timestampMs: number
   /** The producer whose transaction the record belongs to; -1 outside transactions. */
@@ -33,7 +33,7 @@ export interface CoordinatorState<Entry> {
   /** Returns undefined for an unknown record type. Throws ProtocolError if the record is malformed. */
   decode(record: LogRecord): Entry | undefined
   /** Applies a committed entry. Called on every replica. */
-  apply(entry: Entry, context: RecordContext): void
+  apply(entry: Entry, context: CoordinatorRecordMetadata): void
   /** Applies a committed transaction marker, which ends the producer's open transaction if it has one. */
   endTransaction?(end: TransactionEnd): void
   /** Discards all applied state, because the log will be replayed from its start. */
@@ -74,7 +74,7 @@ export interface CoordinatorWrite {
   readonly ended: Promise<void>
 }
 
-type Replayed<Entry> = (RecordContext & { readonly entry: Entry }) | TransactionEnd
+type Replayed<Entry> = (CoordinatorRecordMetadata & { readonly entry: Entry }) | TransactionEnd
 
 interface PendingWrite {
   readonly committed: Promise<CommitOutcome>

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { type RoutedPartition, CoordinatorRouter } from './coordinator-router.ts'
+import { type RoutableCoordinatorPartition, CoordinatorRouter } from './coordinator-router.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 
-class Shard implements RoutedPartition {
+class Shard implements RoutableCoordinatorPartition {
   unavailable: ErrorCode = ErrorCode.NONE
   closed = false
   close(): void {

@@ -6,7 +6,7 @@ import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
 /** What the router needs from a coordinator partition. */
-export interface RoutedPartition {
+export interface RoutableCoordinatorPartition {
   /** NONE while this node serves the partition, otherwise the error code for clients. */
   readonly unavailable: ErrorCode
   close(): void
@@ -39,7 +39,7 @@ export interface CoordinatorRouterOptions<Routed> {
   }
 }
 
-export class CoordinatorRouter<Routed extends RoutedPartition> {
+export class CoordinatorRouter<Routed extends RoutableCoordinatorPartition> {
   readonly #options: CoordinatorRouterOptions<Routed>
   readonly #partitions = new Map<number, Routed>()
   #closed = false

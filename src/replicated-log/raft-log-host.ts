@@ -1,4 +1,4 @@
-// Implements `LogHost`, this node's set of replicated logs, on top of its Raft groups.
+// Implements `ReplicatedLogHost`, this node's set of replicated logs, on top of its Raft groups.
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
@@ -13,14 +13,14 @@ import { RaftLog } from './raft-log.ts'
 import type {
   CatchUp,
   Leader,
-  LogHost,
+  ReplicatedLogHost,
   LogSpec,
   QuorumDescription,
   ReplicatedLog,
   TransferOutcome,
 } from './replicated-log.ts'
 
-export class RaftLogHost implements LogHost {
+export class RaftLogHost implements ReplicatedLogHost {
   readonly nodeId: NodeId
   readonly #node: MultiRaft
   readonly #host: Pick<Host, 'fatal'>

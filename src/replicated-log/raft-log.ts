@@ -8,14 +8,14 @@ import type { VoterSet } from '../base/voter-set.ts'
 import type { Host } from '../env/env.ts'
 import type { RaftGroup } from '../replication/group/group.ts'
 import type { GroupListener } from '../replication/group/group-listener.ts'
-import { tombstonesKeptFrom } from '../replication/loss/spare.ts'
+import { tombstoneRetentionOffset } from '../replication/loss/spare.ts'
 import type {
   ReadRequest,
   SegmentInfo,
   SegmentRange,
   SegmentRewriter,
-  Snapshots,
-  StoredBytes,
+  LogSnapshotStore,
+  LogReadResult,
   TxnIndexStore,
 } from '../storage/store.ts'
 import { COMMITTED, CommitWaiters } from './commit-waiters.ts'
@@ -90,7 +90,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#group.stored.bytes
   }
 
-  get snapshots(): Snapshots {
+  get snapshots(): LogSnapshotStore {
     return this.#group.stored.snapshots
   }
 
@@ -162,7 +162,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     return this.#state === 'open' ? LOST : CLOSED
   }
 
-  read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+  read(request: ReadRequest): LogReadResult | Promise<LogReadResult> {
     return this.#group.stored.read(request)
   }
 
@@ -181,7 +181,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   }
 
   get tombstonesKeptFrom(): Offset {
-    return tombstonesKeptFrom(this.#group)
+    return tombstoneRetentionOffset(this.#group)
   }
 
   async advanceLogStart(offset: Offset): Promise<CommitOutcome> {

@@ -2,7 +2,7 @@
 
 import type { Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
-import type { ReadRequest, SegmentInfo, StoredBytes } from '../storage/store.ts'
+import type { ReadRequest, SegmentInfo, LogReadResult } from '../storage/store.ts'
 
 /** An aborted transaction, from its first batch to its marker. */
 export interface AbortedRange {
@@ -25,7 +25,7 @@ export interface RemoteLog {
    * Like StoredLog.read, for offsets below the local start. The result stops at the end of tiered storage even if `below` is higher.
    * Fails with StoreError `offset-out-of-range` if none of the range is in tiered storage, or with ObjectStoreError.
    */
-  read(request: ReadRequest): Promise<StoredBytes>
+  read(request: ReadRequest): Promise<LogReadResult>
   /**
    * The aborted transactions that overlap the offsets from `from` up to, but excluding, `to`, in the order of their markers. Fails with
    * StoreError `not-local` unless the bucket has the whole range, and with ObjectStoreError.

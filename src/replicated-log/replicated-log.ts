@@ -15,8 +15,8 @@ import type {
   SegmentInfo,
   SegmentRange,
   SegmentRewriter,
-  Snapshots,
-  StoredBytes,
+  LogSnapshotStore,
+  LogReadResult,
   TxnIndexStore,
 } from '../storage/store.ts'
 
@@ -122,7 +122,7 @@ export interface ReplicatedLog {
   segments(): readonly SegmentInfo[]
   /** Rolls the active segment soon, unless it is empty. A restart may reopen that segment. */
   roll(): void
-  readonly snapshots: Snapshots
+  readonly snapshots: LogSnapshotStore
   readonly txnIndex: TxnIndexStore
   /**
    * Reports that this replica has no readable snapshot for the records below its local start. The replica then requests the leader's
@@ -160,7 +160,7 @@ export interface ReplicatedLog {
   readBarrier(): Promise<CommitOutcome>
 
   /** As StoredLog.read; the caller bounds `below` by the high watermark. */
-  read(request: ReadRequest): StoredBytes | Promise<StoredBytes>
+  read(request: ReadRequest): LogReadResult | Promise<LogReadResult>
   seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined>
 
   /** Like StoredLog.rewriteSegments, on this replica only. The caller bounds the range by the high watermark (law R10). */
@@ -190,7 +190,7 @@ export interface ReplicatedLog {
 }
 
 /** This node's replicated logs, and its view of the logs on other nodes. */
-export interface LogHost {
+export interface ReplicatedLogHost {
   readonly nodeId: NodeId
   /** The id of this node's data directory (law R6). */
   readonly directoryId: string

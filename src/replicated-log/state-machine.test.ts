@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
-import { stampBatches } from '../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { soleVoterOf, standaloneLogHost } from './testing/standalone.ts'
-import { ReplicatedStateMachine, type StateDefinition } from './state-machine.ts'
+import { ReplicatedStateMachine, type StateMachineDefinition } from './state-machine.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { StoreError } from '../storage/store.ts'
 import { MemoryStore } from '../storage/testing/memory-store.ts'
@@ -21,7 +21,7 @@ interface Words {
 }
 
 const text = new TextDecoder()
-const definition: StateDefinition<Words, string> = {
+const definition: StateMachineDefinition<Words, string> = {
   initial: { words: [], offset: 0 },
   encode: (word) => ({ key: null, value: new TextEncoder().encode(word) }),
   decode: ({ value }) => text.decode(value ?? assert.fail('a record without a value')),
@@ -48,7 +48,7 @@ function machineOver(log: ReplicatedLogDouble, time = new FakeClock()) {
 const foreignBatch = (words: readonly string[], at: number, epoch: number): Uint8Array => {
   const records = words.map((word) => ({ ...definition.encode(word), timestampMs: 5 }))
   const batch = buildBatch(records)
-  stampBatches(batch, asOffset(at), asLeaderEpoch(epoch))
+  assignBatchOffsetsAndEpoch(batch, asOffset(at), asLeaderEpoch(epoch))
   return batch
 }
 

@@ -14,7 +14,7 @@ import type { LogRecord } from '../records/read.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
-export interface StateDefinition<State, Change> {
+export interface StateMachineDefinition<State, Change> {
   readonly initial: State
   encode(change: Change): { readonly key: Uint8Array | null; readonly value: Uint8Array | null }
   /** Throws on a record that this version cannot read, because skipping it would corrupt the state. */
@@ -22,10 +22,10 @@ export interface StateDefinition<State, Change> {
   /** Returns the state after one batch. `next` is the offset after the batch. Must be pure. */
   apply(state: State, changes: readonly Change[], next: Offset): State
   /** If absent, the log keeps all records. */
-  readonly snapshots?: StateSnapshots<State>
+  readonly snapshots?: StateSnapshotCodec<State>
 }
 
-export interface StateSnapshots<State> {
+export interface StateSnapshotCodec<State> {
   readonly every: SnapshotInterval
   encode(state: State): Uint8Array
   /** Decodes the state that covers all records below `next`. Throws if this version cannot read the snapshot. */
@@ -47,7 +47,7 @@ export type CommandOutcome<Response> =
 
 export interface StateMachineOptions<State, Change> {
   readonly log: ReplicatedLog
-  readonly definition: StateDefinition<State, Change>
+  readonly definition: StateMachineDefinition<State, Change>
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly host: Pick<Host, 'fatal'> }
   /** Called synchronously after each applied batch, in order. Must not throw. */
   readonly onApplied?: (before: State, after: State, changes: readonly Change[]) => void
@@ -58,7 +58,7 @@ export interface StateMachineOptions<State, Change> {
 }
 
 export class ReplicatedStateMachine<State, Change> {
-  readonly #definition: StateDefinition<State, Change>
+  readonly #definition: StateMachineDefinition<State, Change>
   readonly #clock: Clock
   readonly #log: LogApplier<Change>
   readonly #onApplied: StateMachineOptions<State, Change>['onApplied']
@@ -166,7 +166,7 @@ export class ReplicatedStateMachine<State, Change> {
     return pending.kind === 'committed' ? log.readBarrier() : pending
   }
 
-  #snapshotsOf({ every, encode, decode }: StateSnapshots<State>): SnapshotHandlers {
+  #snapshotsOf({ every, encode, decode }: StateSnapshotCodec<State>): SnapshotHandlers {
     return {
       every,
       take: () => encode(this.#applied),

@@ -8,7 +8,7 @@ import type { ErrorCode } from '../protocol/error-codes.ts'
  * A position in the transaction coordinator's log, compared by coordinator epoch and then by offset. Orders the partition additions
  * and markers of one transactional id.
  */
-export interface CoordinatorPosition {
+export interface TxnCoordinatorLogPosition {
   /** The leader epoch of the `__transaction_state` partition in which the coordinator acted. */
   readonly coordinatorEpoch: number
   /**
@@ -18,7 +18,7 @@ export interface CoordinatorPosition {
   readonly offset: number
 }
 
-export function isPositionBelow(a: CoordinatorPosition, b: CoordinatorPosition): boolean {
+export function isTxnLogPositionBefore(a: TxnCoordinatorLogPosition, b: TxnCoordinatorLogPosition): boolean {
   if (a.coordinatorEpoch !== b.coordinatorEpoch) return a.coordinatorEpoch < b.coordinatorEpoch
   return a.offset < b.offset
 }
@@ -36,7 +36,7 @@ export interface AddPartitionToTxn {
 }
 
 export type AddPartitionToTxnResult =
-  | { readonly kind: 'joined'; readonly position: CoordinatorPosition }
+  | { readonly kind: 'joined'; readonly position: TxnCoordinatorLogPosition }
   /**
    * Final: INVALID_PRODUCER_EPOCH (fenced), INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE (not part of the transaction, or the
    * transaction has too many partitions; INVALID_TXN_STATE for clients that do not know that code).
@@ -67,7 +67,7 @@ export interface TransactionMarker {
    * The coordinator's log position; its `coordinatorEpoch` goes into the control record. The marker is refused if the partition was
    * added to a transaction of this producer at a later position.
    */
-  readonly position: CoordinatorPosition
+  readonly position: TxnCoordinatorLogPosition
   /**
    * The partition's leader epoch as the coordinator knew it. The marker is rejected in any other epoch, because a new leader does not
    * know when the partition was added to the transaction, and so could not recognize a stale marker.

@@ -5,7 +5,7 @@
 import type { LeaderEpoch, Offset } from '../base/brand.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { AppendResult } from './replicated-log.ts'
-import type { CoordinatorPosition } from './transaction-ports.ts'
+import type { TxnCoordinatorLogPosition } from './transaction-ports.ts'
 
 export interface ProducerAtEpoch {
   readonly producerId: number
@@ -23,7 +23,7 @@ export interface TxnVerificationGuard extends ProducerAtEpoch {
 
 export interface TxnVerification {
   readonly guard: TxnVerificationGuard
-  readonly position: CoordinatorPosition
+  readonly position: TxnCoordinatorLogPosition
 }
 
 /**
@@ -31,7 +31,7 @@ export interface TxnVerification {
  * is not verified as part of the transaction, or the data directory is below the feature level) and NOT_LEADER_OR_FOLLOWER (also
  * while producer state is loading).
  */
-export interface TransactionalRefusal {
+export interface TxnAppendRejection {
   readonly kind: 'refused'
   readonly error: ErrorCode
   readonly message: string
@@ -47,5 +47,5 @@ export interface TransactionalAppender {
   appendForCoordinator(
     batch: Uint8Array,
     options: { readonly expectedEpoch?: LeaderEpoch; readonly join: TxnVerification | undefined },
-  ): AppendResult | TransactionalRefusal
+  ): AppendResult | TxnAppendRejection
 }

@@ -16,7 +16,7 @@ const EPOCH_START_BYTES = 12
 const Form = { NONE: 0, SAME: 1, SINGLE: 2, JOINT: 3 } as const
 const utf8 = new TextDecoder()
 
-export const hasConfiguration = (starts: readonly EpochStart[]): boolean =>
+export const hasVoterConfiguration = (starts: readonly EpochStart[]): boolean =>
   starts.some(({ voters }) => voters !== undefined)
 
 export function writeEpochStarts(writer: Writer, starts: readonly EpochStart[], withVoters: boolean): void {

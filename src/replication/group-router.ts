@@ -11,18 +11,18 @@ import { GroupIndex } from './batched/group-index.ts'
 import type { RaftGroup } from './group/group.ts'
 import { decodeGroupMessage, type GroupMessage } from './group/group-codec.ts'
 import { decodeGroupId, readGroupId } from './group/group-id.ts'
-import { UnknownGroups } from './unknown-groups.ts'
+import { UncreatedRaftGroupTracker } from './unknown-groups.ts'
 
 export class GroupRouter {
   readonly #groups: ReadonlyMap<LogId, RaftGroup>
   readonly #cluster: Pick<ClusterNode, 'isUp'>
   readonly #index = new GroupIndex<RaftGroup>()
-  readonly #unknown: UnknownGroups
+  readonly #unknown: UncreatedRaftGroupTracker
 
   constructor(groups: ReadonlyMap<LogId, RaftGroup>, cluster: Pick<ClusterNode, 'isUp' | 'send'>) {
     this.#groups = groups
     this.#cluster = cluster
-    this.#unknown = new UnknownGroups((to, frame) => cluster.send(to, 'control', frame))
+    this.#unknown = new UncreatedRaftGroupTracker((to, frame) => cluster.send(to, 'control', frame))
   }
 
   add(group: RaftGroup): void {

@@ -9,7 +9,7 @@ import { CallError } from '../peers/rpc.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { Transport } from '../peers/transport/transport.ts'
 import { DEFAULT_TIMING } from './options.ts'
-import { appendBytes, putAppend } from './batched/entry-codec.ts'
+import { appendEntrySize, putAppend } from './batched/entry-codec.ts'
 import { encodeGroupId } from './group/group-id.ts'
 import { at } from './testing/fake-log.ts'
 import { GROUP, ScriptedCluster } from './testing/scripted-cluster.ts'
@@ -383,7 +383,7 @@ test('each entry of a batched frame reaches its group, unless that is closed or 
   const sendAppends = (epoch: number): Promise<unknown> => {
     const fields = { term: term(epoch), commit: at(epoch, 0), logStart: asOffset(0), round: 0 }
     const entries = [closed.id, open.id].map(encodeGroupId).flatMap((key) => {
-      const bytes = new Uint8Array(appendBytes(key, 0))
+      const bytes = new Uint8Array(appendEntrySize(key, 0))
       putAppend({ bytes, at: 0 }, key, fields, { from: asOffset(0), chunks: [], bytes: 0 })
       return [...bytes]
     })

@@ -10,7 +10,7 @@ import { hardStateAfterRemoval } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
 import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
 import { LEARNER_PROGRESS_RPC, LearnerProgressReporter } from './catch-up/learner-progress.ts'
-import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './group/descriptor.ts'
+import { decodeRaftConfiguration, encodeRaftConfiguration, type RaftConfiguration } from './group/descriptor.ts'
 import { RaftGroup } from './group/group.ts'
 import type { GroupListener } from './group/group-listener.ts'
 import { GroupRouter } from './group-router.ts'
@@ -149,7 +149,7 @@ export class MultiRaft {
   /** The initial configuration of the stored replica. Undefined if there is no replica, or it is a standalone one without a descriptor. */
   descriptorOf(id: LogId): RaftConfiguration | undefined {
     const stored = this.store.get(id)
-    return stored === undefined ? undefined : decodeDescriptor(stored.descriptor)
+    return stored === undefined ? undefined : decodeRaftConfiguration(stored.descriptor)
   }
 
   /**
@@ -179,7 +179,7 @@ export class MultiRaft {
       assert(!this.#closed, () => `${id} opened while its node closed`)
     }
     stored.configure(config)
-    const descriptor = decodeDescriptor(stored.descriptor) ?? spec.descriptor
+    const descriptor = decodeRaftConfiguration(stored.descriptor) ?? spec.descriptor
     const own = descriptor.voters.find(({ nodeId }) => nodeId === this.nodeId)
     assert(
       own === undefined || own.directoryId === this.store.directoryId,
@@ -205,7 +205,7 @@ export class MultiRaft {
       epoch === undefined
         ? undefined
         : { ...hardStateAfterRemoval({ self: this.nodeId, epoch }), suspect: this.store.suspect }
-    const encoded = encodeDescriptor(descriptor)
+    const encoded = encodeRaftConfiguration(descriptor)
     return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
   }
 

@@ -7,7 +7,7 @@ import type { RaftTiming } from '../raft/raft.ts'
 import type { Store } from '../storage/store.ts'
 import type { GroupObserver } from './observer.ts'
 import type { ClusterTiming } from '../peers/cluster-node.ts'
-import type { Encryption } from '../peers/transport/encryption.ts'
+import type { PeerEncryptionMode } from '../peers/transport/encryption.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 
 export interface StandaloneRaftOptions {
@@ -28,7 +28,7 @@ export interface MultiRaftOptions extends StandaloneRaftOptions {
     readonly peers: readonly PeerAddress[]
     readonly secret?: Uint8Array
     /** See TransportOptions. */
-    readonly encryption?: Encryption
+    readonly encryption?: PeerEncryptionMode
   }
 }
 

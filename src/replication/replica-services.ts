@@ -22,7 +22,7 @@ import { ReplicaRepairer } from './loss/healing.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
-import { TieredStartVerifier } from './catch-up/remote-starts.ts'
+import { TieredRangeVerifier } from './catch-up/remote-starts.ts'
 import { RaftGroupScheduler } from './group-scheduler.ts'
 
 /** The most snapshots that this node sends concurrently, across all peers and groups. */
@@ -45,7 +45,7 @@ export class ReplicaServices implements RaftGroupServices {
   readonly diskReads = new CatchUpReadScheduler()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
-  readonly remoteStarts: TieredStartVerifier
+  readonly remoteStarts: TieredRangeVerifier
   readonly observer: GroupObserver | undefined
   /** Called from `RaftGroupServices.established`. It runs inside a Raft step, so it must not start another step of the group. */
   onEstablished: ((group: RaftGroup) => void) | undefined
@@ -73,7 +73,7 @@ export class ReplicaServices implements RaftGroupServices {
       grantsCredit: (peer) => CATCH_UP_CREDIT_RPC.isSupportedBy(cluster.buildOf(peer)),
       failed: (what, error) => this.failed(what, error),
     })
-    this.remoteStarts = new TieredStartVerifier({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
+    this.remoteStarts = new TieredRangeVerifier({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
   }
 
   isUp(node: NodeId): boolean {

@@ -7,7 +7,7 @@ import { Reader } from '../protocol/reader.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { decodeGroupMessage } from './group/group-codec.ts'
 import { readGroupId } from './group/group-id.ts'
-import { UnknownGroups } from './unknown-groups.ts'
+import { UncreatedRaftGroupTracker } from './unknown-groups.ts'
 
 const A = asLogId('a')
 const term = asLeaderEpoch(3)
@@ -15,7 +15,7 @@ const two = asNodeId(2)
 
 class Told {
   readonly sent: string[] = []
-  readonly groups = new UnknownGroups((to, frame) => {
+  readonly groups = new UncreatedRaftGroupTracker((to, frame) => {
     const reader = new Reader(Buffer.concat(frame))
     if (reader.uint8() === FrameKind.GROUP_HERE) {
       this.sent.push(`${readGroupId(reader)} is here, to ${to}`)

@@ -8,7 +8,7 @@ import { encodeGroupFrame } from './group/group-codec.ts'
 
 const WANTED_MAX = 20_000
 
-export class UnknownGroups {
+export class UncreatedRaftGroupTracker {
   readonly #send: (to: NodeId, frame: readonly Uint8Array[]) => void
   /** The peers that are waiting for each unknown group. */
   readonly #wanted = new Map<LogId, Set<NodeId>>()

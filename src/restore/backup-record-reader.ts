@@ -3,7 +3,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { StoredRecordRange } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
-import { corruptBackupError, isBackupDamage } from '../backup/object-footer.ts'
+import { corruptBackupError, isDamagedBackupError } from '../backup/object-footer.ts'
 import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'
@@ -67,7 +67,7 @@ export class BackupRecordReader {
     const give = async (): Promise<void> => {
       const { range, bytes } = reads.shift()!
       const content = await bytes.catch((error: unknown) => {
-        if (isBackupDamage(error)) return error
+        if (isDamagedBackupError(error)) return error
         throw error
       })
       const start = range[0]!.piece.at

@@ -3,7 +3,7 @@
 
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { baseOffsetAt, nextOffsetAt, completeBatchSizeAt } from '../records/batch-header.ts'
-import { FILLER_OFFSETS_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
+import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch, isFillerAt } from '../records/filler.ts'
 
 /** The most filler batches created at once, which matters for a log that starts far above offset 0. */
 const FILLERS_MAX = 4096
@@ -71,7 +71,7 @@ export class BatchWriteBuilder implements BatchesToWrite {
   fillTo(offset: number): boolean {
     for (let i = 0; this.to < offset; i++) {
       if (i === FILLERS_MAX || this.#bytesLeft <= 0) return false
-      const next = Math.min(offset, this.to + FILLER_OFFSETS_MAX)
+      const next = Math.min(offset, this.to + FILLER_BATCH_OFFSET_SPAN_MAX)
       this.#push(fillerBatch(asOffset(this.to), asOffset(next - 1), asLeaderEpoch(0)), next)
     }
     return true

@@ -1,11 +1,11 @@
 // Chooses the topics that a restore creates, and adapts their settings from the backup to the target cluster.
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
-import { isBackedUp } from '../controller/internal-topics.ts'
+import { isTopicIncludedInBackup } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 
-export const RESTORING: TopicConfigName = 'chronik.restoring'
-export const RESTORED_FROM: TopicConfigName = 'chronik.restored.from'
+export const RESTORING_CONFIG_NAME: TopicConfigName = 'chronik.restoring'
+export const RESTORED_FROM_CONFIG_NAME: TopicConfigName = 'chronik.restored.from'
 
 /** The replication factor for a topic that had a replica on every node of a smaller cluster. */
 const REPLICAS_WANTED = 3
@@ -41,7 +41,7 @@ export function chooseTopics(
   const { renames = new Map<string, string>(), topicConfigs } = choice
   const wanted = choice.topics === undefined ? undefined : new Set(choice.topics)
   const chosen = [...topics.values()]
-    .filter((topic) => isBackedUp(topic) && (wanted?.has(topic.name) ?? true))
+    .filter((topic) => isTopicIncludedInBackup(topic) && (wanted?.has(topic.name) ?? true))
     .map(({ name, id, partitions, configs, isInternal }) => {
       const former = partitions[0]?.replicas.length ?? 1
       // A topic that was on every node of a small cluster gets the usual replication factor in a larger one.
@@ -56,8 +56,8 @@ export function chooseTopics(
         configs: {
           ...Object.fromEntries(configs),
           ...(isInternal ? {} : topicConfigs),
-          [RESTORED_FROM]: id,
-          [RESTORING]: 'true',
+          [RESTORED_FROM_CONFIG_NAME]: id,
+          [RESTORING_CONFIG_NAME]: 'true',
         },
       }
     })

@@ -3,8 +3,8 @@
 
 import {
   topicDefaultsFromBroker,
-  BACKED_UP_DEFAULTS,
-  type BackedUpDefaultName,
+  BACKED_UP_TOPIC_DEFAULTS,
+  type BackedUpTopicDefaultName,
   parseCleanupPolicies,
   readTopicDefaults,
   type TopicDefaults,
@@ -58,7 +58,7 @@ export class EffectiveConfigs {
   /** Returns the overrides that the topic needs in order to keep the old cluster's defaults. */
   pinned({ configs }: Pick<TopicToRestore, 'configs'>): Readonly<Record<string, string>> {
     const isTiered = configs['remote.storage.enable'] === 'true'
-    const pinned = BACKED_UP_DEFAULTS.flatMap((name) => {
+    const pinned = BACKED_UP_TOPIC_DEFAULTS.flatMap((name) => {
       const value = this.#source.get(name)
       if (value === undefined || name in configs) return []
       if (name.startsWith('local.') && !isTiered) return []
@@ -82,7 +82,7 @@ export class EffectiveConfigs {
   }
 }
 
-function isChange(name: BackedUpDefaultName, source: string, target: string): boolean {
+function isChange(name: BackedUpTopicDefaultName, source: string, target: string): boolean {
   // A target with a higher min.insync.replicas is safer, so that needs no override.
   if (name === 'min.insync.replicas') return Number(source) > Number(target)
   if (name !== 'cleanup.policy') return source !== target

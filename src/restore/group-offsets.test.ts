@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { collectAsync } from '../backup/testing/written-backup.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { offsetsOfTopics } from './group-offsets.ts'
+import { readBackedUpGroupOffsets } from './group-offsets.ts'
 
 test('offsets follow a renamed topic, and those of an earlier topic with its name are left out', async () => {
   const partitions = [{ partition: 0, offset: 5, leaderEpoch: -1, metadata: null }]
@@ -16,7 +16,7 @@ test('offsets follow a renamed topic, and those of an earlier topic with its nam
     },
   }
   const restored = [{ name: 'copy', formerName: 't', formerId: 'current' }]
-  const found = await collectAsync(offsetsOfTopics(backup, restored))
+  const found = await collectAsync(readBackedUpGroupOffsets(backup, restored))
   assert.deepEqual(
     found.map(({ group, topic }) => [group, topic]),
     [

@@ -1,12 +1,12 @@
 // Restores the committed offsets of consumer groups and the start offsets of share groups, topic by topic once its records are there.
 
 import type { OffsetsOfGroup } from '../backup/chunk-index.ts'
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Coordinator } from '../client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../client/consumer/group-offsets.ts'
 import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -33,8 +33,8 @@ const REFUSALS: ReadonlyMap<number, string> = new Map([
 const ERRORS_SHOWN = 10
 
 /** Throws ObjectStoreError. */
-export async function* offsetsOfTopics(
-  backup: Pick<OpenBackup, 'committedOffsets'>,
+export async function* readBackedUpGroupOffsets(
+  backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
   restored: readonly RestoredTopic[],
 ): AsyncGenerator<TopicOffsets> {
   const byFormerName = new Map(restored.map((topic) => [topic.formerName, topic]))
@@ -63,12 +63,12 @@ export class GroupOffsetsRestorer {
   }
 
   static async of(
-    backup: Pick<OpenBackup, 'committedOffsets'>,
+    backup: Pick<PointInTimeBackupView, 'committedOffsets'>,
     cluster: Cluster,
     topics: readonly RestoredTopic[],
   ): Promise<GroupOffsetsRestorer> {
     const offsets: TopicOffsets[] = []
-    for await (const one of offsetsOfTopics(backup, topics)) offsets.push(one)
+    for await (const one of readBackedUpGroupOffsets(backup, topics)) offsets.push(one)
     return new GroupOffsetsRestorer(cluster, offsets)
   }
 
@@ -96,7 +96,7 @@ export class GroupOffsetsRestorer {
       try {
         const { requestTimeoutMs } = this.#cluster
         if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
-        else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
+        else await commitOffsets(coordinator, group, offsets, NON_MEMBER_COMMITTER, requestTimeoutMs)
         this.#restored.add(group)
       } catch (error) {
         // Give up on an unavailable coordinator, because every further group would wait just as long.

@@ -5,7 +5,7 @@ import type { PartitionRecordRanges, StoredRecordRange } from '../backup/open-ba
 import { FeatureLevel } from '../base/format-level.ts'
 import { hasTimestampsBeyondSafeRange, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import { hasAssignableProducerIdAt, remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
+import { hasUnreservedProducerIdAt, remapRestoredProducerIds } from '../records/restored-producer-ids.ts'
 import { BatchWriteBuilder, type BatchesToWrite, type BufferedRecordRange } from './batch-cut.ts'
 
 type Contents = Omit<PartitionRecordRanges, 'beforeLosses'>
@@ -122,7 +122,7 @@ export class PartitionRestore {
  * modified.
  */
 function retired(batch: Uint8Array): Uint8Array {
-  if (!hasAssignableProducerIdAt(batch, 0)) return batch
+  if (!hasUnreservedProducerIdAt(batch, 0)) return batch
   const copy = new Uint8Array(batch)
   remapRestoredProducerIds(copy)
   return copy

@@ -1,6 +1,6 @@
 // Warnings for the operator before a restore creates topics: records that will be missing or expire at once, and missing redundancy.
 
-import type { OpenBackup, PartitionRecordRanges } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView, PartitionRecordRanges } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
@@ -15,7 +15,7 @@ export type RestorePlanWarning = { readonly topic: string } & (
 )
 
 export async function restorePlanWarnings(facts: {
-  readonly backup: Pick<OpenBackup, 'pieces'>
+  readonly backup: Pick<PointInTimeBackupView, 'pieces'>
   readonly missing: readonly TopicToRestore[]
   readonly effective: EffectiveConfigs
   readonly nodes: number

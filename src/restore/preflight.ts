@@ -1,7 +1,7 @@
 // Checks, before anything is changed, for problems that would stop a restore halfway even though each topic validates.
 
 import { listAllObjects } from '../backup/lists.ts'
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { describeConfig } from '../client/admin/configs.ts'
 import { callController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
@@ -27,7 +27,7 @@ export function authorizationProblems(cluster: Cluster): Promise<readonly string
  * Checks the cluster's topic and partition limits. `restoredConfigs` are the cluster-wide configs that the restore sets first. Throws
  * KafkaError, RequestError.
  */
-export async function limitProblems(
+export async function findClusterLimitProblems(
   cluster: Cluster,
   there: ClusterInfo,
   wanted: readonly TopicToRestore[],
@@ -55,7 +55,7 @@ export async function limitProblems(
 /** Returns the topics that have records in a missing or truncated object. Throws ObjectStoreError. */
 export async function findTopicsWithMissingObjects(
   store: Pick<ObjectStore, 'list'>,
-  backup: Pick<OpenBackup, 'pieces' | 'chunkFolder'>,
+  backup: Pick<PointInTimeBackupView, 'pieces' | 'chunkFolder'>,
   topics: readonly TopicToRestore[],
 ): Promise<readonly RestoreFailure[]> {
   const sizes = new Map<string, number>()

@@ -3,7 +3,7 @@
 
 import { getOrInsert } from '../base/get-or-insert.ts'
 import { isTransient, KafkaError, RequestError } from '../client/client-error.ts'
-import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
+import type { Cluster, NodeInfo, ConnectionPoolKey } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import type { TopicPartition } from '../client/partition-offsets.ts'
@@ -69,7 +69,7 @@ class NextRequest<P extends SendablePartition> {
 }
 
 interface NodeLanes {
-  readonly free: RequestLane[]
+  readonly free: ConnectionPoolKey[]
 }
 
 export class RecordSender<P extends SendablePartition, Result> {
@@ -176,7 +176,7 @@ export class RecordSender<P extends SendablePartition, Result> {
   /** Fails as soon as leadership has moved, so that a frozen leader does not cost the whole request timeout. */
   async #request(
     node: NodeInfo,
-    lane: RequestLane,
+    lane: ConnectionPoolKey,
     sent: PartitionWrites<P>,
   ): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host

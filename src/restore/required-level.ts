@@ -1,14 +1,14 @@
 // The feature level that the target cluster needs for the restored data. The restore must check it, because 0.2.0 nodes would accept
 // transactional batches and expose aborted records.
 
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { callController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
-import { offsetsOfTopics } from './group-offsets.ts'
+import { readBackedUpGroupOffsets } from './group-offsets.ts'
 
 export interface FeatureLevelRequirement {
   readonly level: number
@@ -17,7 +17,7 @@ export interface FeatureLevelRequirement {
 }
 
 /** Throws KafkaError, RequestError. */
-export function levelOfCluster(cluster: Cluster): Promise<number> {
+export function fetchClusterFeatureLevel(cluster: Cluster): Promise<number> {
   return callController(cluster, true, async (connection) => {
     const { errorCode, finalizedFeatures } = await connection.request(apiVersions, () => ({
       clientSoftwareName: 'chronik',
@@ -29,19 +29,19 @@ export function levelOfCluster(cluster: Cluster): Promise<number> {
   })
 }
 
-export const transactionsRequirement = (topic: string): FeatureLevelRequirement => ({
+export const transactionsLevelRequirement = (topic: string): FeatureLevelRequirement => ({
   level: FeatureLevel.TRANSACTIONS,
   what: `the transactional records of topic ${topic}`,
 })
 
-export const wideTimestampsRequirement = (topic: string): FeatureLevelRequirement => ({
+export const int64TimestampLevelRequirement = (topic: string): FeatureLevelRequirement => ({
   level: FeatureLevel.WIDE_TIMESTAMPS,
   what: `the timestamps beyond ±2^53 of topic ${topic}`,
 })
 
 /** `groupConfigs`: the number of groups whose configs are restored. Throws ObjectStoreError. */
 export async function restoreLevelRequirements(
-  backup: Pick<OpenBackup, 'pieces' | 'committedOffsets'>,
+  backup: Pick<PointInTimeBackupView, 'pieces' | 'committedOffsets'>,
   topics: readonly TopicToRestore[],
   groupConfigs: number,
 ): Promise<readonly FeatureLevelRequirement[]> {
@@ -51,13 +51,13 @@ export async function restoreLevelRequirements(
     if (pieces.some(({ isTransactional }) => isTransactional)) transactional.add(topicId)
   }
   const shareGroups = new Set<string>()
-  for await (const { group, isShareGroup } of offsetsOfTopics(backup, topics)) {
+  for await (const { group, isShareGroup } of readBackedUpGroupOffsets(backup, topics)) {
     if (isShareGroup) shareGroups.add(group)
   }
   return [
     ...topics
       .filter(({ formerId }) => transactional.has(formerId))
-      .map(({ formerName }) => transactionsRequirement(formerName)),
+      .map(({ formerName }) => transactionsLevelRequirement(formerName)),
     ...(groupConfigs === 0 ? [] : [{ level: FeatureLevel.GROUP_CONFIGS, what: 'group configs' }]),
     ...Array.from(shareGroups, (group) => ({
       level: FeatureLevel.SHARE_GROUPS,
@@ -67,7 +67,7 @@ export async function restoreLevelRequirements(
 }
 
 /** Returns one line for each requirement that a cluster at `level` does not meet, followed by advice. Empty if all are met. */
-export function levelProblems(requirements: readonly FeatureLevelRequirement[], level: number): string[] {
+export function describeUnmetFeatureLevels(requirements: readonly FeatureLevelRequirement[], level: number): string[] {
   const unmet = requirements.filter((one) => one.level > level)
   if (unmet.length === 0) return []
   return [

@@ -1,6 +1,6 @@
 // Restores a set of topics concurrently: reads their records and sends them to the leaders, then verifies and releases each topic.
 
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
@@ -11,14 +11,18 @@ import { PartitionRestore } from './partition-restore.ts'
 import { type TransactionAbortedByRestore, type TopicRestore, finishTopicRestore } from './finish-topic.ts'
 import type { GroupOffsetsRestorer } from './group-offsets.ts'
 import { BackupRecordReader, type BackupRecordReaderOptions } from './backup-record-reader.ts'
-import { isSingleItemFailure, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
 import { forEachPipelined } from './pipelined.ts'
 import { RestoreSender } from './restore-sender.ts'
-import { levelProblems, transactionsRequirement, wideTimestampsRequirement } from './required-level.ts'
+import {
+  describeUnmetFeatureLevels,
+  transactionsLevelRequirement,
+  int64TimestampLevelRequirement,
+} from './required-level.ts'
 
 const FINISHED_AT_ONCE = 32
 
-export interface RestoreBatchOptions extends BackupRecordReaderOptions {
+export interface TopicSetRestorerOptions extends BackupRecordReaderOptions {
   readonly cluster: Cluster
   readonly positions: GroupOffsetsRestorer
   /** The cluster's feature level. */
@@ -36,8 +40,8 @@ interface TopicOfRound extends TopicRestore {
   left: number
 }
 
-export class RestoreBatch {
-  readonly #options: RestoreBatchOptions
+export class TopicSetRestorer {
+  readonly #options: TopicSetRestorerOptions
   readonly #topics = new Map<string, TopicOfRound>()
   readonly #full = new Set<PartitionRestore>()
   readonly #reader: BackupRecordReader
@@ -47,7 +51,7 @@ export class RestoreBatch {
   /** The topics that are neither complete nor failed. */
   readonly #unfinished = new Set<string>()
 
-  constructor(options: RestoreBatchOptions) {
+  constructor(options: TopicSetRestorerOptions) {
     this.#options = options
     this.#reader = new BackupRecordReader(options)
     this.#sender = new RestoreSender({
@@ -71,7 +75,7 @@ export class RestoreBatch {
   async run(
     topics: readonly TopicToRestore[],
     begun: ReadonlySet<TopicToRestore>,
-    backup: Pick<OpenBackup, 'pieces'>,
+    backup: Pick<PointInTimeBackupView, 'pieces'>,
   ): Promise<void> {
     const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
     for (const { name, formerId, partitions: count } of topics) {
@@ -91,7 +95,7 @@ export class RestoreBatch {
       const resumed = topics.filter((topic) => begun.has(topic))
       await forEachPipelined(resumed, ({ name }) =>
         this.#findEnds(this.#topics.get(name)!.partitions).catch((error: unknown) => {
-          if (!isSingleItemFailure(error)) throw error
+          if (!isPerItemRestoreError(error)) throw error
           this.#fail(name, error)
         }),
       )
@@ -120,10 +124,10 @@ export class RestoreBatch {
   #send(partition: PartitionRestore): void {
     const { topic, isTransactional, needsWideTimestamps } = partition
     const requirements = [
-      ...(isTransactional ? [transactionsRequirement(topic)] : []),
-      ...(needsWideTimestamps ? [wideTimestampsRequirement(topic)] : []),
+      ...(isTransactional ? [transactionsLevelRequirement(topic)] : []),
+      ...(needsWideTimestamps ? [int64TimestampLevelRequirement(topic)] : []),
     ]
-    const problems = levelProblems(requirements, this.#options.level)
+    const problems = describeUnmetFeatureLevels(requirements, this.#options.level)
     if (problems.length > 0) return this.#fail(topic, new TopicNotRestored(problems.join('; ')))
     this.#sender.wake(partition)
   }
@@ -156,7 +160,7 @@ export class RestoreBatch {
 
   /** Fails the topic, or the whole round if the error is not specific to it. */
   #fail(name: string | undefined, error: unknown): void {
-    if (name === undefined || !isSingleItemFailure(error)) return this.end(error)
+    if (name === undefined || !isPerItemRestoreError(error)) return this.end(error)
     if (!this.#unfinished.has(name)) return
     for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one.abandon())
     this.#options.onFailure({ what: `topic ${name}`, error })

@@ -1,6 +1,6 @@
 // Failures of single items in a restore. A failed topic, group, user or quota does not stop the others, and the next run retries it.
 
-import { isBackupDamage } from '../backup/object-footer.ts'
+import { isDamagedBackupError } from '../backup/object-footer.ts'
 import { KafkaError } from '../client/client-error.ts'
 import { DamagedPiece } from './batch-cut.ts'
 
@@ -16,8 +16,8 @@ export class TopicNotRestored extends Error {
 }
 
 export const isCorruptBackupData = (error: unknown): error is Error =>
-  error instanceof DamagedPiece || isBackupDamage(error)
+  error instanceof DamagedPiece || isDamagedBackupError(error)
 
 /** Whether the error affects only one item, unlike an unreachable cluster or store. */
-export const isSingleItemFailure = (error: unknown): error is Error =>
+export const isPerItemRestoreError = (error: unknown): error is Error =>
   error instanceof KafkaError || error instanceof TopicNotRestored || isCorruptBackupData(error)

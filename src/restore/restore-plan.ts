@@ -1,7 +1,7 @@
 // What a restore is about to do, worked out before it changes anything: what the backup contains, and what the cluster already has or
 // would refuse.
 
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
@@ -19,8 +19,8 @@ import {
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
-import { authorizationProblems, limitProblems } from './preflight.ts'
-import { levelOfCluster, levelProblems, restoreLevelRequirements } from './required-level.ts'
+import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
+import { fetchClusterFeatureLevel, describeUnmetFeatureLevels, restoreLevelRequirements } from './required-level.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
 
 /** Thrown when a restore cannot start. Nothing was changed. */
@@ -58,7 +58,7 @@ export interface RestorePlan {
 
 export interface RestorePlanOptions extends RestoreTopicSelection {
   readonly cluster: Cluster
-  readonly backup: OpenBackup
+  readonly backup: PointInTimeBackupView
   readonly sealer: SecretSealer | undefined
 }
 
@@ -89,16 +89,16 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   // A name conflict is an error for explicitly requested topics, unless an earlier run restored the topics and only its cleanup is left.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
   const maySkip = options.topics === undefined ? hasWork : isTidying
-  const level = await levelOfCluster(cluster)
+  const level = await fetchClusterFeatureLevel(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
   const requirements = await restoreLevelRequirements(backup, [...begun, ...wanted], groupConfigs)
   const clusterWide = options.topics === undefined ? metadata.brokerConfigs.get('') : undefined
   const reasons = [
-    ...levelProblems(requirements, level),
+    ...describeUnmetFeatureLevels(requirements, level),
     ...conflicts,
     ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)),
     ...refusals,
-    ...(await limitProblems(cluster, there, wanted, clusterWide)),
+    ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
   const own = new Set([...begun, ...complete].map(({ name }) => name))

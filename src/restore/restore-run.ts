@@ -1,6 +1,6 @@
 // Restores a backup into a running cluster. It keeps no local state: a new run resumes from the topics' configs and log end offsets.
 
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { StoreRetrier } from '../backup/store-retrier.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { Env } from '../env/env.ts'
@@ -14,11 +14,11 @@ import {
   restoreConfigs,
 } from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { RestoreBatch } from './restore-batch.ts'
+import { TopicSetRestorer } from './restore-batch.ts'
 import type { TransactionAbortedByRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupOffsetsRestorer } from './group-offsets.ts'
-import { clearRestoredFrom, createRestoreTopics } from './target-topics.ts'
+import { deleteRestoredFromConfig, createRestoreTopics } from './target-topics.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
 import type { RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
@@ -28,7 +28,7 @@ export interface RestoreOptions extends RestoreTopicSelection {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
   readonly cluster: Cluster
   readonly store: ObjectStore
-  readonly backup: OpenBackup
+  readonly backup: PointInTimeBackupView
   readonly sealer: SecretSealer | undefined
   readonly memoryBytes?: number
 }
@@ -81,7 +81,7 @@ export class RestoreRun {
   readonly #retrier: StoreRetrier
   readonly #aborted: TransactionAbortedByRestore[] = []
   readonly #failures: RestoreFailure[] = []
-  #round: RestoreBatch | undefined
+  #round: TopicSetRestorer | undefined
   #reason: RestoreEnded | undefined
   #topicsDone = 0
   #topics = 0
@@ -167,7 +167,7 @@ export class RestoreRun {
     }
     // On failure, keep `chronik.restored.from`, by which the next run recognizes the complete topics.
     if (this.#failures.length > 0) throw new RestoreIncomplete(restored, this.#failures)
-    await clearRestoredFrom(
+    await deleteRestoredFromConfig(
       cluster,
       [...topics, ...complete].map(({ name }) => name),
     )
@@ -187,7 +187,7 @@ export class RestoreRun {
     positions: GroupOffsetsRestorer,
   ): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
-    const round = new RestoreBatch({
+    const round = new TopicSetRestorer({
       cluster,
       store,
       memoryBytes,

@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { createTopics } from '../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../protocol/messages/incremental-alter-configs.ts'
-import { type TopicToRestore, RESTORED_FROM, RESTORING } from './chosen-topics.ts'
+import { type TopicToRestore, RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME } from './chosen-topics.ts'
 
 const AT_ONCE = 100
 /** Bounds one CreateTopics request, because the controller applies a single timeout to all of it. */
@@ -35,7 +35,7 @@ export async function describeRestoreStates(
         resources: some.map((resourceName) => ({
           resourceType: TOPIC,
           resourceName,
-          configurationKeys: [RESTORED_FROM, RESTORING],
+          configurationKeys: [RESTORED_FROM_CONFIG_NAME, RESTORING_CONFIG_NAME],
         })),
       }))
       const found = response.results.filter((one) => one.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -46,8 +46,8 @@ export async function describeRestoreStates(
     })
     for (const { resourceName, configs } of results) {
       const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? ''
-      const isRestoring = valueOf(RESTORING) === 'true'
-      made.set(resourceName, { formerId: valueOf(RESTORED_FROM), isRestoring })
+      const isRestoring = valueOf(RESTORING_CONFIG_NAME) === 'true'
+      made.set(resourceName, { formerId: valueOf(RESTORED_FROM_CONFIG_NAME), isRestoring })
     }
   }
   return made
@@ -111,18 +111,18 @@ async function createTopicBatch(
 
 /** Removes `chronik.restoring`, which opens the topic to clients. */
 export async function markRestored(cluster: Cluster, name: string): Promise<void> {
-  await alterConfig(cluster, { type: 'topic', name }, { [RESTORING]: null })
+  await alterConfig(cluster, { type: 'topic', name }, { [RESTORING_CONFIG_NAME]: null })
 }
 
 /** Removes `chronik.restored.from`, which is no longer needed once everything is restored. */
-export async function clearRestoredFrom(cluster: Cluster, names: readonly string[]): Promise<void> {
+export async function deleteRestoredFromConfig(cluster: Cluster, names: readonly string[]): Promise<void> {
   for (const some of requestBatches(names)) {
     await callController(cluster, true, async (connection) => {
       const { responses } = await connection.request(incrementalAlterConfigs, () => ({
         resources: some.map((resourceName) => ({
           resourceType: TOPIC,
           resourceName,
-          configs: [{ name: RESTORED_FROM, configOperation: DELETE, value: null }],
+          configs: [{ name: RESTORED_FROM_CONFIG_NAME, configOperation: DELETE, value: null }],
         })),
         validateOnly: false,
       }))

@@ -1,7 +1,7 @@
 // Splits a restore's topics into rounds, smallest first so that many topics are usable early. A backup object has records of all
 // topics, so every round reads from most objects, and rounds must be large enough to keep store requests few.
 
-import type { OpenBackup } from '../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 
 const ROUND_BYTES_MIN = 64 * 1024 * 1024
@@ -14,7 +14,7 @@ export interface BackupRecordSizes {
   readonly objects: number
 }
 
-export async function backupRecordSizes(backup: Pick<OpenBackup, 'chunks'>): Promise<BackupRecordSizes> {
+export async function backupRecordSizes(backup: Pick<PointInTimeBackupView, 'chunks'>): Promise<BackupRecordSizes> {
   const byTopic = new Map<string, number>()
   let objects = 0
   for await (const { index } of backup.chunks()) {

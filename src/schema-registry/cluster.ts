@@ -13,7 +13,7 @@ export interface RegistryTopic {
   readonly leader: NodeId | undefined
 }
 
-export interface RegistryCluster {
+export interface RegistryNodeServices {
   readonly nodeId: NodeId
   clusterId(): string
   /** The active feature level. */
@@ -28,7 +28,7 @@ export interface RegistryCluster {
 
 export interface RegistryOptions {
   readonly env: Env
-  readonly cluster: RegistryCluster
+  readonly cluster: RegistryNodeServices
   readonly configs: () => BrokerConfigs
   readonly authorizer: Authorizer
   /** The RPC transport to other nodes. Absent in a single-node cluster. */

@@ -3,7 +3,7 @@
 import { BoundLog } from '../env/bound-log.ts'
 import type { SchemaFormats } from '../schemas/schema.ts'
 import type { RegistryOptions, RegistryTopic } from './cluster.ts'
-import { RegistryAccess } from './commands/access.ts'
+import { RegistryAuthorizer } from './commands/access.ts'
 import { decideRegistryChange } from './commands/changes.ts'
 import { isRegistryChange } from './commands/commands.ts'
 import {
@@ -20,7 +20,7 @@ import { NOT_REGISTRY_LEADER, type RegistryPartition } from './registry-partitio
 import { currentMinimumSchemaIds } from './state/ids.ts'
 import type { MinimumSchemaIds } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
-import { contextOfSubject, isIdContextUnambiguous } from './subjects.ts'
+import { contextOfSubject, canIdLookupSkipOtherContexts } from './subjects.ts'
 
 const RETRY: RegistryReply = { kind: 'retry' }
 
@@ -55,7 +55,7 @@ export class RegistryExecutor {
         ? table.withId(contextOfSubject(command.scope), command.id)
         : table.withHash(command.guid).filter(({ guid }) => guid === command.guid)
     // Defer to the leader if the id may belong to this subject in another context.
-    if (command.kind === 'byId' && !isIdContextUnambiguous(versions, command.scope)) return undefined
+    if (command.kind === 'byId' && !canIdLookupSkipOtherContexts(versions, command.scope)) return undefined
     const context = this.#queryContext(table, call)
     // If access is denied here, ask the leader: it may know a newer subject through which the caller may read the schema.
     if (!context.access.mayReadAny(versions)) return undefined
@@ -103,7 +103,7 @@ export class RegistryExecutor {
   }
 
   #queryContext(table: RegistryTable, { asker: requester }: RegistryCall): RegistryQueryContext {
-    const access = new RegistryAccess(this.#options.authorizer, requester)
+    const access = new RegistryAuthorizer(this.#options.authorizer, requester)
     return {
       table,
       access,

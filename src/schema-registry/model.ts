@@ -41,17 +41,17 @@ const schemaRuleSet = object({
 export type SchemaRuleSet = json.Infer<typeof schemaRuleSet>
 
 /** The fields of the content that a schema id identifies. */
-export const contentFields = {
+export const schemaContentJsonFields = {
   schemaType: oneOf(...SCHEMA_TYPES),
   schema: string,
   references: array(schemaReference),
   metadata: optional(schemaMetadata),
   ruleSet: optional(schemaRuleSet),
 }
-export type SchemaContent = json.ObjectOf<typeof contentFields>
+export type SchemaContent = json.ObjectOf<typeof schemaContentJsonFields>
 
-export const versionFields = {
-  ...contentFields,
+export const subjectVersionJsonFields = {
+  ...schemaContentJsonFields,
   subject: string,
   version: number,
   id: number,
@@ -63,7 +63,7 @@ export const versionFields = {
   /** When it was registered, in milliseconds since 1970. */
   ts: number,
 }
-export type SubjectVersion = json.ObjectOf<typeof versionFields>
+export type SubjectVersion = json.ObjectOf<typeof subjectVersionJsonFields>
 
 export const registryConfig = object({
   compatibilityLevel: optional(oneOf(...COMPATIBILITY_LEVELS)),

@@ -4,7 +4,7 @@
 import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '../schemas/records/codecs.ts'
-import type { SchemaSource } from '../schemas/schema.ts'
+import type { SchemaWithReferences } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { RegistryErrorCode } from './errors.ts'
@@ -88,7 +88,7 @@ export class RegistryService {
   }
 
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */
-  async decode(schema: SchemaSource, payloads: readonly Uint8Array[]): ReturnType<RecordCodecs['decode']> {
+  async decode(schema: SchemaWithReferences, payloads: readonly Uint8Array[]): ReturnType<RecordCodecs['decode']> {
     return (await this.load()).codecs.decode(schema, payloads)
   }
 

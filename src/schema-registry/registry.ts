@@ -10,14 +10,14 @@ import { createSchemaFormats } from '../schemas/formats.ts'
 import type { SchemaFormats } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
-import { RegistryAccess } from './commands/access.ts'
+import { RegistryAuthorizer } from './commands/access.ts'
 import {
   isRegistryChange,
   type RegistryCommand,
   type RegistryCommandKind,
   type RegistryResult,
 } from './commands/commands.ts'
-import { isRepeatableRegistration } from './commands/register.ts'
+import { isIdempotentRegistration } from './commands/register.ts'
 import { RegistryError, RegistryErrorCode } from './errors.ts'
 import { RegistryExecutor } from './executor.ts'
 import { type RegistryCall, type RegistryReply, SCHEMA_REGISTRY_RPC } from './rpc.ts'
@@ -70,7 +70,7 @@ export class SchemaRegistry {
   ): Promise<RegistryResult<Kind>> {
     const command = given as unknown as RegistryCommand
     const { env, authorizer } = this.#options
-    new RegistryAccess(authorizer, requester).check(command)
+    new RegistryAuthorizer(authorizer, requester).check(command)
     const deadline = new Deadline(env.clock, COMMAND_TIMEOUT_MS)
     // The error of an attempt that may have taken effect. It overrides later errors, which would imply that nothing was changed.
     let unknown: RegistryError | undefined
@@ -86,7 +86,7 @@ export class SchemaRegistry {
         const error = new RegistryError(reply.code, reply.message)
         if (!isUnknownOutcome(error)) throw unknown ?? error
         // Only a registration is idempotent: a repeated deletion of "latest" would delete another version.
-        const isRepeatable = command.kind === 'register' && isRepeatableRegistration(command)
+        const isRepeatable = command.kind === 'register' && isIdempotentRegistration(command)
         if (isRegistryChange(command) && !isRepeatable) throw error
         if (isRegistryChange(command)) unknown = error
       }

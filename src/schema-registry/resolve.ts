@@ -1,6 +1,6 @@
 // Fetches a record's schema with all its references, with the ACLs that a deserializer would need.
 
-import type { ReferencedSchema, SchemaSource } from '../schemas/schema.ts'
+import type { ReferencedSchema, SchemaWithReferences } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
 import { RegistryError } from './errors.ts'
 import type { SubjectVersion } from './model.ts'
@@ -12,7 +12,7 @@ import { GLOBAL_SCOPE } from './subjects.ts'
 export type SchemaAddress = { readonly id: number; readonly subject?: string | undefined } | { readonly guid: string }
 
 /** A schema, with the subject and version of one registration of it that the caller may read. */
-export interface RegisteredSchema extends SchemaSource {
+export interface RegisteredSchema extends SchemaWithReferences {
   readonly subject: string
   readonly version: number
 }

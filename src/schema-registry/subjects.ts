@@ -35,7 +35,10 @@ export function qualifySubject(subject: string, context: string): string {
 }
 
 /** Whether a lookup by id can skip the other contexts, given the `versions` that have the id in the scope's own context. */
-export function isIdContextUnambiguous(versions: readonly { readonly subject: string }[], scope: string): boolean {
+export function canIdLookupSkipOtherContexts(
+  versions: readonly { readonly subject: string }[],
+  scope: string,
+): boolean {
   return scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
 }
 

@@ -23,7 +23,7 @@ export class SchemaTooComplexError extends Error {}
  * Runs `parse` and adds the reference's name to any schema error, so that the error's line number is not mistaken for one in the main
  * schema.
  */
-export function withReferenceContext<T>(name: string, parse: () => T): T {
+export function withReferenceNameInErrors<T>(name: string, parse: () => T): T {
   try {
     return parse()
   } catch (error) {
@@ -44,7 +44,7 @@ export function quoteExcerpt(text: string): string {
 const WALK_DEPTH_MAX = 500
 
 /** Limits the number of steps and the recursion depth of one schema traversal. Throws SchemaTooComplexError when a limit is exceeded. */
-export class StepBudget {
+export class SchemaTraversalBudget {
   #steps = 0
   #depth = 0
 

@@ -4,7 +4,7 @@
 import { InvalidSchemaError, quoteExcerpt } from './errors.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
 
-export class ExactNumber {
+export class ExactJsonNumber {
   readonly text: string
 
   constructor(text: string) {
@@ -12,7 +12,7 @@ export class ExactNumber {
   }
 }
 
-export class ExactObject extends Map<string, ExactJson> {
+export class ExactJsonObject extends Map<string, ExactJson> {
   /** The position of the opening brace in the parsed text. */
   offset = 0
   #memberOffsets: Map<string, number> | undefined
@@ -29,7 +29,7 @@ export class ExactObject extends Map<string, ExactJson> {
   }
 }
 
-export type ExactJson = null | boolean | string | ExactNumber | ExactJson[] | ExactObject
+export type ExactJson = null | boolean | string | ExactJsonNumber | ExactJson[] | ExactJsonObject
 
 const NUMBER = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y
@@ -74,7 +74,7 @@ class JsonParser {
     const number = NUMBER.exec(this.#text)?.[0]
     if (number !== undefined) {
       this.#at += number.length
-      return new ExactNumber(number)
+      return new ExactJsonNumber(number)
     }
     const literal = LITERALS.find((value) => this.#text.startsWith(String(value), this.#at))
     if (literal === undefined) return this.#expected('a JSON value')
@@ -82,8 +82,8 @@ class JsonParser {
     return literal
   }
 
-  #object(depth: number): ExactObject {
-    const object = new ExactObject()
+  #object(depth: number): ExactJsonObject {
+    const object = new ExactJsonObject()
     object.offset = this.#at++
     if (this.#accept('}')) return object
     do {
@@ -157,9 +157,9 @@ class JsonParser {
 
 /** Prints compact JSON, without whitespace. */
 export function printExactJson(value: ExactJson, sortKeys = false): string {
-  if (value instanceof ExactNumber) return value.text
+  if (value instanceof ExactJsonNumber) return value.text
   if (Array.isArray(value)) return `[${value.map((item) => printExactJson(item, sortKeys)).join()}]`
-  if (!(value instanceof ExactObject)) return JSON.stringify(value)
+  if (!(value instanceof ExactJsonObject)) return JSON.stringify(value)
   const members = (sortKeys ? sortedByKey(value) : [...value]).map(
     ([key, member]) => `${JSON.stringify(key)}:${printExactJson(member, sortKeys)}`,
   )
@@ -172,9 +172,9 @@ export function sortedByKey<T>(entries: Iterable<[string, T]>): [string, T][] {
 
 /** Converts to ordinary JavaScript values for use by libraries. Objects have no prototype, and numbers are rounded to doubles. */
 export function toPlainJson(value: ExactJson): unknown {
-  if (value instanceof ExactNumber) return Number(value.text)
+  if (value instanceof ExactJsonNumber) return Number(value.text)
   if (Array.isArray(value)) return value.map(toPlainJson)
-  if (!(value instanceof ExactObject)) return value
+  if (!(value instanceof ExactJsonObject)) return value
   const object = Object.create(null) as Record<string, unknown>
   for (const [key, member] of value) object[key] = toPlainJson(member)
   return object
@@ -182,7 +182,7 @@ export function toPlainJson(value: ExactJson): unknown {
 
 /** Returns the value of an integer literal, or undefined if it is not one or does not fit in `bits` signed bits. */
 export function jsonIntegerAsBigInt(value: ExactJson | undefined, bits: number): bigint | undefined {
-  if (!(value instanceof ExactNumber) || !/^-?\d{1,20}$/.test(value.text)) return undefined
+  if (!(value instanceof ExactJsonNumber) || !/^-?\d{1,20}$/.test(value.text)) return undefined
   const integer = BigInt(value.text)
   return BigInt.asIntN(bits, integer) === integer ? integer : undefined
 }

@@ -5,12 +5,12 @@ import type {
   CompatibilityCheck,
   SchemaDifference,
   SchemaParseOptions,
-  SchemaSource,
+  SchemaWithReferences,
 } from './schema.ts'
 
 /** The operations of one schema format. The methods throw InvalidSchemaError or SchemaTooComplexError. */
 export interface SchemaFormat<Parsed> {
-  parse(source: SchemaSource, options: SchemaParseOptions): Parsed
+  parse(source: SchemaWithReferences, options: SchemaParseOptions): Parsed
   canonical(schema: Parsed): CanonicalSchema
   /** Returns the reasons why `reader` cannot read everything that `writer` can write. Empty if they are compatible. */
   differences(pair: {

@@ -3,14 +3,14 @@ import { describe, it } from 'node:test'
 import { fromBinary, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { createSchemaFormats } from './formats.ts'
-import type { CompatibilityLevel, ReferencedSchema, SchemaSource, SchemaType } from './schema.ts'
+import type { CompatibilityLevel, ReferencedSchema, SchemaWithReferences, SchemaType } from './schema.ts'
 import { inlineSchemaEnv, unwrapSchemaResult } from './testing/inline.ts'
 import { SAMPLE_PROTOS } from './testing/sample-protos.ts'
 
 const formats = createSchemaFormats(inlineSchemaEnv())
 const source =
   (type: SchemaType) =>
-  (schema: unknown, references: ReferencedSchema[] = []): SchemaSource => ({
+  (schema: unknown, references: ReferencedSchema[] = []): SchemaWithReferences => ({
     type,
     text: typeof schema === 'string' ? schema : JSON.stringify(schema),
     references,
@@ -19,15 +19,15 @@ const [avro, protobuf, json] = [source('AVRO'), source('PROTOBUF'), source('JSON
 const record = (...fields: unknown[]) => avro({ type: 'record', name: 'R', fields })
 const proto3 = (body: string) => protobuf(`syntax = "proto3"; message M { ${body} }`)
 
-async function refusal(schema: SchemaSource): Promise<string> {
+async function refusal(schema: SchemaWithReferences): Promise<string> {
   const result = await formats.parse(schema)
   return result.ok ? 'accepted' : result.problem.message
 }
 
 /** Returns the compatibility rules that `reader` violates, each with its path. */
 async function broken(
-  writer: SchemaSource,
-  reader: SchemaSource,
+  writer: SchemaWithReferences,
+  reader: SchemaWithReferences,
   policy: 'STRICT' | 'LENIENT' = 'STRICT',
 ): Promise<string> {
   const earlier = [{ version: 1, schema: writer }]
@@ -68,7 +68,7 @@ describe('all formats', () => {
 
   it('says what is wrong with a schema, and where', async () => {
     const many = Array.from({ length: 501 }, (_, i) => ({ name: `r${i}`, text: '"int"' }))
-    const cases: [SchemaSource, RegExp][] = [
+    const cases: [SchemaWithReferences, RegExp][] = [
       [avro('{\n"type": "int",\n}'), /^line 3, column 1: expected a key/],
       [avro('{"type":"array",\n"items":"Nope"}'), /^line 2, column 9: unknown type "Nope"/],
       [record({ name: 'a', type: 'int', default: 2 ** 31 }), /default of field "a"/],
@@ -177,12 +177,12 @@ describe('Protobuf', () => {
   })
 
   it('gives a message one index in the stored text and in the descriptor', async () => {
-    const descriptorOf = async (schema: SchemaSource) =>
+    const descriptorOf = async (schema: SchemaWithReferences) =>
       fromBinary(
         FileDescriptorProtoSchema,
         Buffer.from(unwrapSchemaResult(await formats.render(schema, 'serialized')), 'base64'),
       )
-    const nestedIn = async (schema: SchemaSource) =>
+    const nestedIn = async (schema: SchemaWithReferences) =>
       (await descriptorOf(schema)).messageType[0]!.nestedType.map(({ name }) => name)
     const writtenIn = (text: string) => text.match(/(?<= message )\w+/g)
     const written = proto3('map<bool, bool> tags = 1; message A {} message B {}')

@@ -10,7 +10,7 @@ import type {
   SchemaDifference,
   SchemaParseOptions,
   SchemaResult,
-  SchemaSource,
+  SchemaWithReferences,
   SchemaType,
 } from './schema.ts'
 
@@ -27,7 +27,7 @@ export async function loadSchemaFormat(type: SchemaType): Promise<SchemaFormat<u
 
 export function canonicalSchema(
   format: SchemaFormat<unknown>,
-  source: SchemaSource,
+  source: SchemaWithReferences,
   options: SchemaParseOptions,
 ): CanonicalSchema {
   const canonical = format.canonical(format.parse(source, options))
@@ -44,7 +44,7 @@ export function canonicalSchema(
 
 export function renderSchema(
   format: SchemaFormat<unknown>,
-  source: SchemaSource,
+  source: SchemaWithReferences,
   name: string,
   fileName: string,
 ): string {
@@ -76,7 +76,7 @@ export function findSchemaIncompatibilities(
   return []
 }
 
-function parseEarlier<T>(format: SchemaFormat<T>, source: SchemaSource, version: number): T {
+function parseEarlier<T>(format: SchemaFormat<T>, source: SchemaWithReferences, version: number): T {
   try {
     return format.parse(source, { lenient: true })
   } catch (error) {

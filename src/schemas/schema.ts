@@ -26,7 +26,7 @@ export interface ReferencedSchema {
   readonly text: string
 }
 
-export interface SchemaSource {
+export interface SchemaWithReferences {
   readonly type: SchemaType
   /** For Protobuf, either `.proto` text or a base64 FileDescriptorProto. */
   readonly text: string
@@ -42,9 +42,9 @@ export interface CanonicalSchema {
 }
 
 export interface CompatibilityCheck {
-  readonly schema: SchemaSource
+  readonly schema: SchemaWithReferences
   /** The earlier versions, oldest first. Unless the level is transitive, only the last is compared, and the caller may omit the others. */
-  readonly earlier: readonly { readonly version: number; readonly schema: SchemaSource }[]
+  readonly earlier: readonly { readonly version: number; readonly schema: SchemaWithReferences }[]
   readonly level: CompatibilityLevel
   /** Confluent's `compatibilityPolicy`. LENIENT lets a JSON Schema add and remove optional properties of an open object. */
   readonly policy?: 'STRICT' | 'LENIENT'
@@ -92,7 +92,7 @@ export interface SchemaParseOptions {
 
 /** Parses and compares schemas off the event loop. A promise rejects only on a bug. */
 export interface SchemaFormats {
-  parse(schema: SchemaSource, options?: SchemaParseOptions): Promise<SchemaResult<CanonicalSchema>>
+  parse(schema: SchemaWithReferences, options?: SchemaParseOptions): Promise<SchemaResult<CanonicalSchema>>
   /** Returns the conflicts with the newest incompatible version, or an empty list if the schema is compatible. */
   check(check: CompatibilityCheck): Promise<SchemaResult<readonly Incompatibility[]>>
   /**
@@ -100,7 +100,7 @@ export interface SchemaFormats {
    * `fileName`, or "default") or `resolved` (Avro only: references are inlined). The internal format `comparable` gives the same text
    * for equivalent schemas, and is never stored. Any other format returns the text unchanged.
    */
-  render(schema: SchemaSource, format: string, fileName?: string): Promise<SchemaResult<string>>
+  render(schema: SchemaWithReferences, format: string, fileName?: string): Promise<SchemaResult<string>>
   /** Ends the worker thread. Pending and later calls return `busy`. */
   close(): Promise<void>
 }

@@ -3,18 +3,29 @@
 
 import type { WorkerHandler } from '../env/workers.ts'
 import type { SchemaFormat } from './format.ts'
-import type { RecordInput } from './records/batches.ts'
-import type { CompatibilityCheck, SchemaParseOptions, SchemaResult, SchemaSource, SchemaType } from './schema.ts'
+import type { RecordToEncode } from './records/batches.ts'
+import type {
+  CompatibilityCheck,
+  SchemaParseOptions,
+  SchemaResult,
+  SchemaWithReferences,
+  SchemaType,
+} from './schema.ts'
 
 export type SchemaJob =
-  | { readonly job: 'parse'; readonly schema: SchemaSource; readonly options: SchemaParseOptions }
+  | { readonly job: 'parse'; readonly schema: SchemaWithReferences; readonly options: SchemaParseOptions }
   | { readonly job: 'check'; readonly check: CompatibilityCheck }
-  | { readonly job: 'render'; readonly schema: SchemaSource; readonly format: string; readonly fileName: string }
-  | { readonly job: 'decode'; readonly schema: SchemaSource; readonly payloads: readonly Uint8Array[] }
+  | {
+      readonly job: 'render'
+      readonly schema: SchemaWithReferences
+      readonly format: string
+      readonly fileName: string
+    }
+  | { readonly job: 'decode'; readonly schema: SchemaWithReferences; readonly payloads: readonly Uint8Array[] }
   | {
       readonly job: 'encode'
-      readonly schema: SchemaSource
-      readonly inputs: readonly RecordInput[]
+      readonly schema: SchemaWithReferences
+      readonly inputs: readonly RecordToEncode[]
       readonly message: string | undefined
     }
 
@@ -24,7 +35,7 @@ export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, Sche
   const operations = await import('./operations.ts')
   const records = new (await import('./records/batches.ts')).RecordCodecRunner()
   const formats = new Map<SchemaType, SchemaFormat<unknown>>()
-  const formatOf = async ({ type }: SchemaSource): Promise<SchemaFormat<unknown>> => {
+  const formatOf = async ({ type }: SchemaWithReferences): Promise<SchemaFormat<unknown>> => {
     const format = formats.get(type) ?? (await operations.loadSchemaFormat(type))
     formats.set(type, format)
     return format

@@ -2,7 +2,7 @@
 
 import { type WorkerEnv, WorkerQueue } from '../env/worker-queue.ts'
 import { SCHEMA_LIMITS } from './limits.ts'
-import type { SchemaProblem, SchemaResult, SchemaSource } from './schema.ts'
+import type { SchemaProblem, SchemaResult, SchemaWithReferences } from './schema.ts'
 import type { SchemaJob } from './worker-program.ts'
 
 export type SchemaEnv = WorkerEnv
@@ -35,7 +35,7 @@ export class SchemaWorker {
   }
 
   /** Runs a job. `size` is its weight against the queue limit, and `T` is the result type that the caller expects. */
-  async run<T>(job: SchemaJob, schema: SchemaSource, size: number): Promise<SchemaResult<T>> {
+  async run<T>(job: SchemaJob, schema: SchemaWithReferences, size: number): Promise<SchemaResult<T>> {
     const message = schemaSizeProblem(schema)
     if (message !== undefined) return { ok: false, problem: { kind: 'invalid', message } }
     const outcome = await this.#queue.run(job, size)
@@ -48,11 +48,11 @@ export class SchemaWorker {
   }
 }
 
-export function schemaTextLength({ text, references }: SchemaSource): number {
+export function schemaTextLength({ text, references }: SchemaWithReferences): number {
   return references.reduce((sum, reference) => sum + reference.text.length, text.length)
 }
 
-export function schemaSizeProblem({ text, references }: SchemaSource): string | undefined {
+export function schemaSizeProblem({ text, references }: SchemaWithReferences): string | undefined {
   const { textBytesMax, referencesMax, closureBytesMax } = SCHEMA_LIMITS
   const bytes = Buffer.byteLength(text)
   if (bytes > textBytesMax) return `the schema has ${bytes} bytes; the limit is ${textBytesMax}`

@@ -17,7 +17,7 @@ export const PatternType = {
 export const Permission = { deny: 2, allow: 3 } as const
 
 /** Kafka's ALL operation code, which covers every operation. */
-export const ALL_OPERATIONS = 2
+export const ACL_OPERATION_ALL = 2
 
 /** As a literal resource name, matches every resource of the type. As a host, matches every address. */
 export const ACL_WILDCARD = '*'
@@ -27,7 +27,7 @@ const OTHER_OPERATIONS = { twoPhaseCommit: 15 } as const
 
 export const ACL_RESOURCES: Readonly<Record<string, number>> = AclResource
 export const ACL_OPERATIONS: Readonly<Record<string, number>> = {
-  all: ALL_OPERATIONS,
+  all: ACL_OPERATION_ALL,
   ...AclOperation,
   ...OTHER_OPERATIONS,
 }

@@ -13,11 +13,11 @@ import {
   ACL_WILDCARD,
 } from './acl-binding.ts'
 import {
-  updatedOperationSets,
+  withAclAddedOrRemoved,
   operationSetsContain,
   NO_OPERATIONS,
   type AclOperationSets,
-  operationsIn,
+  aclOperationsWithPermission,
   aclDecisionOf,
   AclDecision,
 } from './operation-sets.ts'
@@ -158,7 +158,7 @@ export class AclIndex {
     const patterns = type.principals.get(principal) ?? NO_PATTERNS
     const before = sideOf(patterns, patternType).get(resourceName) ?? NO_HOSTS
     const hosts = new Map(before)
-    const operations = updatedOperationSets(hosts.get(host) ?? NO_OPERATIONS, rule, isThere)
+    const operations = withAclAddedOrRemoved(hosts.get(host) ?? NO_OPERATIONS, rule, isThere)
     if (operations === undefined) hosts.delete(host)
     else hosts.set(host, operations)
     const own = changed(patterns, patternType, resourceName, hosts.size === 0 ? undefined : hosts)
@@ -215,7 +215,7 @@ function* entriesOf(
     if (filter.host !== null && filter.host !== host) continue
     for (const permission of [Permission.deny, Permission.allow]) {
       if (filter.permission !== ACL_FILTER_ANY && filter.permission !== permission) continue
-      for (const operation of operationsIn(operations, permission)) {
+      for (const operation of aclOperationsWithPermission(operations, permission)) {
         if (filter.operation !== ACL_FILTER_ANY && filter.operation !== operation) continue
         yield { host, operation, permission }
       }

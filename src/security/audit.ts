@@ -3,7 +3,7 @@
 
 import type { Env, LogFields, Logger } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import type { Requester, RequestInterface } from './authorizer.ts'
+import type { Requester, RequestEntryPoint } from './authorizer.ts'
 import { principalText } from './principal.ts'
 
 /** The `action` field of an audited change, the same for every interface. Programs match on these values, so never rename one. */
@@ -104,7 +104,7 @@ export interface FailedLogin {
   readonly host: string
   readonly listener: string
   /** The interface used. Defaults to the Kafka protocol. */
-  readonly via?: RequestInterface
+  readonly via?: RequestEntryPoint
   /** A SASL mechanism, `TLS`, or `Basic` or `Bearer` over HTTP. */
   readonly mechanism?: string | undefined
   /** Set only if the user exists, because an unknown name may be a password that was typed into the wrong field. */

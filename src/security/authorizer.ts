@@ -11,11 +11,11 @@ export interface Requester {
   /** The name of the listener that received the request. Responses advertise each broker's address for this listener. */
   readonly listener: string
   /** The interface used, for the audit log. Defaults to the Kafka protocol. */
-  readonly via?: RequestInterface
+  readonly via?: RequestEntryPoint
 }
 
 /** The interface that a request came through. `node` means that a node made the change itself, based on its configuration. */
-export type RequestInterface = 'kafka' | 'http' | 'console' | 'node'
+export type RequestEntryPoint = 'kafka' | 'http' | 'console' | 'node'
 
 /** Makes synchronous authorization decisions, cheap enough to run for each of a request's thousands of partitions. */
 export interface Authorizer {

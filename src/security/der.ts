@@ -19,7 +19,7 @@ export function derContextTag(n: number, kind: 'constructed' | 'plain' = 'constr
 }
 
 /** Parses the consecutive DER values in `bytes`. Throws SyntaxError. */
-export function derValues(bytes: Uint8Array): readonly DerValue[] {
+export function parseDerValues(bytes: Uint8Array): readonly DerValue[] {
   const found: DerValue[] = []
   for (let at = 0; at < bytes.length;) {
     const tag = bytes[at]!
@@ -42,7 +42,7 @@ export function derValues(bytes: Uint8Array): readonly DerValue[] {
 
 /** Returns the children of a constructed value. Throws SyntaxError if the value is missing or has another tag. */
 export function derChildren(value: DerValue | undefined, tag: number = DerTag.sequence): readonly DerValue[] {
-  return derValues(derContent(value, tag))
+  return parseDerValues(derContent(value, tag))
 }
 
 /** Returns the content bytes of a DER value. Throws SyntaxError if the value is missing or has a different tag. */

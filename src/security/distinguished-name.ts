@@ -1,7 +1,7 @@
 // Formats a certificate's subject as Java does (RFC 2253, X500Principal.getName), because Kafka's principal mapping rules and ACLs
 // use that form: `CN=orders,OU=shop,O=Example\, Inc.,C=DE`.
 
-import { type DerValue, derValues, DerTag, derObjectId, derChildren, derContextTag } from './der.ts'
+import { type DerValue, parseDerValues, DerTag, derObjectId, derChildren, derContextTag } from './der.ts'
 
 /** The attribute keywords of RFC 2253, 2.3. Any other type is written as its OID, with its value in hexadecimal. */
 const KEYWORDS: Readonly<Record<string, string>> = {
@@ -21,7 +21,7 @@ const TEXTS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 
 
 /** Returns the subject's distinguished name from a DER certificate. Throws SyntaxError. */
 export function certificateSubjectOf(certificate: Uint8Array): string {
-  const [whole] = derValues(certificate)
+  const [whole] = parseDerValues(certificate)
   const fields = derChildren(derChildren(whole)[0])
   // The version comes first, except in v1 certificates. Then follow the serial number, algorithm, issuer, validity and subject.
   const subject = fields[fields[0]?.tag === derContextTag(0) ? 5 : 4]

@@ -1,7 +1,7 @@
 // Java keystores (JKS): a list of entries, followed by a SHA-1 digest of the password and the list.
 
 import { hash } from 'node:crypto'
-import { derContent, DerTag, derValues, derChildren } from './der.ts'
+import { derContent, DerTag, parseDerValues, derChildren } from './der.ts'
 import { type KeyStoreContents, WrongPassword } from './pkcs12.ts'
 
 /** The keystore password is correct, but the private key password is not. */
@@ -70,7 +70,7 @@ function entriesOf(body: Buffer, withIssuers: boolean): KeyStoreContents {
  * the password and salt.
  */
 function decrypted(encryptedKeyInfo: Uint8Array, password: string): Uint8Array {
-  const data = derContent(derChildren(derValues(encryptedKeyInfo)[0])[1], DerTag.octets)
+  const data = derContent(derChildren(parseDerValues(encryptedKeyInfo)[0])[1], DerTag.octets)
   const secret = utf16(password)
   let pad = data.subarray(0, DIGEST_BYTES)
   const key = data.subarray(DIGEST_BYTES, -DIGEST_BYTES).map((byte, i) => {

@@ -1,6 +1,6 @@
 // The operations that ACLs allow and deny for one principal and host, as bit sets in which bit n represents the operation with code n.
 
-import { type AclBinding, ALL_OPERATIONS, Permission } from './acl-binding.ts'
+import { type AclBinding, ACL_OPERATION_ALL, Permission } from './acl-binding.ts'
 import { AclOperation } from './acl-operations.ts'
 
 export interface AclOperationSets {
@@ -32,7 +32,7 @@ const IMPLIED_BY: Readonly<Record<number, number>> = {
 /** Maps each operation to the bit set of operations for which an Allow ACL permits it: itself, All, and those in `IMPLIED_BY`. */
 const ALLOWED_BY: readonly number[] = Array.from(
   { length: OPERATIONS_END },
-  (_, operation) => setOf(operation, ALL_OPERATIONS) | (IMPLIED_BY[operation] ?? 0),
+  (_, operation) => setOf(operation, ACL_OPERATION_ALL) | (IMPLIED_BY[operation] ?? 0),
 )
 
 export function aclDecisionOf(
@@ -40,7 +40,7 @@ export function aclDecisionOf(
   operation: number,
   { implied }: { readonly implied: boolean } = IMPLIED,
 ): number {
-  const itself = (1 << operation) | (1 << ALL_OPERATIONS)
+  const itself = (1 << operation) | (1 << ACL_OPERATION_ALL)
   const enough = implied ? ALLOWED_BY[operation]! : itself
   return ((denied & itself) === 0 ? 0 : AclDecision.denied) | ((allowed & enough) === 0 ? 0 : AclDecision.allowed)
 }
@@ -56,7 +56,7 @@ export function operationSetsContain(
 }
 
 /** Returns the sets with one ACL added (`isThere`) or removed, or undefined if they become empty. */
-export function updatedOperationSets(
+export function withAclAddedOrRemoved(
   operations: AclOperationSets,
   { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,
   isThere: boolean,
@@ -68,7 +68,7 @@ export function updatedOperationSets(
   return (changed.allowed | changed.denied) === 0 ? undefined : changed
 }
 
-export function operationsIn(operations: AclOperationSets, permission: number): number[] {
+export function aclOperationsWithPermission(operations: AclOperationSets, permission: number): number[] {
   const set = operations[sideOf(permission)]
   return Array.from({ length: OPERATIONS_END }, (_, operation) => operation).filter(
     (operation) => (set & (1 << operation)) !== 0,

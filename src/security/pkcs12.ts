@@ -4,7 +4,7 @@ import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
 import {
   derContent,
   type DerValue,
-  derValues,
+  parseDerValues,
   DerTag,
   derInteger,
   derObjectId,
@@ -66,13 +66,13 @@ const ITERATIONS_MAX = 5_000_000
 
 /** Reads a PKCS#12 store. Throws WrongPassword, or SyntaxError if the store is corrupt or of an unsupported kind. */
 export function readPkcs12(bytes: Uint8Array, password: string): KeyStoreContents {
-  const [, authSafe, mac] = derChildren(derValues(bytes)[0])
+  const [, authSafe, mac] = derChildren(parseDerValues(bytes)[0])
   const safes = dataOf(authSafe)
   if (mac !== undefined) checkMac(mac, safes, password)
   const found = { certificates: [] as Uint8Array[], keys: [] as Uint8Array[] }
-  for (const safe of derChildren(derValues(safes)[0])) {
+  for (const safe of derChildren(parseDerValues(safes)[0])) {
     const bags = derObjectId(derChildren(safe)[0]) === Id.data ? dataOf(safe) : decryptedContentOf(safe, password)
-    for (const bag of derChildren(derValues(bags)[0])) takeBag(bag, password, found)
+    for (const bag of derChildren(parseDerValues(bags)[0])) takeBag(bag, password, found)
   }
   return found
 }

@@ -2,7 +2,7 @@
 // Entries are stored in blocks so that an update copies only one block, which matters because a starting node applies tens of
 // thousands of updates.
 
-import { partitionPoint } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/binary-search.ts'
 
 interface Entry<V> {
   readonly prefix: string
@@ -92,7 +92,7 @@ const firstOf = (block: Block<unknown>): string => block[0]!.prefix
 
 /** Returns the index of the last sorted item whose key is at or before `text`, or -1 if there is none. */
 function lastUpTo<T>(items: readonly T[], text: string, keyOf: (item: T) => string): number {
-  return partitionPoint(items.length, (i) => keyOf(items[i]!) <= text) - 1
+  return binarySearchBoundary(items.length, (i) => keyOf(items[i]!) <= text) - 1
 }
 
 function commonLength(a: string, b: string): number {

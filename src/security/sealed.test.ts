@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SEAL_RANDOM_BYTES, SecretSealer, WrongKey } from './sealed.ts'
+import { SEAL_SALT_AND_NONCE_BYTES, SecretSealer, WrongKey } from './sealed.ts'
 
 const content = new TextEncoder().encode('what users log in by')
-const random = (first: number): Uint8Array => new Uint8Array(SEAL_RANDOM_BYTES).fill(first)
+const random = (first: number): Uint8Array => new Uint8Array(SEAL_SALT_AND_NONCE_BYTES).fill(first)
 
 test('sealed data opens with the same passphrase, even in another process', () => {
   const sealer = new SecretSealer('a text')

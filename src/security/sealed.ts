@@ -12,7 +12,7 @@ const NONCE_BYTES = 12
 const TAG_BYTES = 16
 const KEY_BYTES = 32
 const HEAD_BYTES = 1 + SALT_BYTES + NONCE_BYTES
-export const SEAL_RANDOM_BYTES = SALT_BYTES + NONCE_BYTES
+export const SEAL_SALT_AND_NONCE_BYTES = SALT_BYTES + NONCE_BYTES
 /** The scrypt parameters. They make key derivation deliberately expensive (about 0.1 s and 32 MB), because the passphrase may be weak. */
 const SCRYPT = { N: 2 ** 15, r: 8, p: 1, maxmem: 64 * 1024 * 1024 }
 
@@ -36,10 +36,10 @@ export class SecretSealer {
 
   /**
    * Encrypts `content`. `about` is associated data that `open` must be given too, so that a secret cannot be used in another context.
-   * `random` must be `SEAL_RANDOM_BYTES` fresh random bytes.
+   * `random` must be `SEAL_SALT_AND_NONCE_BYTES` fresh random bytes.
    */
   seal(content: Uint8Array, about: string, random: Uint8Array): Uint8Array {
-    assert(random.length === SEAL_RANDOM_BYTES, () => `${random.length} random bytes`)
+    assert(random.length === SEAL_SALT_AND_NONCE_BYTES, () => `${random.length} random bytes`)
     this.#salt ??= random.slice(0, SALT_BYTES)
     const [salt, nonce] = [this.#salt, random.subarray(SALT_BYTES)]
     const cipher = createCipheriv('aes-256-gcm', this.#keyOf(salt), nonce)

@@ -2,4 +2,4 @@
 
 import { hash } from 'node:crypto'
 
-export const sha256Text = (content: Uint8Array | string): string => hash('sha256', content, 'base64url')
+export const sha256Base64Url = (content: Uint8Array | string): string => hash('sha256', content, 'base64url')

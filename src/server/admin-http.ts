@@ -3,14 +3,19 @@
 import type { ApiContext } from '../admin/api/context.ts'
 import type { NodeQuotas } from '../admin/api/quota-meter.ts'
 import { ChaosReports } from '../admin/chaos-reports.ts'
-import type { LossAdmin } from '../admin/loss-admin.ts'
+import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
 import { type UserAccounts, HttpAuthenticator } from '../admin/callers/callers.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
-import { type HttpApi, httpApi, isRegistryPath, registryPortApi } from '../admin/http-api.ts'
+import {
+  type HttpApiOptions,
+  createHttpApiHandler,
+  isRegistryPath,
+  createRegistryPortHandler,
+} from '../admin/http-api.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
 import { registryBodyLimits } from '../admin/registry-http.ts'
-import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { parseHostPort } from '../base/hosts.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -21,10 +26,10 @@ import type { NetAddress, NetListener } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { failedLoginFields } from '../security/audit.ts'
 import type { Authorizer } from '../security/authorizer.ts'
-import type { KafkaAccessOptions, NodeKafkaAccess } from './kafka-access.ts'
+import type { LazyAdminKafkaClientOptions, LazyAdminKafkaClient } from './kafka-access.ts'
 import { NodeMonitoring, type NodeMonitoringOptions } from '../admin/watch/node-monitoring.ts'
 import type { NodeCertificates } from './encrypted-listeners.ts'
-import { allowsUnauthenticatedFrom } from './unauthenticated-listeners.ts'
+import { unauthenticatedHostPredicate } from './unauthenticated-listeners.ts'
 import { type ChronikOptions, OptionsError } from './options.ts'
 import { listenWhenResolvable } from './host-name-wait.ts'
 
@@ -73,7 +78,7 @@ export class AdminHttp {
     const { NodeHttp } = await import('../env/node/node-http.ts')
     const { packageFiles } = await import('../env/node/package-files.ts')
     let files: ReturnType<typeof packageFiles> | undefined
-    const api: HttpApi = {
+    const api: HttpApiOptions = {
       readiness: (when) => machineReadiness(state.readiness(when), options, when),
       here: () => state.here?.(),
       registry: () => state.registry,
@@ -101,9 +106,9 @@ export class AdminHttp {
       certificates.http?.onListening(listener)
       return listener
     }
-    const listener = await open(http, httpApi(api), isRegistryPath)
+    const listener = await open(http, createHttpApiHandler(api), isRegistryPath)
     try {
-      const own = registryAddress && (await open(registryAddress, registryPortApi(api), () => true))
+      const own = registryAddress && (await open(registryAddress, createRegistryPortHandler(api), () => true))
       return new AdminHttp(listener, state, own)
     } catch (error) {
       await listener.close()
@@ -131,7 +136,7 @@ export class AdminHttp {
   }
 
   /** Serves the data loss API during startup, because startup may be blocked until an operator accepts a loss (decision 0023). */
-  async serveLossApi(losses: LossAdmin): Promise<void> {
+  async serveLossApi(losses: DataLossAdmin): Promise<void> {
     if (this.#listener === undefined) return
     const { startupApiContext } = await import('../admin/api/context.ts')
     const here = startupApiContext({ losses, timers: this.#state.timers }, () => {
@@ -143,7 +148,7 @@ export class AdminHttp {
 
   /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
-    options: NodeMonitoringOptions & Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
+    options: NodeMonitoringOptions & Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
     readiness: (when?: ReadinessCriteria) => Readiness,
   ): void {
     this.#state.readiness = readiness
@@ -159,11 +164,11 @@ export class AdminHttp {
     this.#state.nodes = () => options.admin.view().nodes.flatMap(({ http }) => http ?? [])
     const watching = new NodeMonitoring(options)
     const reports = new ChaosReports(options.env.disk, this.#state.reportsDirectory)
-    let loading: Promise<NodeKafkaAccess> | undefined
+    let loading: Promise<LazyAdminKafkaClient> | undefined
     this.#state.here = async () => {
       // Load the Kafka client lazily, on the first API request.
       loading ??= import('./kafka-access.ts').then(
-        (module) => new module.NodeKafkaAccess({ ...options, watching, reports, registry: broker.registry }),
+        (module) => new module.LazyAdminKafkaClient({ ...options, watching, reports, registry: broker.registry }),
       )
       const kafka = await loading
       return kafka.here
@@ -214,7 +219,7 @@ interface HttpParts {
   readonly env: Env
   readonly metrics: Metrics
   /** The static configs. */
-  readonly given: ConfigTexts
+  readonly given: RawConfigValues
   readonly authorizer: Authorizer
   readonly certificates: NodeCertificates
 }
@@ -235,7 +240,7 @@ function callersOf(
     token: httpToken,
     principalOf: http && ((certificate) => http.principalOf(certificate)),
     accounts: () => state.accounts,
-    letsIn: allowsUnauthenticatedFrom(listeners, given),
+    letsIn: unauthenticatedHostPredicate(listeners, given),
   })
 }
 

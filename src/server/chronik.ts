@@ -1,7 +1,7 @@
 // The composition root, which assembles one node for the CLI, embedding programs and the simulator. All access to the environment
 // goes through `env`.
 
-import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
+import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Broker, type BrokerOptions } from '../broker/broker.ts'
@@ -12,11 +12,11 @@ import type { Env } from '../env/env.ts'
 import { GroupCoordinator } from '../groups/group-coordinator.ts'
 import { PlaceTaken } from '../peers/formation.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
-import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
-import type { LossAdmin } from '../admin/loss-admin.ts'
+import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import { EventLog } from '../admin/watch/event-log.ts'
 import { createAuthorizer } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
@@ -25,30 +25,30 @@ import { CleanupStack } from './cleanup-stack.ts'
 import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
-import { clusterEncryption } from './cluster-options.ts'
+import { resolveInterNodeEncryption } from './cluster-options.ts'
 import { joinCluster } from './members/join.ts'
 import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/abort-on-removal.ts'
-import { checkNoExistingCluster } from './members/standalone-check.ts'
+import { checkNoClusterPeerConnects } from './members/standalone-check.ts'
 import { createClusterAdmin } from './open-admin.ts'
-import { openScaling } from './open-scaling.ts'
+import { openReassignmentServices } from './open-scaling.ts'
 import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
-import { SINGLE_NODE_LEADER_MOVES } from '../admin/node-cluster-admin.ts'
-import { createGroupMetadataPort } from '../broker/group-metadata.ts'
+import { SINGLE_NODE_LEADER_MOVER } from '../admin/node-cluster-admin.ts'
+import { createCoordinatorMetadataView } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import { declareDiskMetrics, declareProcessMetrics, monitorEventLoopDelay } from '../admin/metrics/process-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
-import { ClusterLeaderMoves } from '../admin/leader-moves.ts'
+import { ClusterLeaderMover } from '../admin/leader-moves.ts'
 import { openInternalConnector } from './internal-connector.ts'
 import { dropOrphanedReplicas } from '../controller/orphans.ts'
 import { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import { logClusterEvents } from '../admin/watch/cluster-event-logger.ts'
 import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
-import { InitialSyncWatch } from './initial-sync-watch.ts'
+import { StartupCatchUpTracker } from './initial-sync-watch.ts'
 import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
-import { dnsWaitingNetwork } from './host-name-wait.ts'
+import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
 
@@ -66,7 +66,7 @@ interface Parts {
   readonly controller: MetadataView
   readonly dataDir: string
   readonly admin: ClusterAdmin
-  readonly losses: LossAdmin
+  readonly losses: DataLossAdmin
   readonly metrics: Metrics
   readonly tiers: TierAdmin | undefined
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -97,7 +97,7 @@ export class Chronik {
   /** The cluster administration interface. */
   readonly admin: ClusterAdmin
   /** Lists and accepts data loss. */
-  readonly losses: LossAdmin
+  readonly losses: DataLossAdmin
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */
@@ -177,7 +177,7 @@ export class Chronik {
 interface StartBasis {
   readonly world: Env
   readonly dataDir: string
-  readonly given: ConfigTexts
+  readonly given: RawConfigValues
 }
 
 /** The first half of startup: opens HTTP and storage, and founds or joins the cluster. */
@@ -208,7 +208,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   declareDiskMetrics(metrics, env, dataDir)
   const store = await openStorage(options, { env, dataDir, config, metrics, levels, file })
   closing.add('storage', () => store.close())
-  const encryption = clusterEncryption(config['chronik.cluster.encryption'], listeners)
+  const encryption = resolveInterNodeEncryption(config['chronik.cluster.encryption'], listeners)
   if (isJoining && asked.cluster !== undefined) {
     const onWaiting = (reason: string): void => http.waitsForNodes(() => reason)
     await joinCluster(asked, asked.cluster, { env, dataDir, store, encryption, file, onWaiting })
@@ -217,7 +217,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   checkNodeId(store, nodeId, dataDir)
   const unusedRaft = options.cluster === undefined ? asked.cluster?.raft : undefined
   if (unusedRaft !== undefined && store.get(METADATA_LOG_ID) === undefined) {
-    await checkNoExistingCluster(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
+    await checkNoClusterPeerConnects(env, { nodeId, directoryId: store.directoryId }, unusedRaft)
   }
 
   const replication = await openReplication({
@@ -299,7 +299,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     share: broker.share,
     partitions: broker.partitions,
   })
-  const scaling = openScaling({ ...shared, dataDir, node, log, closing })
+  const scaling = openReassignmentServices({ ...shared, dataDir, node, log, closing })
   await broker.open()
   known.broker.resolve(broker)
   const cleaner = objects?.serve(broker)
@@ -317,14 +317,14 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
   broker.serve()
-  const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : SINGLE_NODE_LEADER_MOVES
+  const moves = isCluster ? new ClusterLeaderMover({ env, host, controller }) : SINGLE_NODE_LEADER_MOVER
   const admin = createClusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
-  const once = InitialSyncWatch.watch(held)
+  const once = StartupCatchUpTracker.watch(held)
   http.serve(served, (when) => readiness(controller, when?.inSync === true ? once : undefined))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
@@ -347,13 +347,13 @@ function openGroups(
     controller,
     host,
     shareState,
-  }: { readonly controller: MetadataView; readonly host: LogHost; readonly shareState: () => ShareStatePort },
+  }: { readonly controller: MetadataView; readonly host: ReplicatedLogHost; readonly shareState: () => ShareStatePort },
   closing: CleanupStack,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
     env,
     configs: () => controller.brokerConfigs(),
-    metadata: createGroupMetadataPort(controller, host),
+    metadata: createCoordinatorMetadataView(controller, host),
     shareState,
   })
   closing.add('groups', () => groups.close())
@@ -377,7 +377,7 @@ function newBroker(
 }
 
 /** Reports not ready while no controller is known, because the node is then cut off from the majority and its metadata may be stale. */
-function readiness({ controllerId }: MetadataView, once: InitialSyncWatch | undefined): Readiness {
+function readiness({ controllerId }: MetadataView, once: StartupCatchUpTracker | undefined): Readiness {
   if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
   return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
 }
@@ -396,7 +396,7 @@ function watched(
   const events = new EventLog(world.clock)
   const env = { ...world, log: events.watch(world.log) }
   const onWaiting = (reason: string): void => known.http?.notReady(() => reason)
-  return { env: { ...env, network: dnsWaitingNetwork(env, cluster !== undefined, onWaiting) }, events }
+  return { env: { ...env, network: withDnsWaitOnListen(env, cluster !== undefined, onWaiting) }, events }
 }
 
 async function realEnv(): Promise<Env> {

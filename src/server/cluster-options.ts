@@ -5,7 +5,7 @@ import { asNodeId } from '../base/brand.ts'
 import { hostPort, isLoopback, isWildcardAddress } from '../base/hosts.ts'
 import { isSameAddress } from '../peers/membership/member-list.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
-import type { Encryption } from '../peers/transport/encryption.ts'
+import type { PeerEncryptionMode } from '../peers/transport/encryption.ts'
 import { protocolUsesTls, type SecurityProtocol } from '../security/security-protocol.ts'
 
 export interface RaftAddress {
@@ -44,11 +44,11 @@ export interface ClusterOptions {
 }
 
 /** The maximum number of founders, all of which start as metadata voters. */
-export const PEERS_MAX = 7
+export const INITIAL_PEERS_MAX = 7
 export const SECRET_LENGTH_MIN = 16
 
 /** Finds this node's entry in `peers`, by id if one is given and otherwise by address. Returns undefined if it is not a founder. */
-export function findOwnFounderEntry(
+export function findSelfInInitialPeers(
   nodeId: number | undefined,
   { raft, advertisedRaft, peers = [], join }: Omit<ClusterOptions, 'secret' | 'lostDirectory'>,
 ): ClusterPeer | undefined {
@@ -61,11 +61,11 @@ export function findOwnFounderEntry(
 
 /** The Raft address at which other nodes reach this node. `nodeId` is the id from the options, if any. */
 export function raftAddressOf(nodeId: number | undefined, cluster: ClusterOptions): RaftAddress {
-  const { host, port } = cluster.advertisedRaft ?? findOwnFounderEntry(nodeId, cluster) ?? cluster.raft
+  const { host, port } = cluster.advertisedRaft ?? findSelfInInitialPeers(nodeId, cluster) ?? cluster.raft
   return { host, port }
 }
 
-export const foundersOf = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
+export const initialPeerAddresses = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
   peers.map(({ nodeId, host, port }) => ({ nodeId: asNodeId(nodeId), host, port }))
 
 /** Returns what is wrong with the cluster options and how to fix it, or undefined if they are valid. */
@@ -79,8 +79,11 @@ export function clusterOptionsProblem(nodeId: number | undefined, cluster: Clust
 }
 
 function listProblem(peers: readonly ClusterPeer[]): string | undefined {
-  if (peers.length === 0 || peers.length > PEERS_MAX) {
-    return `peers: a cluster is founded by 1 to ${PEERS_MAX} nodes, and this list has ${peers.length}; add further nodes with --join`
+  if (peers.length === 0 || peers.length > INITIAL_PEERS_MAX) {
+    return (
+      `peers: a cluster is founded by 1 to ${INITIAL_PEERS_MAX} nodes, ` +
+      `and this list has ${peers.length}; add further nodes with --join`
+    )
   }
   const addressOf = new Map<number, string>()
   const idAt = new Map<string, number>()
@@ -129,7 +132,7 @@ function addressProblem(nodeId: number | undefined, cluster: ClusterOptions): st
 
 function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   const { join } = cluster
-  if (join === undefined || findOwnFounderEntry(nodeId, cluster) !== undefined) return undefined
+  if (join === undefined || findSelfInInitialPeers(nodeId, cluster) !== undefined) return undefined
   const own = raftAddressOf(nodeId, cluster)
   const unusable = join.find(({ host, port }) => isWildcardAddress(host) || port === 0)
   if (unusable !== undefined) {
@@ -141,7 +144,7 @@ function joinProblem(nodeId: number | undefined, cluster: ClusterOptions): strin
 
 function founderProblem(given: number | undefined, cluster: ClusterOptions): string | undefined {
   const { raft, advertisedRaft, peers = [], join } = cluster
-  const own = findOwnFounderEntry(given, cluster)
+  const own = findSelfInInitialPeers(given, cluster)
   const nodeId = own?.nodeId ?? given ?? 1
   if (own === undefined) {
     if (join !== undefined) return undefined
@@ -202,10 +205,10 @@ export function weakSecretWarning(secret: string): string | undefined {
 }
 
 /** With `auto`, nodes prefer TLS between each other if any client listener uses TLS. */
-export function clusterEncryption(
-  given: Encryption | 'auto',
+export function resolveInterNodeEncryption(
+  given: PeerEncryptionMode | 'auto',
   listeners: readonly { readonly securityProtocol?: SecurityProtocol }[],
-): Encryption {
+): PeerEncryptionMode {
   if (given !== 'auto') return given
   const encrypted = listeners.some(({ securityProtocol = 'PLAINTEXT' }) => protocolUsesTls(securityProtocol))
   return encrypted ? 'preferred' : 'accepted'

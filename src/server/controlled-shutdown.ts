@@ -11,8 +11,8 @@ import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica 
 import {
   clusterShutdownDelayMs,
   shutdownDelayMs,
-  type ReplicaNeed,
-  replicaNeedAcrossVoterSets,
+  type ReplicaShutdownSafety,
+  assessShutdownAcrossVoterSets,
   type ShutdownPeers,
 } from './replica-need.ts'
 import { type ShardShutdownCoordinator, ShutdownStage } from './shard.ts'
@@ -127,7 +127,7 @@ export class ControlledShutdown {
     const others = this.#others()
     const together = clusterShutdownDelayMs(others)
     if (together !== undefined) return { goesAfterMs: together, waitsFor: '' }
-    const needs = new Set<ReplicaNeed>()
+    const needs = new Set<ReplicaShutdownSafety>()
     const missing = new Missing((peer) => this.#peerProblem(peer))
     for await (const replica of new Turns(env.timers).each(listAssignedReplicas(this.#options))) {
       needs.add(this.#needOf(replica, others, missing))
@@ -166,12 +166,12 @@ export class ControlledShutdown {
     return undefined
   }
 
-  #needOf(replica: AssignedReplica, nodes: ShutdownPeers, missing: Missing): ReplicaNeed {
+  #needOf(replica: AssignedReplica, nodes: ShutdownPeers, missing: Missing): ReplicaShutdownSafety {
     const { id, name, voterSet, replicas, minInSync } = replica
     const { nodeId, node } = this.#options
     const others = replicas.filter((other) => other !== nodeId)
     const inSync = node.isr.surelyInSync(id, others)
-    const need = replicaNeedAcrossVoterSets({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
+    const need = assessShutdownAcrossVoterSets({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
     if (need === 'needed' || need === 'unled') missing.add(name, others, inSync)
     return need
   }

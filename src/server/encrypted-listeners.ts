@@ -1,7 +1,7 @@
 // Loads the certificates of the node's TLS ports, and reports their expiry as a metric.
 
-import { listenerConfigText, listenerOverrideText } from '../base/config/listener-configs.ts'
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import { effectiveListenerConfigValue, listenerOverrideValue } from '../base/config/listener-configs.ts'
+import type { RawConfigValues } from '../base/config/resolve.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { protocolUsesTls } from '../security/security-protocol.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
@@ -23,7 +23,7 @@ export async function loadNodeCertificates(node: {
   readonly listeners: readonly ListenerOptions[]
   readonly http: Pick<ChronikOptions, 'http' | 'httpEncryption'>
   /** The static configs. */
-  readonly given: ConfigTexts
+  readonly given: RawConfigValues
   readonly metrics: Metrics
   readonly closing: CleanupStack
 }): Promise<NodeCertificates> {
@@ -51,30 +51,30 @@ export async function loadNodeCertificates(node: {
 /** True if the HTTP port should serve HTTPS, which it does if a keystore is configured or encryption is required. */
 function wantsHttps(
   { http, httpEncryption }: Pick<ChronikOptions, 'http' | 'httpEncryption'>,
-  given: ConfigTexts,
+  given: RawConfigValues,
 ): boolean {
   if (http === undefined) return false
   const stores = ['ssl.keystore.location', 'ssl.keystore.certificate.chain']
-  const isThere = stores.some((config) => (listenerConfigText(given, HTTP, config) ?? '') !== '')
+  const isThere = stores.some((config) => (effectiveListenerConfigValue(given, HTTP, config) ?? '') !== '')
   return isThere || httpEncryption === 'required'
 }
 
 /** Loads the HTTP port's certificates. Client certificates are at most optional there, because callers can also use passwords or tokens. */
-function readForHttp(env: CertificatesEnv, given: ConfigTexts): Promise<ListenerCertificates> {
-  const auth = listenerConfigText(given, HTTP, 'ssl.client.auth') ?? ''
+function readForHttp(env: CertificatesEnv, given: RawConfigValues): Promise<ListenerCertificates> {
+  const auth = effectiveListenerConfigValue(given, HTTP, 'ssl.client.auth') ?? ''
   return readNamed(env, { name: HTTP, auth: auth === 'required' ? 'requested' : auth }, given)
 }
 
 function read(
   env: CertificatesEnv,
   { name, securityProtocol }: ListenerOptions,
-  given: ConfigTexts,
+  given: RawConfigValues,
 ): Promise<ListenerCertificates> {
   // On a SASL_SSL listener, only the per-listener `ssl.client.auth` applies. The node-wide setting is ignored, as in Kafka.
   const auth =
     securityProtocol === 'SASL_SSL'
-      ? listenerOverrideText(given, name, 'ssl.client.auth')
-      : listenerConfigText(given, name, 'ssl.client.auth')
+      ? listenerOverrideValue(given, name, 'ssl.client.auth')
+      : effectiveListenerConfigValue(given, name, 'ssl.client.auth')
   return readNamed(env, { name, auth: auth ?? '' }, given)
 }
 
@@ -82,9 +82,9 @@ function read(
 async function readNamed(
   env: CertificatesEnv,
   { name, auth }: { readonly name: string; readonly auth: string },
-  given: ConfigTexts,
+  given: RawConfigValues,
 ): Promise<ListenerCertificates> {
-  const text = (config: string): string => listenerConfigText(given, name, config) ?? ''
+  const text = (config: string): string => effectiveListenerConfigValue(given, name, config) ?? ''
   // Loaded lazily, only if TLS is used.
   const certificates = await import('./listener-certificates.ts')
   try {

@@ -1,10 +1,10 @@
 // Creates the cluster's first user, who can then authenticate and create others. This happens only once per cluster.
 
 import { FeatureLevel } from '../base/format-level.ts'
-import { credentialText, hasHadUsers, type UserChange } from '../controller/alter-users.ts'
+import { encodeCredentialText, hasHadUsers, type ScramCredentialChange } from '../controller/alter-users.ts'
 import { COMMAND_OK } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { levelOf } from '../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { type AuditActor, auditChange } from '../security/audit.ts'
 import {
@@ -64,7 +64,7 @@ export async function makeFirstUser(
       return result ?? COMMAND_OK
     })
     // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
-    const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(credentialText)
+    const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(encodeCredentialText)
     if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
     auditChange(env.log, CONFIGURED, {
       action: 'user.upsert',
@@ -73,13 +73,13 @@ export async function makeFirstUser(
       list: { name: 'users', items: [user.name] },
     })
   }
-  if (levelOf(controller.image) >= FeatureLevel.USERS) return make()
+  if (activeFeatureLevelOf(controller.image) >= FeatureLevel.USERS) return make()
   env.log.warn('the first user will be created once the feature level of the cluster supports users', {
-    level: levelOf(controller.image),
+    level: activeFeatureLevelOf(controller.image),
     needed: FeatureLevel.USERS,
   })
   const stop = controller.onChange(({ image }) => {
-    if (levelOf(image) < FeatureLevel.USERS) return
+    if (activeFeatureLevelOf(image) < FeatureLevel.USERS) return
     stop()
     make().catch((error: unknown) => env.log.error('the first user could not be created', { error: String(error) }))
   })
@@ -89,10 +89,10 @@ export async function makeFirstUser(
 function changesFor(
   { name, password }: NonNullable<ChronikOptions['firstUser']>,
   { random }: Env,
-): readonly UserChange[] {
+): readonly ScramCredentialChange[] {
   return saltPasswordForAllMechanisms(password, (bytes) => random.bytes(bytes)).map((salted) => ({
     user: name,
     mechanism: SCRAM_MECHANISMS[salted.mechanism].number,
-    credential: credentialText(deriveScramCredential(salted.mechanism, salted.saltedPassword, salted)),
+    credential: encodeCredentialText(deriveScramCredential(salted.mechanism, salted.saltedPassword, salted)),
   }))
 }

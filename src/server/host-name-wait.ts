@@ -54,7 +54,7 @@ export async function listenWhenResolvable<T>(
  * Returns a network whose `listen` waits for DNS if the node is a cluster member. A standalone node fails immediately, because its
  * host name is more likely just mistyped.
  */
-export function dnsWaitingNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
+export function withDnsWaitOnListen(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env
   if (!isMember) return network
   return {

@@ -23,13 +23,13 @@ const CONFIRMING_CHECKS = 4
 /** After this long without a leader, a partition no longer blocks readiness, because it must be waiting for other nodes too. */
 const LEADERLESS_MS_MAX = 30_000
 
-export interface InitialSyncWatchOptions extends AssignedReplicaSource {
+export interface StartupCatchUpTrackerOptions extends AssignedReplicaSource {
   readonly closing: CleanupStack
   readonly env: { readonly clock: Clock; readonly timers: Timers }
 }
 
-export class InitialSyncWatch {
-  readonly #options: InitialSyncWatchOptions
+export class StartupCatchUpTracker {
+  readonly #options: StartupCatchUpTrackerOptions
   /** The replicas that existed at startup. Newer ones are ignored, so that continuous topic creation cannot block readiness. */
   readonly #held = new Set<LogId>()
   /** When each log was first seen without a leader. */
@@ -38,12 +38,12 @@ export class InitialSyncWatch {
   #missing: readonly AssignedReplica[] = []
   readonly #closing = new AbortController()
 
-  private constructor(options: InitialSyncWatchOptions) {
+  private constructor(options: StartupCatchUpTrackerOptions) {
     this.#options = options
   }
 
-  static watch(options: InitialSyncWatchOptions): InitialSyncWatch {
-    const watch = new InitialSyncWatch(options)
+  static watch(options: StartupCatchUpTrackerOptions): StartupCatchUpTracker {
+    const watch = new StartupCatchUpTracker(options)
     options.closing.add('once in sync', () => watch.close())
     void watch.#run()
     return watch

@@ -4,36 +4,36 @@ import type { ApiContext, LocalKafkaClient } from '../admin/api/context.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
-import type { LossAdmin } from '../admin/loss-admin.ts'
+import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import type { NodeMonitoring } from '../admin/watch/node-monitoring.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer/producer.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { NetAddress } from '../env/network.ts'
-import { NodeClient, type NodeClientOptions, REQUEST_MS_MAX } from './node-client.ts'
+import { NodeClient, type NodeClientOptions, NODE_CLIENT_TIMEOUT_MS } from './node-client.ts'
 
 /** The limit on concurrent record scans, each of which may hold tens of megabytes. */
 const SCANS_MAX = 2
 
-export interface KafkaAccessOptions extends NodeClientOptions {
+export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly admin: ClusterAdmin
   readonly controller: MetadataView
   readonly watching: NodeMonitoring
   readonly reports: ChaosReports
-  readonly losses: LossAdmin
+  readonly losses: DataLossAdmin
   readonly registry: NonNullable<ApiContext['registry']>
   readonly cleaner?: ApiContext['cleaner']
 }
 
-export class NodeKafkaAccess implements LocalKafkaClient {
-  readonly #options: KafkaAccessOptions
+export class LazyAdminKafkaClient implements LocalKafkaClient {
+  readonly #options: LazyAdminKafkaClientOptions
   readonly #client: NodeClient
   readonly #scans = new Limiter(SCANS_MAX)
   #cluster: Cluster | undefined
   #producer: Producer | undefined
 
-  constructor(options: KafkaAccessOptions) {
+  constructor(options: LazyAdminKafkaClientOptions) {
     this.#options = options
     this.#client = new NodeClient(options)
   }
@@ -55,8 +55,8 @@ export class NodeKafkaAccess implements LocalKafkaClient {
   get producer(): Producer {
     this.#producer ??= new Producer(this.cluster, {
       lingerMs: 0,
-      deliveryTimeoutMs: REQUEST_MS_MAX,
-      requestTimeoutMs: REQUEST_MS_MAX,
+      deliveryTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
+      requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
       autoCreateTopics: false,
     })
     return this.#producer

@@ -12,7 +12,7 @@ import { type NetAddress, NetError, type Network } from '../env/network.ts'
 import type { InternalConnector } from './internal-connector.ts'
 import type { NodeListener } from './registration.ts'
 
-export const REQUEST_MS_MAX = 5_000
+export const NODE_CLIENT_TIMEOUT_MS = 5_000
 const CONNECT_MS_MAX = 1_000
 
 export interface NodeClientOptions {
@@ -44,7 +44,7 @@ export class NodeClient {
         bootstrap: [this.#own],
         homeFirst: true,
         clientId,
-        requestTimeoutMs: REQUEST_MS_MAX,
+        requestTimeoutMs: NODE_CLIENT_TIMEOUT_MS,
         connectTimeoutMs: CONNECT_MS_MAX,
       },
     )

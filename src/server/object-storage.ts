@@ -7,8 +7,8 @@ import { FeatureLevel } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { Broker } from '../broker/broker.ts'
-import { levelOf } from '../controller/metadata/metadata-image.ts'
-import { MetadataTierRegister } from '../controller/metadata/metadata-tiers.ts'
+import { activeFeatureLevelOf } from '../controller/metadata/metadata-image.ts'
+import { MetadataTierStateStore } from '../controller/metadata/metadata-tiers.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
@@ -21,7 +21,7 @@ import { TierCleaner } from '../tiering/clean/clean.ts'
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
 import { TierUploader } from '../tiering/copy/copying.ts'
 import { DeletionGuard } from '../tiering/clean/deletion-guard.ts'
-import { BucketFence, type LeaseMetadata } from '../tiering/fence/bucket-fence.ts'
+import { BucketFence, type BucketLeaseClusterMetadata } from '../tiering/fence/bucket-fence.ts'
 import { DirectoryCopyDetector } from '../tiering/fence/directory-copy-detector.ts'
 import { FencedObjectStore } from '../tiering/fenced-object-store.ts'
 import { tieredPartitionOf } from '../tiering/object-names.ts'
@@ -46,7 +46,7 @@ const LOG_INTERVAL_MS = 3_600_000
 
 export class ObjectStorage {
   readonly #options: ObjectStorageOptions
-  readonly #tiers: MetadataTierRegister
+  readonly #tiers: MetadataTierStateStore
   readonly #store: ObjectStore
   readonly #lists: ManifestCache
   readonly #fence: BucketFence
@@ -57,7 +57,7 @@ export class ObjectStorage {
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
     this.#options = options
-    this.#tiers = new MetadataTierRegister({ controller, env })
+    this.#tiers = new MetadataTierStateStore({ controller, env })
     // Prefix all keys with the cluster id, because several clusters may share a bucket.
     const folder = new ObjectFolder(options.store, controller.image.clusterId)
     this.#lists = new ManifestCache(folder)
@@ -210,13 +210,13 @@ export class ObjectStorage {
   }
 }
 
-function leaseMetadata(controller: MetadataView): LeaseMetadata {
+function leaseMetadata(controller: MetadataView): BucketLeaseClusterMetadata {
   return {
     get lease() {
       return controller.image.bucketLease
     },
     get supportsLease() {
-      return levelOf(controller.image) >= FeatureLevel.BUCKET_LEASE
+      return activeFeatureLevelOf(controller.image) >= FeatureLevel.BUCKET_LEASE
     },
     get hasTiers() {
       return controller.image.tiers.size > 0
@@ -230,7 +230,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
 }
 
 /** The partitions for the uploader. Includes topics with tiering turned off, whose remote data is still subject to retention. */
-function* copied(partitions: Broker['partitions'], tiers: MetadataTierRegister) {
+function* copied(partitions: Broker['partitions'], tiers: MetadataTierStateStore) {
   for (const partition of partitions.all()) {
     const { topic, log, isTiered, config } = partition
     if (!isTiered && tiers.stateOf(log.id) === undefined) continue

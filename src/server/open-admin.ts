@@ -1,6 +1,6 @@
 // Assembles the cluster admin interface from this node's components.
 
-import { type LeaderMoves, NodeClusterAdmin, type PeerNodeStatus } from '../admin/node-cluster-admin.ts'
+import { type LeaderMover, NodeClusterAdmin, type PeerNodeStatus } from '../admin/node-cluster-admin.ts'
 import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -18,7 +18,7 @@ export function createClusterAdmin(parts: {
   readonly controller: MetadataView
   readonly broker: Broker
   readonly log: ReplicatedLog
-  readonly moves: LeaderMoves
+  readonly moves: LeaderMover
   readonly scaling: ScalingAdmin
 }): NodeClusterAdmin {
   const { env, nodeId, node, suspects, controller, broker, log, moves, scaling } = parts

@@ -1,8 +1,8 @@
 // Opens the metadata log and its controller, and starts the tasks that follow the metadata.
 
-import { createLossAdmin } from '../admin/node-loss-admin.ts'
+import { createDataLossAdmin } from '../admin/node-loss-admin.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import type { RawConfigValues } from '../base/config/resolve.ts'
 import { FeatureLevel, unsupportedLevelProblem, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -11,12 +11,12 @@ import { opaqueBody } from '../peers/rpc-bodies.ts'
 import { VoterChangeDriver } from '../broker/voter-steps.ts'
 import type { ControllerTransport } from '../controller/command-forwarder.ts'
 import { Controller } from '../controller/controller.ts'
-import { DirectoryLevel } from '../controller/directory-level.ts'
+import { DataDirLevelWriter } from '../controller/directory-level.ts'
 import { FeatureLevelUpgrader } from '../controller/feature-level-upgrader.ts'
 import { MemberRemover } from '../controller/members/member-remover.ts'
-import { levelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { TokenExpiry } from '../controller/token-expiry.ts'
+import { ExpiredTokenRemover } from '../controller/token-expiry.ts'
 import type { Env } from '../env/env.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
@@ -25,7 +25,7 @@ import type { AdminHttp } from './admin-http.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { OptionsError } from './options.ts'
 import { retryControllerCommand } from './registration.ts'
-import { METADATA_LOG_CONFIG, type NodeReplication, majorityWaitReason } from './replication.ts'
+import { METADATA_LOG_CONFIG, type NodeReplication, describeControllerQuorumWait } from './replication.ts'
 
 /** References that are filled in during startup, for components that are created before their dependencies. */
 export interface LateBoundComponents {
@@ -42,7 +42,7 @@ export async function openMetadata(
     readonly nodeId: NodeId
     readonly store: Store
     readonly metrics: Metrics
-    readonly staticConfigs: ConfigTexts
+    readonly staticConfigs: RawConfigValues
     readonly levels: FeatureLevelRange
     readonly closing: CleanupStack
     readonly http: AdminHttp
@@ -51,7 +51,7 @@ export async function openMetadata(
 ) {
   const { env, nodeId, store, metrics, staticConfigs, levels, closing, http } = parts
   const { node, voters, clusterId: formed, isCluster, unlessRemoved } = parts
-  http.waitsForNodes(() => majorityWaitReason(node.cluster))
+  http.waitsForNodes(() => describeControllerQuorumWait(node.cluster))
   const host = new RaftLogHost({ node, host: env.host, metrics })
   closing.add('logs', () => host.close())
   const log = await host.open({
@@ -61,7 +61,7 @@ export async function openMetadata(
     voters,
     ...(formed === undefined ? {} : { clusterId: formed }),
   })
-  const losses = createLossAdmin({
+  const losses = createDataLossAdmin({
     ...parts,
     log: env.log,
     metadata: () => known.metadata,
@@ -106,15 +106,15 @@ function followLevel(parts: {
   readonly closing: CleanupStack
 }): void {
   const { node, controller, closing } = parts
-  const problem = unsupportedLevelProblem(controller.knownLevels, levelOf(controller.image), 'the cluster')
+  const problem = unsupportedLevelProblem(controller.knownLevels, activeFeatureLevelOf(controller.image), 'the cluster')
   if (problem !== undefined) throw new OptionsError(problem)
-  const directory = new DirectoryLevel(parts)
+  const directory = new DataDirLevelWriter(parts)
   closing.add('level of the directory', () => directory.close())
   const rise = new FeatureLevelUpgrader({ ...parts, buildOf: (peer) => node.cluster.buildOf(peer) })
   closing.add('level of the cluster', () => rise.close())
   const remover = new MemberRemover(parts)
   closing.add('removal of members', () => remover.close())
-  const expiry = new TokenExpiry(parts)
+  const expiry = new ExpiredTokenRemover(parts)
   closing.add('expiry of tokens', () => expiry.close())
 }
 

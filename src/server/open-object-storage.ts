@@ -1,7 +1,7 @@
 // Opens tiered storage if an object store is configured. Without one, the tiered storage code is never loaded.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import { MeteredStore, ObjectStoreMetrics } from '../objects/object-store-metrics.ts'
+import { MeteredObjectStore, ObjectStoreMetrics } from '../objects/object-store-metrics.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import type { ObjectStorage, ObjectStorageOptions } from './object-storage.ts'
 import { OptionsError } from './options.ts'
@@ -26,7 +26,7 @@ export async function openObjectStorage(
     throw error instanceof ObjectStoreError ? new OptionsError(error.message) : error
   })
   if (store === undefined) return undefined
-  const opened = new storage.ObjectStorage({ ...parts, store: new MeteredStore(store, counts, env.clock) })
+  const opened = new storage.ObjectStorage({ ...parts, store: new MeteredObjectStore(store, counts, env.clock) })
   const stop = upkeep.startObjectStoreMaintenance(store, folder, env, () => opened.mayWrite())
   parts.closing.add('upkeep of the object store', stop)
   return opened

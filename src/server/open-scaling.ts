@@ -10,16 +10,16 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import { Balancer } from '../controller/balance/balancer.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
-import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 
-export function openScaling(parts: {
+export function openReassignmentServices(parts: {
   readonly env: Env
   readonly nodeId: NodeId
   readonly dataDir: string
   readonly node: MultiRaft
-  readonly host: LogHost
+  readonly host: ReplicatedLogHost
   readonly controller: MetadataView
   /** The metadata log. */
   readonly log: ReplicatedLog

@@ -1,7 +1,7 @@
 // The options of a node. The CLI and embedding programs use the same options and the same validation.
 
 import type { FeatureLevelRange } from '../base/format-level.ts'
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import type { RawConfigValues } from '../base/config/resolve.ts'
 import { hostPort } from '../base/hosts.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
 import type { Readiness } from '../admin/cluster-admin.ts'
@@ -110,7 +110,7 @@ export function checkOptions({
   httpToken,
   cluster,
   config = {},
-}: ChronikOptions): ConfigTexts {
+}: ChronikOptions): RawConfigValues {
   if (nodeId !== undefined && (!Number.isInteger(nodeId) || nodeId < 0 || nodeId > 2 ** 31 - 1)) {
     throw new OptionsError(`nodeId ${nodeId}: give an integer from 0 to 2147483647`)
   }
@@ -134,7 +134,7 @@ export function checkOptions({
   return texts
 }
 
-function clusterEncryptionProblem(cluster: ClusterOptions | undefined, texts: ConfigTexts): string | undefined {
+function clusterEncryptionProblem(cluster: ClusterOptions | undefined, texts: RawConfigValues): string | undefined {
   if (cluster === undefined || cluster.secret !== undefined) return undefined
   if (texts.get('chronik.cluster.encryption') !== 'required') return undefined
   return (
@@ -170,14 +170,14 @@ function sharedAddress({
 
 /** The static configs as DescribeConfigs reports them: `given`, plus the configs derived from the node's options. */
 export function staticConfigTexts(
-  given: ConfigTexts,
+  given: RawConfigValues,
   node: {
     readonly nodeId: number
     readonly dataDir: string
     readonly listeners: readonly ListenerOptions[]
     readonly rack?: string | undefined
   },
-): ConfigTexts {
+): RawConfigValues {
   const advertised = node.listeners.filter(({ advertisedHost }) => advertisedHost !== undefined)
   return new Map([
     ...given,

@@ -8,7 +8,7 @@ import type { MemberFile } from '../peers/membership/member-file.ts'
 import { internalTopicSpec } from '../controller/internal-topics.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
-import { decodeDescriptor } from '../replication/group/descriptor.ts'
+import { decodeRaftConfiguration } from '../replication/group/descriptor.ts'
 import { whyJournalDamageIsFatal } from '../replication/loss/suspect-replicas.ts'
 import { openStore } from '../storage/open-store.ts'
 import { STORE_DEFAULTS } from '../storage/options.ts'
@@ -62,7 +62,7 @@ export function checkNodeId(store: Store, nodeId: NodeId, dataDir: string): void
 function ownerOf(store: Store): NodeId | undefined {
   const metadata = store.get(METADATA_LOG_ID)
   if (metadata === undefined) return undefined
-  const descriptor = decodeDescriptor(metadata.descriptor)
+  const descriptor = decodeRaftConfiguration(metadata.descriptor)
   // Old data directories have no descriptor. They belong to standalone nodes, which always vote for themselves.
   if (descriptor === undefined) return metadata.hardState.votedFor
   return descriptor.voters.find(({ directoryId }) => directoryId === store.directoryId)?.nodeId

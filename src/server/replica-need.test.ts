@@ -6,8 +6,8 @@ import { asNodeId } from '../base/brand.ts'
 import {
   clusterShutdownDelayMs,
   shutdownDelayMs,
-  replicaNeedAcrossVoterSets,
-  replicaNeedOf,
+  assessShutdownAcrossVoterSets,
+  assessReplicaShutdown,
   type ShutdownPeers,
 } from './replica-need.ts'
 
@@ -25,32 +25,32 @@ const log = (others: string, { minInSync = 1, inSync = others as string | undefi
 })
 
 test('a replica is needed if the remaining in-sync replicas are not a majority', () => {
-  assert.equal(replicaNeedOf(log('23'), nodes('23')), 'spare')
-  assert.equal(replicaNeedOf(log('23'), nodes('2')), 'needed')
-  assert.equal(replicaNeedOf(log('23', { inSync: '2' }), nodes('23')), 'needed')
-  assert.equal(replicaNeedOf(log('23'), nodes('23', { staying: '3' })), 'needed')
-  assert.equal(replicaNeedOf(log('2345', { inSync: '24' }), nodes('2345')), 'needed')
-  assert.equal(replicaNeedOf(log('2345', { inSync: '234' }), nodes('2345')), 'spare')
+  assert.equal(assessReplicaShutdown(log('23'), nodes('23')), 'spare')
+  assert.equal(assessReplicaShutdown(log('23'), nodes('2')), 'needed')
+  assert.equal(assessReplicaShutdown(log('23', { inSync: '2' }), nodes('23')), 'needed')
+  assert.equal(assessReplicaShutdown(log('23'), nodes('23', { staying: '3' })), 'needed')
+  assert.equal(assessReplicaShutdown(log('2345', { inSync: '24' }), nodes('2345')), 'needed')
+  assert.equal(assessReplicaShutdown(log('2345', { inSync: '234' }), nodes('2345')), 'spare')
 })
 
 test('min.insync.replicas counts only if the other replicas can meet it and it is met with this node', () => {
-  assert.equal(replicaNeedOf(log('2345', { minInSync: 4 }), nodes('2345')), 'spare')
-  assert.equal(replicaNeedOf(log('2345', { minInSync: 4 }), nodes('234')), 'needed')
-  assert.equal(replicaNeedOf(log('234567', { minInSync: 6 }), nodes('2345')), 'spare')
-  assert.equal(replicaNeedOf(log('23', { minInSync: 3 }), nodes('23')), 'spare')
+  assert.equal(assessReplicaShutdown(log('2345', { minInSync: 4 }), nodes('2345')), 'spare')
+  assert.equal(assessReplicaShutdown(log('2345', { minInSync: 4 }), nodes('234')), 'needed')
+  assert.equal(assessReplicaShutdown(log('234567', { minInSync: 6 }), nodes('2345')), 'spare')
+  assert.equal(assessReplicaShutdown(log('23', { minInSync: 3 }), nodes('23')), 'spare')
 })
 
 test('a node is not needed if it cannot help, or if the log could never work without it', () => {
-  assert.equal(replicaNeedOf(log(''), nodes('23')), 'spare')
-  assert.equal(replicaNeedOf(log('2'), nodes('3')), 'spare')
-  assert.equal(replicaNeedOf(log('23'), nodes('4')), 'lost')
+  assert.equal(assessReplicaShutdown(log(''), nodes('23')), 'spare')
+  assert.equal(assessReplicaShutdown(log('2'), nodes('3')), 'spare')
+  assert.equal(assessReplicaShutdown(log('23'), nodes('4')), 'lost')
 })
 
 test('the ISR of a leaderless log is unknown', () => {
   const unled = { ...log('23'), inSync: undefined }
-  assert.equal(replicaNeedOf(unled, nodes('23')), 'spare')
-  assert.equal(replicaNeedOf(unled, nodes('3')), 'unled')
-  assert.equal(replicaNeedOf(unled, nodes('')), 'lost')
+  assert.equal(assessReplicaShutdown(unled, nodes('23')), 'spare')
+  assert.equal(assessReplicaShutdown(unled, nodes('3')), 'unled')
+  assert.equal(assessReplicaShutdown(unled, nodes('')), 'lost')
 })
 
 test('one log that needs the node keeps it running, and a log must look lost for a while to count as lost', () => {
@@ -71,10 +71,10 @@ test('all nodes stop if every live node is shutting down, after a delay if other
 
 test('during a change of voters, a replica is needed if either of its sets needs it', () => {
   const joint = { nodeId: asNodeId(1), sets: [ids('123'), ids('124')] }
-  assert.equal(replicaNeedAcrossVoterSets(joint, log('234'), nodes('234')), 'spare')
-  assert.equal(replicaNeedAcrossVoterSets(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
+  assert.equal(assessShutdownAcrossVoterSets(joint, log('234'), nodes('234')), 'spare')
+  assert.equal(assessShutdownAcrossVoterSets(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
   assert.equal(
-    replicaNeedAcrossVoterSets({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')),
+    assessShutdownAcrossVoterSets({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')),
     'spare',
   )
 })

@@ -13,7 +13,7 @@ export interface ShutdownPeers {
   readonly members: readonly NodeId[]
 }
 
-export interface OtherReplicas {
+export interface PeerReplicaIsrState {
   /** The other nodes that hold a replica. */
   readonly others: readonly NodeId[]
   /** The ISR size that `acks=all` requires. */
@@ -29,9 +29,12 @@ export interface OtherReplicas {
  * - `lost`: too many replicas are down for the log to be writable, even with this node.
  * - `unled`: enough replicas are up, but there is no leader.
  */
-export type ReplicaNeed = 'spare' | 'needed' | 'lost' | 'unled'
+export type ReplicaShutdownSafety = 'spare' | 'needed' | 'lost' | 'unled'
 
-export function replicaNeedOf({ others, minInSync, inSync }: OtherReplicas, nodes: ShutdownPeers): ReplicaNeed {
+export function assessReplicaShutdown(
+  { others, minInSync, inSync }: PeerReplicaIsrState,
+  nodes: ShutdownPeers,
+): ReplicaShutdownSafety {
   const majority = majorityOf(others.length + 1)
   if (others.length < majority) return 'spare'
   const upWithIt = 1 + others.filter((node) => nodes.up.has(node)).length
@@ -44,19 +47,19 @@ export function replicaNeedOf({ others, minInSync, inSync }: OtherReplicas, node
   return inSync === undefined ? 'unled' : 'needed'
 }
 
-const BY_URGENCY: readonly ReplicaNeed[] = ['lost', 'needed', 'unled', 'spare']
+const BY_URGENCY: readonly ReplicaShutdownSafety[] = ['lost', 'needed', 'unled', 'spare']
 
-/** Combines `replicaNeedOf` over the old and new voter sets of a membership change, since each set needs its own majority. */
-export function replicaNeedAcrossVoterSets(
+/** Combines `assessReplicaShutdown` over the old and new voter sets of a membership change, since each set needs its own majority. */
+export function assessShutdownAcrossVoterSets(
   { nodeId, sets }: { readonly nodeId: NodeId; readonly sets: VoterSet['sets'] },
-  { minInSync, inSync }: Omit<OtherReplicas, 'others'>,
+  { minInSync, inSync }: Omit<PeerReplicaIsrState, 'others'>,
   nodes: ShutdownPeers,
-): ReplicaNeed {
+): ReplicaShutdownSafety {
   const needs = sets
     .filter((set) => set.includes(nodeId))
     .map((set) => {
       const others = set.filter((node) => node !== nodeId)
-      return replicaNeedOf({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
+      return assessReplicaShutdown({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
     })
   return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
 }
@@ -67,7 +70,7 @@ const GONE_MS = 2_000
 const UNLED_MS = 10_000
 
 /** How long the replicas must stay in the states `needs` before the node may stop. Undefined if any replica is `needed`. */
-export function shutdownDelayMs(needs: ReadonlySet<ReplicaNeed>): number | undefined {
+export function shutdownDelayMs(needs: ReadonlySet<ReplicaShutdownSafety>): number | undefined {
   if (needs.has('needed')) return undefined
   if (needs.has('unled')) return UNLED_MS
   return needs.has('lost') ? GONE_MS : 0

@@ -6,10 +6,10 @@ import { hostPort } from '../base/hosts.ts'
 import type { Voter } from '../base/voter.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
-import { encodeDescriptor } from '../replication/group/descriptor.ts'
+import { encodeRaftConfiguration } from '../replication/group/descriptor.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
-import type { Encryption } from '../peers/transport/encryption.ts'
-import { Formation, type FormedCluster } from '../peers/formation.ts'
+import type { PeerEncryptionMode } from '../peers/transport/encryption.ts'
+import { ClusterFormation, type FormedCluster } from '../peers/formation.ts'
 import { FoundingDelay } from '../peers/founding-delay.ts'
 import { LossAcceptance } from '../replication/loss/loss-acceptance.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
@@ -23,7 +23,7 @@ import { isSameAddress, memberOf } from '../peers/membership/member-list.ts'
 import type { PeerAddress } from '../peers/transport/transport.ts'
 import { MemberTable } from '../peers/membership/member-table.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { type ClusterOptions, foundersOf, type RaftAddress, raftAddressOf } from './cluster-options.ts'
+import { type ClusterOptions, initialPeerAddresses, type RaftAddress, raftAddressOf } from './cluster-options.ts'
 import { JoinRequestHandler } from './members/join-request-handler.ts'
 import { DuplicateClusterDetector } from './members/duplicate-cluster-detector.ts'
 import { syncMembersFromMetadata } from './members/follow-members.ts'
@@ -59,7 +59,7 @@ export interface ReplicationOptions {
   /** The advertised Kafka ports. */
   readonly kafkaPorts: readonly number[]
   readonly file: MemberFile | undefined
-  readonly encryption: Encryption
+  readonly encryption: PeerEncryptionMode
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
   readonly levels: FeatureLevelRange
@@ -119,7 +119,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
 async function openMember(options: ReplicationOptions, cluster: ClusterOptions): Promise<NodeReplication> {
   const { env, nodeId, store, dataDir, file, closing } = options
   const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
-  const peers = foundersOf(cluster)
+  const peers = initialPeerAddresses(cluster)
   const membership = new MemberTable({ env, dataDir, peers, file, self: { ...self, directoryId: store.directoryId } })
   closing.add('members', () => membership.close())
   const node = await MultiRaft.open({
@@ -213,10 +213,10 @@ function newFormation(
     readonly stored: StoredCluster | undefined
     readonly delay: FoundingDelay
   },
-): Formation {
+): ClusterFormation {
   const { env, nodeId, store, dataDir, closing } = options
   const { node, membership, founders, stored, delay } = parts
-  const formation = new Formation({
+  const formation = new ClusterFormation({
     timers: env.timers,
     log: env.log,
     store,
@@ -241,7 +241,7 @@ function newFormation(
   return formation
 }
 
-function waitsForFormation({ missing, waitsFor }: Formation, cluster: ClusterNode): string {
+function waitsForFormation({ missing, waitsFor }: ClusterFormation, cluster: ClusterNode): string {
   if (waitsFor !== undefined) {
     return `its replacement disk is taking the place of the lost one: ${waitsFor}`
   }
@@ -251,7 +251,7 @@ function waitsForFormation({ missing, waitsFor }: Formation, cluster: ClusterNod
 }
 
 /** Describes the wait for a controller. Lists all unreachable peers, even if only some of them are needed. */
-export function majorityWaitReason(cluster: ClusterNode): string {
+export function describeControllerQuorumWait(cluster: ClusterNode): string {
   const missing = cluster.peers.filter((peer) => cluster.connectionProblemOf(peer) !== undefined)
   const which = missing.length === 0 ? '' : `; it cannot reach ${cluster.describeNodes(missing)}`
   return `it is waiting for a controller, which requires a majority of the nodes${which}`
@@ -289,7 +289,7 @@ async function adopt(store: Store, formed: FormedCluster): Promise<void> {
   store.create(METADATA_LOG_ID, {
     directory: METADATA_LOG_DIRECTORY,
     config: METADATA_LOG_CONFIG,
-    descriptor: encodeDescriptor(formed),
+    descriptor: encodeRaftConfiguration(formed),
   })
   await store.flush()
 }

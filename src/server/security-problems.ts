@@ -1,9 +1,9 @@
 // Detects security configs that would silently have no effect. They fail startup, because the operator would assume that they are enforced.
 
 import { tlsConfigs, TLS_FILE_CONFIGS } from '../base/config/tls-configs.ts'
-import { parseListenerConfigName, listenerOverrideText } from '../base/config/listener-configs.ts'
+import { parseListenerConfigName, listenerOverrideValue } from '../base/config/listener-configs.ts'
 import { JWKS_ACCESS_CONFIGS } from '../base/config/authentication-configs.ts'
-import type { ConfigTexts } from '../base/config/resolve.ts'
+import type { RawConfigValues } from '../base/config/resolve.ts'
 import { withoutSecrets } from '../base/redaction.ts'
 import {
   protocolUsesSasl,
@@ -23,10 +23,10 @@ const CLIENT_AUTH = 'ssl.client.auth'
 const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_CONFIGS.caFile]
 
 /** True if the config's value is a file path. Also matches the per-listener forms of the config name. */
-export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
+export const isSecurityFilePathConfig = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
 /** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
-export function securityConfigProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
+export function securityConfigProblem(listeners: readonly Listener[], texts: RawConfigValues): string | undefined {
   const open = listeners.find(
     ({ name, securityProtocol }) => securityProtocol === undefined && listenerNameImpliesSecurity(name),
   )
@@ -41,7 +41,7 @@ export function securityConfigProblem(listeners: readonly Listener[], texts: Con
 }
 
 function pathProblem(config: string, text: string): string | undefined {
-  if (!isSecurityPath(config) || text === '') return undefined
+  if (!isSecurityFilePathConfig(config) || text === '') return undefined
   if (text.includes('-----BEGIN')) return 'give the path of a file, not its content'
   return text.startsWith('/') ? undefined : `give an absolute path, not ${withoutSecrets(text)}`
 }
@@ -75,11 +75,11 @@ function perListenerProblem(listeners: readonly Listener[], name: string, text: 
 }
 
 /** Rejects a node-wide `ssl.client.auth=required` that has no effect. As in Kafka, it applies to SSL but not SASL_SSL listeners. */
-function clientAuthProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
+function clientAuthProblem(listeners: readonly Listener[], texts: RawConfigValues): string | undefined {
   if (texts.get(CLIENT_AUTH)?.trim() !== 'required') return undefined
   if (listeners.some(({ securityProtocol }) => securityProtocol === 'SSL')) return undefined
   const withSasl = listeners.filter(({ securityProtocol }) => securityProtocol === 'SASL_SSL')
-  const undecided = withSasl.find(({ name }) => listenerOverrideText(texts, name, CLIENT_AUTH) === undefined)
+  const undecided = withSasl.find(({ name }) => listenerOverrideValue(texts, name, CLIENT_AUTH) === undefined)
   if (withSasl.length > 0 && undecided === undefined) return undefined
   const remedy =
     undecided === undefined
@@ -88,7 +88,7 @@ function clientAuthProblem(listeners: readonly Listener[], texts: ConfigTexts): 
   return `config ${CLIENT_AUTH}: required applies to SSL listeners only, and this node has none; ${remedy}, or remove the setting`
 }
 
-function authorizerProblem(texts: ConfigTexts): string | undefined {
+function authorizerProblem(texts: RawConfigValues): string | undefined {
   const denies = texts.get('allow.everyone.if.no.acl.found')?.trim().toLowerCase() === 'false'
   if (!denies || (texts.get('authorizer.class.name') ?? '').trim() !== '') return undefined
   return (

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
-import { allowsUnauthenticatedFrom } from './unauthenticated-listeners.ts'
+import { unauthenticatedHostPredicate } from './unauthenticated-listeners.ts'
 
 const LOCAL = '127.0.0.1'
 const ELSEWHERE = '10.0.0.9'
@@ -16,7 +16,7 @@ function lets(
   const given = listeners.map(([securityProtocol, host], i) => {
     return { name: `L${i}`, securityProtocol, host, port: 9092 }
   })
-  const rule = allowsUnauthenticatedFrom(given, new Map(Object.entries(config)))
+  const rule = unauthenticatedHostPredicate(given, new Map(Object.entries(config)))
   return [rule(LOCAL), rule(ELSEWHERE)]
 }
 

@@ -8,7 +8,7 @@ import { structBody } from '../peers/rpc-bodies.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
-import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSourceReplica } from './ports.ts'
+import type { ShareCluster, ShareErrorStatus, SharePartitionId, ShareSourceReplica } from './ports.ts'
 
 const CALL_TIMEOUT_MS = 15_000
 const RESUMES_PER_CALL_MAX = 1000
@@ -66,7 +66,7 @@ interface LedSharePartitions {
 
 const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
 const UNKNOWN: ShareLeaderStats = { logStartOffset: -1, endOffset: -1, skipped: 0, inFlight: -1, deadLetterError: null }
-const NO_LEADER: ShareOutcome = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+const NO_LEADER: ShareErrorStatus = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
 export class ShareLeaderRpc {
   readonly #cluster: ShareCluster
@@ -79,9 +79,9 @@ export class ShareLeaderRpc {
   }
 
   /** Resolves with NONE once the batch is committed. After an error, the batch may still be in the log. */
-  async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareOutcome> {
+  async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareErrorStatus> {
     const response = await this.#call(this.#cluster.leaderOf(to), { ...NO_REQUEST, appends: [{ ...to, batch }] })
-    return (response?.appended[0] as ShareOutcome | undefined) ?? NO_LEADER
+    return (response?.appended[0] as ShareErrorStatus | undefined) ?? NO_LEADER
   }
 
   /** Returns the leaders' statistics in the order of `ids`, with -1 where no leader responds. */

@@ -6,7 +6,7 @@ import type { NodeId } from '../base/brand.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
-import type { StoredBytes } from '../storage/store.ts'
+import type { LogReadResult } from '../storage/store.ts'
 
 export interface SharePartitionId extends ShareTopicPartition {
   readonly groupId: string
@@ -17,17 +17,17 @@ export function sharePartitionKey({ groupId, topicId, partition }: SharePartitio
   return `${groupId}:${topicId}:${partition}`
 }
 
-export interface ShareOutcome {
+export interface ShareErrorStatus {
   readonly errorCode: ErrorCode
   readonly errorMessage: string | null
 }
 
-export const SHARE_SUCCESS: ShareOutcome = { errorCode: 0, errorMessage: null }
+export const SHARE_SUCCESS: ShareErrorStatus = { errorCode: 0, errorMessage: null }
 
 export interface ShareReadResult {
   readonly errorCode: ErrorCode
   /** Offsets between the requested one and the first batch (or `next`, where there is no batch) hold no records. */
-  readonly records: StoredBytes | undefined
+  readonly records: LogReadResult | undefined
   /** The aborted transactions that overlap the batches; empty unless the read was `read_committed`. */
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[]
   /** Set instead of `records` if they are in tiered storage. Never rejects. */
@@ -61,7 +61,7 @@ export interface ShareSourceReplica {
   watch(onProgress: () => void): () => void
   countFetched(bytes: number): void
   /** Appends a batch as a producer with `acks=all` would, and resolves when it is committed. */
-  append(batch: Uint8Array): Promise<ShareOutcome>
+  append(batch: Uint8Array): Promise<ShareErrorStatus>
 }
 
 export interface ShareTopic {
@@ -87,8 +87,8 @@ export interface ShareCluster {
   stateTopic(): ShareTopic | undefined
   /** The partition of `__share_group_state` for a key, by Kafka's hash. */
   statePartitionOf(key: string, partitionCount: number): number
-  createStateTopic(): Promise<ShareOutcome>
-  createDeadLetterTopic(name: string): Promise<ShareOutcome>
+  createStateTopic(): Promise<ShareErrorStatus>
+  createDeadLetterTopic(name: string): Promise<ShareErrorStatus>
   /** Resolves with true once this node's metadata has everything that was committed before the call. */
   catchUp(): Promise<boolean>
   leaderOf(partition: ShareTopicPartition): NodeId | undefined

@@ -8,25 +8,25 @@ import type { SharePartitions } from './delivery/share-partitions.ts'
 import type { ShareCluster, SharePartitionId } from './ports.ts'
 import { shareLag } from './share-stats.ts'
 import type { ShareCoordinator } from './state/share-coordinator.ts'
-import { countOffsets, DeliveryState, spanSize } from './state/share-state.ts'
+import { countOffsetsInState, DeliveryState, spanSize } from './state/share-state.ts'
 import type { ShareSnapshot } from './state/state-records.ts'
 
 const labels = ['group', 'topic', 'partition']
 
 /** The start offset of a share partition, and the isolation level of its group. */
-export interface SharePosition {
+export interface ShareStartAndIsolation {
   readonly topic: string
   readonly partition: number
   readonly offset: number
   readonly readCommitted: boolean
 }
 
-export function sharePositionOf(
+export function shareStartAndIsolationOf(
   cluster: Pick<ShareCluster, 'groupConfigs'>,
   { groupId, partition }: SharePartitionId,
   topic: string,
   offset: number,
-): SharePosition {
+): ShareStartAndIsolation {
   const readCommitted = cluster.groupConfigs(groupId)['share.isolation.level'] === 'read_committed'
   return { topic, partition, offset, readCommitted }
 }
@@ -40,7 +40,7 @@ export interface ShareMetricSources {
   /** Returns a partition's high watermark, whichever node leads it, or undefined if it is unknown. */
   readonly endOf: (topic: string, partition: number) => number | undefined
   /** A lower bound on the remaining offsets that hold no deliverable record, including those below the log start offset. */
-  readonly skippedFrom: (position: SharePosition) => number
+  readonly skippedFrom: (position: ShareStartAndIsolation) => number
 }
 
 /** Returns the function that counts acknowledgements. */
@@ -99,13 +99,13 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
       shareLag(state, {
         logStartOffset: 0,
         endOffset: endOf(topic, id.partition) ?? -1,
-        skipped: skippedFrom(sharePositionOf(cluster, id, topic, state.startOffset)),
+        skipped: skippedFrom(shareStartAndIsolationOf(cluster, id, topic, state.startOffset)),
       }),
   )
   ofState(
     'chronik_share_awaiting_dead_letter_records',
     'Records of a share group whose dead letter is not committed yet',
-    ({ stateBatches }) => countOffsets(stateBatches, (state) => state === DeliveryState.ARCHIVING),
+    ({ stateBatches }) => countOffsetsInState(stateBatches, (state) => state === DeliveryState.ARCHIVING),
   )
   ofState(
     'chronik_share_redelivered_records_total',

@@ -8,7 +8,7 @@ import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import { DeadLetterTopics } from './dead-letters/dead-letter-topics.ts'
 import { ShareReadCache } from './delivery/read-cache.ts'
 import { SharePartitions } from './delivery/share-partitions.ts'
-import type { LongPoll } from './fetch/share-fetch-operation.ts'
+import type { LongPollTimer } from './fetch/share-fetch-operation.ts'
 import { ShareRequestHandler } from './fetch/share-requests.ts'
 import { ShareLeaderRpc } from './leader-rpc.ts'
 import type { ShareCluster } from './ports.ts'
@@ -17,8 +17,8 @@ import {
   declareAcknowledgementMetric,
   declareShareMetrics,
   type ShareMetricSources,
-  type SharePosition,
-  sharePositionOf,
+  type ShareStartAndIsolation,
+  shareStartAndIsolationOf,
 } from './share-metrics.ts'
 import { ShareCoordinator } from './state/share-coordinator.ts'
 import { ShareStateAdmin } from './state/state-admin.ts'
@@ -27,7 +27,7 @@ import { ShareStateClient } from './state/state-client.ts'
 export interface ShareOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly cluster: ShareCluster
-  readonly longPoll: LongPoll
+  readonly longPoll: LongPollTimer
   readonly metrics: Metrics | undefined
 }
 
@@ -81,11 +81,11 @@ export class ShareManager {
     return new Set([...topicIds].flatMap((topicId) => this.#cluster.topicById(topicId)?.name ?? []))
   }
 
-  *coordinatedPositions(): Iterable<SharePosition> {
+  *coordinatedPositions(): Iterable<ShareStartAndIsolation> {
     for (const { id, state } of this.coordinator.coordinated()) {
       const topic = this.#cluster.topicById(id.topicId)
       if (topic === undefined || state.startOffset < 0) continue
-      yield sharePositionOf(this.#cluster, id, topic.name, state.startOffset)
+      yield shareStartAndIsolationOf(this.#cluster, id, topic.name, state.startOffset)
     }
   }
 

@@ -29,7 +29,7 @@ import { markerAt } from '../records/markers.ts'
 import { decodeCheckpoint } from './journal/checkpoint.ts'
 import { decodeSlotHeader, FRAME_MAGIC, SLOT_HEADER_BYTES } from './journal/journal-frame.ts'
 import { readFrameAt, type ReplayedRecord } from './journal/journal-reader.ts'
-import type { LogState } from './journal/log-state.ts'
+import type { JournaledLogState } from './journal/log-state.ts'
 import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './indexes/segment-index.ts'
 import type { StoredHardState } from './store.ts'
 import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './indexes/txnindex-format.ts'
@@ -140,7 +140,7 @@ export function* dumpCheckpoint(bytes: Uint8Array): Generator<string> {
   for (const [id, tombstone] of state.tombstones) yield `tombstone ${id}  ${hardStateText(tombstone)}`
 }
 
-function* dumpLog(log: LogState): Generator<string> {
+function* dumpLog(log: JournaledLogState): Generator<string> {
   yield [
     `log ${log.id}  folder ${log.directory}  ${hardStateText(log.hardState)}`,
     `descriptor of ${log.descriptor.length} bytes  offsets ${log.logStart}..${log.endOffset}`,

@@ -8,7 +8,7 @@ import { parseStoredBatchHeader } from './segments/batch-scan.ts'
 import { FormatError } from './byte-io.ts'
 import { decodeCheckpoint, encodeCheckpoint } from './journal/checkpoint.ts'
 import { decodeJournalFrameHeader, encodeJournalFrameHeader } from './journal/journal-frame.ts'
-import { NodeState } from './journal/node-state.ts'
+import { JournaledNodeState } from './journal/node-state.ts'
 import { decodeSnapshot, encodeSnapshot } from './log/snapshots.ts'
 import { StoreError } from './store.ts'
 import { testBatch } from './testing/batches.ts'
@@ -23,7 +23,7 @@ function changed(bytes: Uint8Array, at: number, value: number): Uint8Array {
 
 test('a checkpoint is accepted only if it is intact', () => {
   const cursor = { generation: GENERATION, nextLsn: 5, previousCrc: 9, sequence: 3, position: 64 }
-  const bytes = encodeCheckpoint({ cursor, state: new NodeState() })
+  const bytes = encodeCheckpoint({ cursor, state: new JournaledNodeState() })
   assert.deepEqual(decodeCheckpoint(bytes).cursor, cursor)
   for (const [at, value, message] of [
     [0, 0, /not a checkpoint/],

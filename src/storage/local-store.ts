@@ -4,22 +4,22 @@ import { assert } from '../base/assert.ts'
 import { FeatureLevel } from '../base/format-level.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
-import { Committer } from './journal/committer.ts'
+import { JournalCommitter } from './journal/committer.ts'
 import { FileCache } from './segments/file-cache.ts'
 import { type DirectoryIdentity, writeIdentity } from './directory/identity.ts'
 import { FlushBatcher } from './journal/flush-batcher.ts'
 import { IndexStore } from './indexes/index-store.ts'
-import { NO_DESCRIPTOR } from './journal/journal-record.ts'
+import { EMPTY_LOG_DESCRIPTOR } from './journal/journal-record.ts'
 import type { JournalSlots } from './journal/journal-slots.ts'
 import { JournalWriter } from './journal/journal-writer.ts'
 import { Log } from './log/log.ts'
 import type { LogStoreCallbacks } from './log/log-store-callbacks.ts'
 import { LogFiles } from './segments/log-files.ts'
 import { LogReadPath } from './log/log-reads.ts'
-import { LogState } from './journal/log-state.ts'
+import { JournaledLogState } from './journal/log-state.ts'
 import { JournalMaintenance } from './journal/maintenance.ts'
 import { ReadAheadCache } from './cache/read-ahead.ts'
-import type { NodeState } from './journal/node-state.ts'
+import type { JournaledNodeState } from './journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery/recovery.ts'
 import type { SegmentDamage } from './recovery/find-damage.ts'
@@ -32,23 +32,23 @@ import { SnapshotFiles } from './log/snapshots.ts'
 import { TxnIndexFiles } from './indexes/txnindex-files.ts'
 import { DiskSpaceManager } from './directory/space.ts'
 import {
-  DESCRIPTOR_BYTES_MAX,
+  LOG_DESCRIPTOR_BYTES_MAX,
   StoreError,
-  type CreateOptions,
+  type CreateLogOptions,
   type LogPriority,
-  type Snapshots,
+  type LogSnapshotStore,
   type Store,
   type StoredHardState,
   type StoredLog,
   type StoreStats,
 } from './store.ts'
-import type { FeatureLevelAge } from './directory/level-age.ts'
+import type { LatestLevelSupportTimer } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { journalMetrics } from './storage-metrics.ts'
 import { writeDataLossMarker, clearDataLossMarker } from './recovery/data-loss-marker.ts'
 import { LogTail } from './cache/log-tail.ts'
 import { TailCache } from './cache/tail-cache.ts'
-import { stricterTombstone } from './journal/tombstone.ts'
+import { mergeReplicaTombstones } from './journal/tombstone.ts'
 import { WritebackScheduler } from './cache/writebacks.ts'
 
 /**
@@ -61,7 +61,7 @@ export class LocalStore implements Store {
   readonly directoryId: string
   readonly presentId: string
   readonly replacedDirectories: ReplacedDirectories
-  readonly levelAge: FeatureLevelAge
+  readonly levelAge: LatestLevelSupportTimer
   readonly generation: number
   #suspect: boolean
   #level: number
@@ -71,7 +71,7 @@ export class LocalStore implements Store {
   readonly #options: StoreOptions
   readonly #directory: string
   readonly #lock: { release(): Promise<void> }
-  readonly #state: NodeState
+  readonly #state: JournaledNodeState
   readonly #slots: JournalSlots
   readonly #writer: JournalWriter
   readonly #files: FileCache
@@ -80,7 +80,7 @@ export class LocalStore implements Store {
   readonly #cache: TailCache
   readonly #reads: LogReadPath
   readonly #logFiles: LogFiles
-  readonly #committer: Committer
+  readonly #committer: JournalCommitter
   readonly #maintenance: JournalMaintenance
   readonly #writebacks: WritebackScheduler
   readonly #space: DiskSpaceManager
@@ -245,10 +245,10 @@ export class LocalStore implements Store {
     return this.#logs.get(id)
   }
 
-  create(id: LogId, options: CreateOptions): StoredLog {
+  create(id: LogId, options: CreateLogOptions): StoredLog {
     this.#checkOpen()
-    const descriptor = (options.descriptor ?? NO_DESCRIPTOR).slice()
-    assert(descriptor.length <= DESCRIPTOR_BYTES_MAX, () => `descriptor of ${descriptor.length} bytes`)
+    const descriptor = (options.descriptor ?? EMPTY_LOG_DESCRIPTOR).slice()
+    assert(descriptor.length <= LOG_DESCRIPTOR_BYTES_MAX, () => `descriptor of ${descriptor.length} bytes`)
     this.#checkTombstone(id, options.tombstone)
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
@@ -256,10 +256,13 @@ export class LocalStore implements Store {
     // Use the follower's disk space limit, which is more lenient, because the controller has already assigned this replica.
     this.#space.admit(0, this.#options.priorityOf(directory), 'replicated')
     this.#state.nextIncarnation++
-    const log = this.#newLog(new LogState({ incarnation, id, directory, config: options.config, descriptor }), false)
+    const log = this.#newLog(
+      new JournaledLogState({ incarnation, id, directory, config: options.config, descriptor }),
+      false,
+    )
     this.#logs.set(id, log)
     const last = [...this.#dropping].findLast((other) => other.id === id)
-    const tombstone = stricterTombstone(this.#tombstones.get(id), options.tombstone)
+    const tombstone = mergeReplicaTombstones(this.#tombstones.get(id), options.tombstone)
     this.#tombstones.delete(id)
     log.enqueueCreate(last, tombstone)
     return log
@@ -386,9 +389,9 @@ export class LocalStore implements Store {
     })
   }
 
-  #newCommitter(options: StoreOptions, onError: (error: unknown) => void): Committer {
+  #newCommitter(options: StoreOptions, onError: (error: unknown) => void): JournalCommitter {
     const { clock, timers } = this.#env
-    return new Committer({
+    return new JournalCommitter({
       clock,
       timers,
       writer: this.#writer,
@@ -413,7 +416,7 @@ export class LocalStore implements Store {
     })
   }
 
-  #adopt(state: LogState, damage: readonly SegmentDamage[]): void {
+  #adopt(state: JournaledLogState, damage: readonly SegmentDamage[]): void {
     const log = this.#newLog(state, true)
     for (const each of damage) log.damages.note(each)
     for (const piece of state.tail) log.tail.adopt(piece)
@@ -421,7 +424,7 @@ export class LocalStore implements Store {
     this.#rolls.adopt(log)
   }
 
-  #newLog(state: LogState, created: boolean): Log {
+  #newLog(state: JournaledLogState, created: boolean): Log {
     const { disk, host, log: logger } = this.#env
     const directory = `${this.#logsDirectory}/${state.directory}`
     return new Log(state, {
@@ -457,7 +460,7 @@ export class LocalStore implements Store {
     return Promise.allSettled([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()])
   }
 
-  #newSnapshots(log: StoredLog, directory: string): Snapshots {
+  #newSnapshots(log: StoredLog, directory: string): LogSnapshotStore {
     const snapshots = new SnapshotFiles({
       disk: this.#env.disk,
       logger: this.#env.log,

@@ -8,7 +8,7 @@ import { DiskError } from '../env/disk.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
 import { STORE_DEFAULTS } from './options.ts'
 import { StoreError, type StoredLog } from './store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from './testing/batches.ts'
 import { createTestLog, position, StoreTestMachine } from './testing/world.ts'
 
 /** One batch of `count` records at the log's end; returns its bytes. */
@@ -224,7 +224,7 @@ test('timestamps are found in memory and in files, also after a restart', async 
 test('segments roll by size, and are deleted below the log start offset', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 4000 })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 4000 })
   for (let i = 0; i < 20; i++) append(log, 900)
   await world.do(store.close())
   world.host.kill()
@@ -350,11 +350,11 @@ test('the journal stays within its bound however much goes through it', async ()
   for (let round = 0; round < 150; round++) {
     for (const log of logs) append(log, 400 + ((round * 37) % 900))
     await world.do(store.flush())
-    assert.ok(store.stats().journalBytes <= SMALL_STORE.journalBytesMax)
+    assert.ok(store.stats().journalBytes <= SMALL_STORE_OPTIONS.journalBytesMax)
   }
   // Let in-flight work finish, because files in use don't count against the limit.
   await world.simulation.run({ untilMs: world.simulation.nowMs + 1_000 })
-  assert.ok(store.stats().openFiles <= SMALL_STORE.maxOpenFiles)
+  assert.ok(store.stats().openFiles <= SMALL_STORE_OPTIONS.maxOpenFiles)
   for (const log of logs) assert.equal((await world.read(log, asOffset(0))).length, log.bytes)
 })
 

@@ -2,13 +2,13 @@
 
 import { isDiskError } from './files.ts'
 import { openOrFormatDataDirectory } from './directory/format.ts'
-import { FeatureLevelAge } from './directory/level-age.ts'
+import { LatestLevelSupportTimer } from './directory/level-age.ts'
 import { STORE_DEFAULTS, type StoreEnv, type StoreOptions } from './options.ts'
 import { recoverDataDirectory, type RecoveryResult } from './recovery/recovery.ts'
 import { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { LocalStore } from './local-store.ts'
-import { measureSpace } from './directory/space.ts'
-import { JournalDamage, StoreError, type Store } from './store.ts'
+import { measureDiskSpace } from './directory/space.ts'
+import { JournalDamageError, StoreError, type Store } from './store.ts'
 import { declareStoreMetrics } from './storage-metrics.ts'
 import { resetDamagedDirectory, hasDataLossMarker } from './recovery/data-loss-marker.ts'
 import { DiskError } from '../env/disk.ts'
@@ -35,9 +35,9 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
     const beganMs = env.clock.monotonicMs()
     const recovered = await recoverOrReset(env, options, identity.level)
     const recoveryMs = env.clock.monotonicMs() - beganMs
-    const space = await measureSpace(env.disk, options)
+    const space = await measureDiskSpace(env.disk, options)
     const suspect = await hasDataLossMarker(env, directory)
-    const levelAge = await FeatureLevelAge.open({
+    const levelAge = await LatestLevelSupportTimer.open({
       env,
       directory,
       level: options.levels.max,
@@ -65,7 +65,7 @@ async function recoverOrReset(env: StoreEnv, options: StoreOptions, level: numbe
   try {
     return await recoverDataDirectory(env, options, level)
   } catch (error) {
-    if (!(error instanceof JournalDamage) || onJournalDamage === undefined) throw error
+    if (!(error instanceof JournalDamageError) || onJournalDamage === undefined) throw error
     const refusal = onJournalDamage(error)
     if (refusal !== undefined) throw new StoreError('corrupt', `${error.message}: ${refusal}`)
     await resetDamagedDirectory(env, directory, error.message)

@@ -3,7 +3,7 @@
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Env } from '../env/env.ts'
-import type { JournalDamage, LogPriority } from './store.ts'
+import type { JournalDamageError, LogPriority } from './store.ts'
 
 /** The parts of the environment that a store uses. */
 export type StoreEnv = Pick<Env, 'clock' | 'timers' | 'random' | 'disk' | 'log' | 'host'>
@@ -54,7 +54,7 @@ export interface StoreOptions {
    * Called when the journal is damaged. Returns a reason for refusing to start, or undefined to restart with empty replicas that are
    * marked as having possibly lost data. Without this option, the store refuses to start.
    */
-  readonly onJournalDamage?: ((damage: JournalDamage) => string | undefined) | undefined
+  readonly onJournalDamage?: ((damage: JournalDamageError) => string | undefined) | undefined
   /** If absent, no metrics are recorded. */
   readonly metrics?: Metrics | undefined
   /** The supported range of feature levels. Only tests override it. */

@@ -7,7 +7,7 @@ import type { Position } from '../base/position.ts'
 import type { EpochStart, EpochTable } from '../base/epoch-table.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
-import type { FeatureLevelAge } from './directory/level-age.ts'
+import type { LatestLevelSupportTimer } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 
 export interface Store {
@@ -29,7 +29,7 @@ export interface Store {
    * lower or equal level changes nothing.
    */
   raiseLevel(level: number): Promise<void>
-  readonly levelAge: Pick<FeatureLevelAge, 'ms' | 'persistIfDue'>
+  readonly levelAge: Pick<LatestLevelSupportTimer, 'ms' | 'persistIfDue'>
   /** This run's journal generation, which increases with every startup. */
   readonly generation: number
   /**
@@ -45,7 +45,7 @@ export interface Store {
    * Creates an empty log. Its folder is named `directory` (`<topic>-<partition>`) plus the incarnation. If the id has a tombstone, it
    * becomes the log's hard state atomically with the creation, and is removed. Throws StoreError `exists` or `storage-full`.
    */
-  create(id: LogId, options: CreateOptions): StoredLog
+  create(id: LogId, options: CreateLogOptions): StoredLog
   /**
    * Drops the log. Its files are deleted once the drop is durable. The handle is invalid immediately, except for `settled`.
    * `tombstone` is the hard state that a removed replica leaves behind, atomically with the drop (law R7). It requires
@@ -78,15 +78,15 @@ export interface AppendOptions {
 }
 
 /** The maximum size of a log's descriptor. */
-export const DESCRIPTOR_BYTES_MAX = 64 * 1024
+export const LOG_DESCRIPTOR_BYTES_MAX = 64 * 1024
 
-export interface CreateOptions {
+export interface CreateLogOptions {
   /** The human-readable part of the folder name, such as `<topic>-<partition>`. */
   readonly directory: string
   readonly config: LogConfig
   /**
    * Data that must be as durable as the log's existence, such as a Raft group's initial voters (law R7). It is opaque to storage,
-   * immutable, and at most `DESCRIPTOR_BYTES_MAX` bytes. Defaults to empty.
+   * immutable, and at most `LOG_DESCRIPTOR_BYTES_MAX` bytes. Defaults to empty.
    */
   readonly descriptor?: Uint8Array | undefined
   /** The replica's tombstone as recorded by the controller, in case the local one was lost. If both exist, the stricter values apply. */
@@ -206,7 +206,7 @@ export interface StoredLog {
    * Fails with StoreError `offset-out-of-range` below the log start or above the end, `not-local` between the log start and the local
    * start, and `corrupt` if the data fails verification.
    */
-  read(request: ReadRequest): StoredBytes | Promise<StoredBytes>
+  read(request: ReadRequest): LogReadResult | Promise<LogReadResult>
   /** The offset from which `read` is served synchronously from memory. */
   readonly memoryStart: Offset
   /** The offset of the first local batch whose max timestamp is ≥ `timestampMs`, to scan from. Undefined if there is none below `below`. */
@@ -248,8 +248,8 @@ export interface StoredLog {
   /** Closes the active segment soon, if it holds records. After a restart it may be open again. */
   roll(): void
 
-  /** Snapshots of state derived from the log, opaque to storage. See `Snapshots`. */
-  readonly snapshots: Snapshots
+  /** Snapshots of state derived from the log, opaque to storage. See `LogSnapshotStore`. */
+  readonly snapshots: LogSnapshotStore
   readonly txnIndex: TxnIndexStore
 }
 
@@ -314,7 +314,7 @@ export interface ReadRequest {
   readonly maxBytes: number
 }
 
-export interface StoredBytes {
+export interface LogReadResult {
   readonly chunks: readonly Uint8Array[]
   readonly bytes: number
   /** Offset after the last batch returned. */
@@ -344,7 +344,7 @@ export interface SegmentInfo {
  * has moved, they are all that remains of the data below it. A snapshot is valid only while the log contains its position. By Raft's
  * log matching property a position identifies the whole prefix, so truncations and power cuts need no special handling.
  */
-export interface Snapshots {
+export interface LogSnapshotStore {
   /**
    * Queues a background write. Keeps the newest few snapshots, and always one that no truncation can invalidate (see `settled`).
    * Resolves to whether this snapshot, or a later one that superseded it, is durable. Never rejects because of a full or failing
@@ -407,10 +407,10 @@ export interface DamagedLog {
 }
 
 /** The journal or the checkpoint is damaged, so the node's later votes and acknowledgements are unknown (law R5). */
-export class JournalDamage extends StoreError {
+export class JournalDamageError extends StoreError {
   /** The logs that could still be identified. There may have been others. */
   readonly logs: readonly DamagedLog[]
-  constructor(message: string, logs: JournalDamage['logs']) {
+  constructor(message: string, logs: JournalDamageError['logs']) {
     super('corrupt', message)
     this.logs = logs
   }

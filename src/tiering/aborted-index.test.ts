@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../base/brand.ts'
 import type { AbortedRange } from '../replicated-log/remote-log.ts'
-import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
+import { abortedTransactionsBetween, encodeAbortedIndex } from './aborted-index.ts'
 import { findDamagedObjects } from './damage-check.ts'
 import { decodeSegmentExtras, encodeSegmentExtras } from './segment-extras.ts'
 import { TierReadHarness } from './testing/read-harness.ts'
@@ -25,7 +25,7 @@ test('a search finds exactly the transactions that overlap a range', () => {
     const expected = all
       .filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset < to)
       .toSorted((a, b) => a.lastOffset - b.lastOffset)
-    assert.deepEqual(abortedBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)), expected)
+    assert.deepEqual(abortedTransactionsBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)), expected)
   })
   fc.assert(property, { numRuns: 300 })
 })

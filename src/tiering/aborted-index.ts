@@ -24,7 +24,7 @@ export function encodeAbortedIndex(aborted: readonly AbortedRange[]): Uint8Array
 }
 
 /** The entries that overlap the offsets from `from` up to, but excluding, `to`, in the order of their markers. */
-export function abortedBetween(index: Uint8Array, from: Offset, to: Offset): AbortedRange[] {
+export function abortedTransactionsBetween(index: Uint8Array, from: Offset, to: Offset): AbortedRange[] {
   return searchTxnIndex(index, from, to).map(({ producerId, firstOffset, lastOffset }) => ({
     producerId,
     firstOffset,

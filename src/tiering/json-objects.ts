@@ -4,7 +4,7 @@ import { crc32c } from '../base/crc32c.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { FieldError, JsonFields } from './json-fields.ts'
 
-export interface ObjectFormat {
+export interface JsonObjectFormat {
   readonly format: string
   readonly version: number
 }
@@ -19,7 +19,7 @@ export const crc32cHex = (bytes: Uint8Array): string => crc32c(bytes).toString(1
 export function readJsonObject<T>(
   text: string,
   name: string,
-  { format, version }: ObjectFormat,
+  { format, version }: JsonObjectFormat,
   read: (fields: JsonFields) => T,
 ): T {
   try {

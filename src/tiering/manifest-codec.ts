@@ -4,12 +4,12 @@
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import type { EpochStart } from '../base/epoch-table.ts'
 import { FieldError, type JsonFields } from './json-fields.ts'
-import { crc32cHex, type ObjectFormat, readJsonObject } from './json-objects.ts'
+import { crc32cHex, type JsonObjectFormat, readJsonObject } from './json-objects.ts'
 import type { Manifest, ManifestPage, TieredSegment } from './manifest.ts'
 import { isTierFileName, partitionFolder } from './object-names.ts'
 
-const MANIFEST: ObjectFormat = { format: 'chronik-manifest', version: 1 }
-const PAGE: ObjectFormat = { format: 'chronik-manifest-page', version: 1 }
+const MANIFEST: JsonObjectFormat = { format: 'chronik-manifest', version: 1 }
+const PAGE: JsonObjectFormat = { format: 'chronik-manifest-page', version: 1 }
 const UTF8 = new TextEncoder()
 const CHECKSUM = /,\n {2}"crc32c": "([0-9a-f]{8})"\n\}\n$/
 
@@ -78,7 +78,7 @@ export function decodeManifestPage(bytes: Uint8Array, name: string): readonly Ti
 }
 
 /** Writes one line per field and per list item. */
-function encode(format: ObjectFormat, fields: Readonly<Record<string, unknown>>): Uint8Array {
+function encode(format: JsonObjectFormat, fields: Readonly<Record<string, unknown>>): Uint8Array {
   const lines = Object.entries({ ...format, ...fields }).map(([name, value]) => {
     const text =
       Array.isArray(value) && value.length > 0
@@ -90,7 +90,7 @@ function encode(format: ObjectFormat, fields: Readonly<Record<string, unknown>>)
   return UTF8.encode(`${text},\n  "crc32c": "${crc32cHex(UTF8.encode(text))}"\n}\n`)
 }
 
-function decode<T>(bytes: Uint8Array, name: string, format: ObjectFormat, read: (fields: JsonFields) => T): T {
+function decode<T>(bytes: Uint8Array, name: string, format: JsonObjectFormat, read: (fields: JsonFields) => T): T {
   const text = new TextDecoder().decode(bytes)
   return readJsonObject(text, name, format, (fields) => {
     const said = CHECKSUM.exec(text)

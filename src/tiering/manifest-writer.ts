@@ -41,7 +41,7 @@ export interface CommittedManifest {
 }
 
 /** Records that are in the bucket but that the log has lost. */
-export interface LostRecords {
+export interface TieredRecordsLostFromLog {
   /** The name of the manifest that lists them. */
   readonly manifest: string
   /** The exclusive end of the lost records. They start where the new manifest ends. */
@@ -71,7 +71,7 @@ interface PendingChange {
   readonly copied: readonly TieredSegment[]
   /** The names of the manifest and its new pages. */
   readonly lists: readonly string[]
-  readonly lost: LostRecords | undefined
+  readonly lost: TieredRecordsLostFromLog | undefined
   isDoubtful: boolean
 }
 
@@ -191,7 +191,7 @@ export class ManifestWriter {
     draft: Manifest,
     of: {
       readonly replaced: CommittedManifest | undefined
-      readonly lost: LostRecords | undefined
+      readonly lost: TieredRecordsLostFromLog | undefined
       readonly copied: readonly TieredSegment[]
     },
   ): Promise<void> {
@@ -274,7 +274,7 @@ export class ManifestWriter {
     })
   }
 
-  #logLostRecords(lost: LostRecords, { partition, end }: Manifest): void {
+  #logLostRecords(lost: TieredRecordsLostFromLog, { partition, end }: Manifest): void {
     const { env, topic } = this.#options
     env.log.warn(
       'tiered storage has records that the partition has lost: the manifest that lists their segments is set aside and kept',

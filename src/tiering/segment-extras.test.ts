@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
-import { abortedBetween, encodeAbortedIndex } from './aborted-index.ts'
+import { abortedTransactionsBetween, encodeAbortedIndex } from './aborted-index.ts'
 import { decodeSegmentExtras, encodeSegmentExtras } from './segment-extras.ts'
 
 const EXTRAS = {
@@ -46,8 +46,8 @@ test('aborted transactions round-trip in their original encoding', () => {
   }
   for (const bytes of [encoded, readFileSync(path)]) {
     const { abortedIndex } = decodeSegmentExtras(bytes, 'x')
-    assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(90)), aborted)
-    assert.deepEqual(abortedBetween(abortedIndex, asOffset(80), asOffset(82)), aborted.slice(1))
+    assert.deepEqual(abortedTransactionsBetween(abortedIndex, asOffset(80), asOffset(90)), aborted)
+    assert.deepEqual(abortedTransactionsBetween(abortedIndex, asOffset(80), asOffset(82)), aborted.slice(1))
   }
 })
 

@@ -8,10 +8,10 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 import type { Snapshot } from '../storage/store.ts'
 import { TXNINDEX_ENTRY_BYTES } from '../storage/indexes/txnindex-format.ts'
 import { FieldError, type JsonFields } from './json-fields.ts'
-import { crc32cHex, type ObjectFormat, readJsonObject } from './json-objects.ts'
+import { crc32cHex, type JsonObjectFormat, readJsonObject } from './json-objects.ts'
 import type { TieredSegment } from './manifest.ts'
 
-const EXTRAS: ObjectFormat = { format: 'chronik-segment-extras', version: 1 }
+const EXTRAS: JsonObjectFormat = { format: 'chronik-segment-extras', version: 1 }
 const LINE_END = 10
 
 export interface SegmentExtras {

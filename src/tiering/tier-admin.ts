@@ -10,14 +10,14 @@ import type { TierCleaner } from './clean/clean.ts'
 import { type DamagedObject, findDamagedObjects } from './damage-check.ts'
 import type { BucketFence, FenceStatus } from './fence/bucket-fence.ts'
 import { tieredPartitionOf } from './object-names.ts'
-import type { OrphanPage } from './clean/orphan-check.ts'
+import type { OrphanCheckPage } from './clean/orphan-check.ts'
 
 export interface DamagedPartitionObject extends DamagedObject {
   readonly topic: string
   readonly partition: number
 }
 
-export interface TierCheckPage extends OrphanPage {
+export interface TierCheckPage extends OrphanCheckPage {
   readonly damaged: readonly DamagedPartitionObject[]
   readonly fence: FenceStatus
 }

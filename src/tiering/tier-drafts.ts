@@ -21,7 +21,7 @@ export interface TieredLogView {
  * Returns the position just after the records below `offset`. An epoch that starts exactly at `offset` is ignored, because it may not
  * be committed.
  */
-export function positionAt(epochs: EpochTable, offset: Offset): Position {
+export function logPositionBeforeOffset(epochs: EpochTable, offset: Offset): Position {
   const { entries } = epochs
   const before = entries.findLast(({ start }) => start < offset)
   return { epoch: (before ?? entries[0])?.epoch ?? NO_EPOCH, offset }
@@ -34,7 +34,7 @@ export function emptyManifest(
   start: Offset,
 ): Manifest {
   const { clusterId, topic, topicId, partition } = of
-  const end = positionAt(epochs, start)
+  const end = logPositionBeforeOffset(epochs, start)
   const known = epochs.entries.filter(({ epoch }) => epoch <= end.epoch)
   return {
     clusterId,
@@ -59,7 +59,7 @@ export function withSegments(
 ): Manifest {
   const last = added.at(-1)
   if (last === undefined) return manifest
-  const end = positionAt(epochs, last.to)
+  const end = logPositionBeforeOffset(epochs, last.to)
   const later = epochs.entries.filter(({ epoch }) => epoch > manifest.end.epoch && epoch <= end.epoch)
   return { ...manifest, end, epochs: [...manifest.epochs, ...later], segments: [...manifest.segments, ...added] }
 }
@@ -112,7 +112,7 @@ export async function withoutLostSegments(
   const { manifest } = list
   const setAside = [...manifest.setAside, name]
   const known = new EpochTable(manifest.epochs)
-  const isHeld = (to: Offset): boolean => log.epochs.holds(positionAt(known, to), log.end)
+  const isHeld = (to: Offset): boolean => log.epochs.holds(logPositionBeforeOffset(known, to), log.end)
   const pages = manifest.pages.slice(0, manifest.pages.findLastIndex(({ to }) => isHeld(to)) + 1)
   const segments: TieredSegment[] = []
   for await (const segment of list.from(pages.at(-1)?.to ?? manifest.start)) {
@@ -126,7 +126,7 @@ export async function withoutLostSegments(
   if (last === undefined) {
     return { ...emptyManifest(manifest, log, log.start), garbage: manifest.garbage, setAside }
   }
-  const end = positionAt(known, last.to)
+  const end = logPositionBeforeOffset(known, last.to)
   const epochs = manifest.epochs.filter(({ epoch }) => epoch <= end.epoch)
   return { ...manifest, end, epochs, pages, segments, setAside }
 }

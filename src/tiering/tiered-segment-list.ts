@@ -1,6 +1,6 @@
 // The ordered list of a partition's tiered segments, across the manifest and its pages.
 
-import { partitionPoint } from '../base/binary-search.ts'
+import { binarySearchBoundary } from '../base/binary-search.ts'
 import type { Offset } from '../base/brand.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { decodeManifest, decodeManifestPage } from './manifest-codec.ts'
@@ -141,6 +141,6 @@ class PagedList implements TieredSegmentList {
 }
 
 function* above(segments: readonly TieredSegment[], offset: Offset): Iterable<TieredSegment> {
-  const first = partitionPoint(segments.length, (i) => segments[i]!.to <= offset)
+  const first = binarySearchBoundary(segments.length, (i) => segments[i]!.to <= offset)
   for (let i = first; i < segments.length; i++) yield segments[i]!
 }

@@ -45,6 +45,6 @@ export const expectedObjects = (segment: TieredSegment): readonly ExpectedObject
  * Reads the segment's whole list of aborted transactions, if it has one. Unlike an offset index, the list cannot be rebuilt from the
  * segment. Throws ObjectStoreError, with code `corrupt` or `not-found` if the list is damaged.
  */
-export async function verifyAbortedList(store: Pick<ObjectStore, 'get'>, segment: TieredSegment): Promise<void> {
+export async function verifyAbortedTxnIndex(store: Pick<ObjectStore, 'get'>, segment: TieredSegment): Promise<void> {
   if (segment.aborted !== undefined) decodeAndCheckSegmentExtras(segment, await store.get(segment.extras))
 }

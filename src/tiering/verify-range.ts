@@ -6,9 +6,9 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TieredSegmentList } from './tiered-segment-list.ts'
-import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedList } from './verify-object.ts'
+import { type ExpectedObject, expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from './verify-object.ts'
 
-export interface VerifiedRange {
+export interface TierVerificationResult {
   /** Everything from the start of the range up to this offset is in the store. */
   readonly upTo: Offset
   /** Why verification stopped early, or undefined if the whole range is verified. */
@@ -22,11 +22,11 @@ interface Bucket {
   readonly lists: { open(manifest: string): Promise<TieredSegmentList> }
 }
 
-export async function verifyRange(
+export async function verifyTieredRange(
   { store, lists }: Bucket,
   state: TierState,
   { from, to }: { readonly from: Offset; readonly to: Offset },
-): Promise<VerifiedRange> {
+): Promise<TierVerificationResult> {
   const verify = async (objects: readonly ExpectedObject[]): Promise<void> => {
     const problems = await Promise.all(objects.map((object) => findObjectProblem(store, object)))
     const at = problems.findIndex((problem) => problem !== undefined)
@@ -41,7 +41,7 @@ export async function verifyRange(
     for await (const segment of list.from(from)) {
       if (upTo >= to || segment.from > upTo) break
       await verify(expectedObjects(segment))
-      await verifyAbortedList(store, segment)
+      await verifyAbortedTxnIndex(store, segment)
       upTo = asOffset(Math.min(segment.to, to))
     }
   } catch (error) {

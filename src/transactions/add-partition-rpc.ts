@@ -9,7 +9,7 @@ import type {
   AddPartitionToTxnResult,
 } from '../replicated-log/transaction-ports.ts'
 import { packPartitions } from './partition-set.ts'
-import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
+import type { BatchedRpcs, BatchedRpcSender } from './rpc/batched-rpc.ts'
 import { ADD_PARTITION_TO_TXN_RPC, type AddPartitionToTxnRpcResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
@@ -32,7 +32,7 @@ const FINAL_ERRORS: ReadonlyMap<number, ErrorCode> = new Map<number, ErrorCode>(
 
 export class AddPartitionToTxnRpc implements AddPartitionToTxnPort {
   readonly #options: AddPartitionToTxnRpcOptions
-  readonly #send: SendItem<AddPartitionToTxn, AddPartitionToTxnRpcResult>
+  readonly #send: BatchedRpcSender<AddPartitionToTxn, AddPartitionToTxnRpcResult>
 
   constructor(options: AddPartitionToTxnRpcOptions) {
     this.#options = options

@@ -6,7 +6,7 @@ import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import type { TransactionMarker } from '../replicated-log/transaction-ports.ts'
 import { truncateForAudit } from '../security/audit.ts'
 import type { SharedBackoffTimer } from './shared-backoff-timer.ts'
-import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
+import type { BatchedRpcs, BatchedRpcSender } from './rpc/batched-rpc.ts'
 import { MARKER_RPC, type MarkerRpcItem } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 
@@ -41,7 +41,7 @@ const LOG_INTERVAL_MS = 60_000
 
 export class MarkerSender {
   readonly #options: MarkerSenderOptions
-  readonly #send: SendItem<MarkerRpcItem, number>
+  readonly #send: BatchedRpcSender<MarkerRpcItem, number>
   readonly #quietLog: QuietLog
 
   constructor(options: MarkerSenderOptions) {

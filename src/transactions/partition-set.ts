@@ -12,7 +12,7 @@ type PartitionsByTopic = Iterable<readonly [topic: string, indexes: readonly num
 export const EMPTY_PARTITION_SET = '' as PartitionSet
 
 /** Whether the name can be packed. Valid topic names always can, because they contain no space or comma. */
-export function isPackableTopic(topic: string): boolean {
+export function isPackableTopicName(topic: string): boolean {
   return topic !== '' && !/[ ,]/.test(topic)
 }
 
@@ -20,7 +20,7 @@ export function isPackableTopic(topic: string): boolean {
 export function packPartitions(partitions: PartitionsByTopic): PartitionSet {
   const byTopic = new Map<string, Set<number>>()
   for (const [topic, indexes] of partitions) {
-    assert(indexes.length === 0 || isPackableTopic(topic), 'a transaction names an invalid topic')
+    assert(indexes.length === 0 || isPackableTopicName(topic), 'a transaction names an invalid topic')
     for (const index of indexes) byTopic.set(topic, (byTopic.get(topic) ?? new Set<number>()).add(index))
   }
   // Build the string with `join`, because V8 then creates a flat string that holds no references to its parts.
@@ -37,7 +37,7 @@ export function unpackPartitions(set: PartitionSet): [topic: string, indexes: nu
 }
 
 export function hasPartition(set: PartitionSet, topic: string, partition: number): boolean {
-  const from = isPackableTopic(topic) ? set.indexOf(` ${topic},`) : -1
+  const from = isPackableTopicName(topic) ? set.indexOf(` ${topic},`) : -1
   if (from === -1) return false
   const to = set.indexOf(' ', from + 1)
   return set.slice(from, to === -1 ? undefined : to).includes(`,${partition},`)

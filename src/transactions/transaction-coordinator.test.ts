@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RESTORED_PRODUCER_ID_MIN } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { isPositionBelow } from '../replicated-log/transaction-ports.ts'
+import { isTxnLogPositionBefore } from '../replicated-log/transaction-ports.ts'
 import { unpackPartitions } from './partition-set.ts'
 import { coordinatorRig, PartitionDouble } from './testing/coordinator-rig.ts'
 
@@ -77,7 +77,7 @@ test('partition adds share a record, wait for the previous transaction, and are 
   a.markerError = NONE
   await time.advance(50)
   const joined = await now(joining)
-  assert.ok(joined.kind === 'joined' && isPositionBelow(a.markers[0]!.position, joined.position))
+  assert.ok(joined.kind === 'joined' && isTxnLogPositionBefore(a.markers[0]!.position, joined.position))
   assert.deepEqual(await now(join('b')), { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH })
 })
 

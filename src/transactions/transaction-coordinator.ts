@@ -21,7 +21,7 @@ import type {
 import { MarkerSender } from './marker-sender.ts'
 import { OrphanTransactionAborter } from './orphan-aborter.ts'
 import { SharedBackoffTimer } from './shared-backoff-timer.ts'
-import { BatchedRpcs, type BatchedRpcsOptions, type SendItem } from './rpc/batched-rpc.ts'
+import { BatchedRpcs, type BatchedRpcsOptions, type BatchedRpcSender } from './rpc/batched-rpc.ts'
 import { ORPHAN_CHECK_RPC } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import { isOrphanTransactionCode, TransactionLookupRpc } from './transaction-lookup-rpc.ts'
@@ -32,7 +32,7 @@ import { isValidTransactionalId } from './transaction-records.ts'
 import { type EndTransactionResult, TransactionPartition } from './transaction-partition.ts'
 import type { TransactionRow } from './transaction-table.ts'
 import type { TransitionResult } from './transition-queue.ts'
-import type { AddPartitions, EndTransaction, InitTransactions, ProducerInPartition } from './transitions.ts'
+import type { AddPartitionsCommand, EndTxnCommand, InitProducerIdCommand, ProducerInPartition } from './transitions.ts'
 
 export interface TransactionCoordinatorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -51,7 +51,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   readonly #joins: AddPartitionToTxnRpc
   readonly #inquiries: TransactionLookupRpc
   readonly #orphans: OrphanTransactionAborter
-  readonly #sendOrphanCheck: SendItem<number, boolean>
+  readonly #sendOrphanCheck: BatchedRpcSender<number, boolean>
 
   constructor(options: TransactionCoordinatorOptions) {
     const { env, configs, cluster, calls } = options
@@ -124,7 +124,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     return this.#joins.join(join)
   }
 
-  async init(id: string, request: InitTransactions): Promise<TransitionResult> {
+  async init(id: string, request: InitProducerIdCommand): Promise<TransitionResult> {
     const { timeoutMs } = request
     const max = this.#options.configs()['transaction.max.timeout.ms']
     if (timeoutMs > max) {
@@ -137,7 +137,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
   }
 
   /** `connectedAtMs` is when the client's connection was accepted. */
-  async add(id: string, request: AddPartitions, connectedAtMs: number): Promise<TransitionResult> {
+  async add(id: string, request: AddPartitionsCommand, connectedAtMs: number): Promise<TransitionResult> {
     const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
     return statePartition?.add(id, request, connectedAtMs) ?? { errorCode }
   }
@@ -147,7 +147,7 @@ export class TransactionCoordinator implements AddPartitionToTxnPort {
     return statePartition?.verify(id, request) ?? { errorCode }
   }
 
-  async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
+  async end(id: string, request: EndTxnCommand, connectedAtMs: number): Promise<EndTransactionResult> {
     const { coordinatorPartition: statePartition, errorCode } = this.#route(id)
     return statePartition?.end(id, request, connectedAtMs) ?? { errorCode }
   }

@@ -3,7 +3,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
+import type { BatchedRpcs, BatchedRpcSender } from './rpc/batched-rpc.ts'
 import { TRANSACTION_LOOKUP_RPC, type TransactionLookup, type TransactionLookupResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import type { TransactionPartition } from './transaction-partition.ts'
@@ -24,7 +24,7 @@ export function isOrphanTransactionCode(verdict: number): boolean {
 
 export class TransactionLookupRpc {
   readonly #options: TransactionLookupRpcOptions
-  readonly #send: SendItem<TransactionLookup, TransactionLookupResult>
+  readonly #send: BatchedRpcSender<TransactionLookup, TransactionLookupResult>
 
   constructor(options: TransactionLookupRpcOptions) {
     this.#options = options

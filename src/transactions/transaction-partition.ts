@@ -19,19 +19,19 @@ import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecor
 import { type TransactionRow, TransactionTable, transactionalIdWeight } from './transaction-table.ts'
 import { TransitionQueue, type TransitionResult } from './transition-queue.ts'
 import {
-  type AddPartitions,
+  type AddPartitionsCommand,
   decideAddPartitions,
-  decideComplete,
+  decideCompleteTransaction,
   decideEndTxn,
   decideForcedAbort,
   decideInitProducerId,
   decideVerifyPartition,
-  type EndTransaction,
-  holdsTransaction,
-  type InitTransactions,
+  type EndTxnCommand,
+  willWriteMarkerFor,
+  type InitProducerIdCommand,
   type ProducerInPartition,
-  respondWith,
-  type VerifyPartition,
+  responseOnlyTransition,
+  type VerifyPartitionCommand,
 } from './transitions.ts'
 
 export interface TransactionPartitionOptions {
@@ -137,13 +137,13 @@ export class TransactionPartition {
     return { ...metadata, partitions: packPartitions(remaining) }
   }
 
-  init(id: string, request: InitTransactions): Promise<TransitionResult> {
+  init(id: string, request: InitProducerIdCommand): Promise<TransitionResult> {
     const { configs, totalWeight, bounds, metrics } = this.#options
     return this.#queue.submit(id, (current, context) => {
       const max = configs()['chronik.transactional.ids.max']
       if (current === undefined && totalWeight() + transactionalIdWeight(id) > max) {
         bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
-        return respondWith(ErrorCode.POLICY_VIOLATION)
+        return responseOnlyTransition(ErrorCode.POLICY_VIOLATION)
       }
       const transition = decideInitProducerId(current, request, context)
       if (transition.kind === 'wait' && transition.next !== undefined) {
@@ -154,7 +154,7 @@ export class TransactionPartition {
   }
 
   /** `connectedAtMs` is when the client's connection was accepted. It is absent if a partition's leader sent the request. */
-  add(id: string, request: AddPartitions, connectedAtMs?: number): Promise<TransitionResult> {
+  add(id: string, request: AddPartitionsCommand, connectedAtMs?: number): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
     return this.#queue.submit(id, (current, { nowMs }) => {
       const transition = decideAddPartitions(current, request, { nowMs, partitionsMax })
@@ -171,12 +171,12 @@ export class TransactionPartition {
     })
   }
 
-  verify(id: string, request: VerifyPartition): Promise<TransitionResult> {
+  verify(id: string, request: VerifyPartitionCommand): Promise<TransitionResult> {
     const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
     return this.#queue.submit(id, (current) => decideVerifyPartition(current, request, partitionsMax))
   }
 
-  async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
+  async end(id: string, request: EndTxnCommand, connectedAtMs: number): Promise<EndTransactionResult> {
     let isStale = false
     const result = await this.#queue.submit(id, (current, context) => {
       const transition = decideEndTxn(current, request, context)
@@ -187,7 +187,7 @@ export class TransactionPartition {
         transition.kind === 'respond' &&
         transition.next !== undefined &&
         connectedAtMs < (this.#connectedAtMs.get(id) ?? connectedAtMs)
-      return isStale ? respondWith(ErrorCode.CONCURRENT_TRANSACTIONS) : transition
+      return isStale ? responseOnlyTransition(ErrorCode.CONCURRENT_TRANSACTIONS) : transition
     })
     return { ...result, isStale }
   }
@@ -209,13 +209,13 @@ export class TransactionPartition {
     if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
     const { errorCode, wrote } = await this.#queue.submit(row.transactionalId, (current, context) => {
       const verdict = verdictOn(current, open)
-      if (current === undefined || verdict !== ErrorCode.NONE) return respondWith(verdict)
-      if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
-      if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
+      if (current === undefined || verdict !== ErrorCode.NONE) return responseOnlyTransition(verdict)
+      if (current.state === 'PrepareCommit') return responseOnlyTransition(ErrorCode.INVALID_TXN_STATE)
+      if (current.state === 'PrepareAbort') return responseOnlyTransition(ErrorCode.NONE)
       if (current.producerEpoch === open.producerEpoch) return decideForcedAbort(current, true, context)
       // The request names a later producer epoch. Don't report the transaction as unknown, because the caller would then write an
       // abort marker directly.
-      return respondWith(ErrorCode.INVALID_TXN_STATE)
+      return responseOnlyTransition(ErrorCode.INVALID_TXN_STATE)
     })
     if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
     return errorCode
@@ -282,7 +282,8 @@ export class TransactionPartition {
     for (let attempt = 0; round.isCurrent(); attempt++) {
       await this.#queue.submit(
         transactionalId,
-        (current, { nowMs }) => (current === metadata ? decideComplete(current, nowMs) : respondWith(ErrorCode.NONE)),
+        (current, { nowMs }) =>
+          current === metadata ? decideCompleteTransaction(current, nowMs) : responseOnlyTransition(ErrorCode.NONE),
         true,
       )
       if (round.isCurrent()) await retries.after(attempt)
@@ -315,7 +316,7 @@ export class TransactionPartition {
     const aborted = this.#queue.submit(transactionalId, (current, context) =>
       current?.state === 'Ongoing' && current.startMs === startMs
         ? decideForcedAbort(current, false, context)
-        : respondWith(ErrorCode.NONE),
+        : responseOnlyTransition(ErrorCode.NONE),
     )
     return aborted.then(({ wrote }) => {
       if (wrote !== true) return undefined
@@ -332,7 +333,9 @@ export class TransactionPartition {
     const expiresMs = metadata.updatedMs + configs()['transactional.id.expiration.ms']
     if (isUnfinished(metadata) || env.clock.nowMs() < expiresMs) return undefined
     return this.#queue.submit(transactionalId, (current) =>
-      current === metadata ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null } : respondWith(ErrorCode.NONE),
+      current === metadata
+        ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null }
+        : responseOnlyTransition(ErrorCode.NONE),
     )
   }
 
@@ -349,7 +352,7 @@ export class TransactionPartition {
 
 function verdictOn(current: TransactionMetadata | undefined, open: ProducerInPartition): ErrorCode {
   if (current?.producerId !== open.producerId) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
-  if (holdsTransaction(current, open)) return ErrorCode.NONE
+  if (willWriteMarkerFor(current, open)) return ErrorCode.NONE
   return current.producerEpoch > open.producerEpoch
     ? ErrorCode.INVALID_PRODUCER_EPOCH
     : ErrorCode.TRANSACTIONAL_ID_NOT_FOUND

@@ -3,7 +3,7 @@
 import { ProtocolError } from '../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion } from '../protocol/message.ts'
 import { transactionLogKey, transactionLogValue } from '../protocol/persisted/transaction-log.ts'
-import { isPackableTopic, packPartitions, unpackPartitions } from './partition-set.ts'
+import { isPackableTopicName, packPartitions, unpackPartitions } from './partition-set.ts'
 import { NO_TOPIC_IDS, STORED_TRANSACTION_STATES, type TransactionMetadata } from './transaction-metadata.ts'
 
 export interface TransactionRecord {
@@ -64,7 +64,7 @@ export function decodeTransactionRecord(record: KeyAndValue): TransactionRecord 
     throw new ProtocolError('the producer id or epoch is negative')
   }
   const topics = value.transactionPartitions ?? []
-  if (!topics.every(({ topic }) => isPackableTopic(topic))) {
+  if (!topics.every(({ topic }) => isPackableTopicName(topic))) {
     throw new ProtocolError('a topic name is invalid')
   }
   const metadata: TransactionMetadata = {

@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { outcomeErrorCode } from '../replicated-log/coordinator-errors.ts'
 import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import type { CoordinatorPosition } from '../replicated-log/transaction-ports.ts'
+import type { TxnCoordinatorLogPosition } from '../replicated-log/transaction-ports.ts'
 import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
 import type { TransactionRecord } from './transaction-records.ts'
 import type { TransactionTable } from './transaction-table.ts'
@@ -24,7 +24,7 @@ export interface TransitionResult {
   readonly errorCode: ErrorCode
   readonly producer?: ProducerIdAndEpoch | undefined
   /** The position of the id's latest record. Present only if the result was committed or confirmed. */
-  readonly position?: CoordinatorPosition
+  readonly position?: TxnCoordinatorLogPosition
   /** Whether the command's own record was committed. */
   readonly wrote?: boolean
 }
@@ -193,7 +193,7 @@ export class TransitionQueue {
 }
 
 /** Resolves the decided commands. `error` is the outcome of the write or read barrier that they depend on. */
-function respond(decided: readonly Decided[], error: ErrorCode, position: CoordinatorPosition): void {
+function respond(decided: readonly Decided[], error: ErrorCode, position: TxnCoordinatorLogPosition): void {
   for (const { command, transition } of decided) {
     const { errorCode, producer, next } = transition
     command.resolve(

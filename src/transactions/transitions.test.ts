@@ -6,7 +6,7 @@ import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-meta
 import { decodeTransactionRecord, encodeTransactionRecord } from './transaction-records.ts'
 import {
   decideAddPartitions,
-  decideComplete,
+  decideCompleteTransaction,
   decideEndTxn,
   decideForcedAbort,
   decideInitProducerId,
@@ -36,7 +36,7 @@ class Machine {
       decideEndTxn(this.current, { ...producer, committed: result === 'commit', clientVersion }, context),
     )
   timeOut = () => this.#step((context) => decideForcedAbort(this.current!, false, context))
-  complete = () => this.#step(() => decideComplete(this.current!, 1))
+  complete = () => this.#step(() => decideCompleteTransaction(this.current!, 1))
 
   /** Returns the producer id and epoch to continue with, `wait`, or the error name. */
   #step(decide: (context: TransitionContext) => TransactionTransition): string {

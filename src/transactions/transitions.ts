@@ -41,7 +41,7 @@ type Current = TransactionMetadata | undefined
 const WAIT: TransactionTransition = { kind: 'wait' }
 const NEEDS_PRODUCER_ID: TransactionTransition = { kind: 'needs-producer-id' }
 
-export const respondWith = (errorCode: ErrorCode): TransactionTransition => ({ kind: 'respond', errorCode })
+export const responseOnlyTransition = (errorCode: ErrorCode): TransactionTransition => ({ kind: 'respond', errorCode })
 
 const write = (next: TransactionMetadata): TransactionTransition => ({
   kind: 'respond',
@@ -50,7 +50,7 @@ const write = (next: TransactionMetadata): TransactionTransition => ({
   next,
 })
 
-export interface InitTransactions {
+export interface InitProducerIdCommand {
   readonly timeoutMs: number
   /**
    * The id and epoch of a running producer that asks for an epoch bump (KIP-360). Undefined for a new producer, which fences all
@@ -61,7 +61,7 @@ export interface InitTransactions {
 
 export function decideInitProducerId(
   current: Current,
-  { timeoutMs, expected }: InitTransactions,
+  { timeoutMs, expected }: InitProducerIdCommand,
   context: TransitionContext,
 ): TransactionTransition {
   const { nowMs, freshProducerId } = context
@@ -92,7 +92,7 @@ export function decideInitProducerId(
     // epoch. Fence any other producer.
     return isPredecessor(current, expected)
       ? empty(current, current.previousProducerId)
-      : respondWith(ErrorCode.PRODUCER_FENCED)
+      : responseOnlyTransition(ErrorCode.PRODUCER_FENCED)
   }
   if (current.state === 'Ongoing') {
     const next = prepareWithBump(current, 'PrepareAbort', expected === undefined, context)
@@ -103,7 +103,7 @@ export function decideInitProducerId(
   return empty({ producerId, producerEpoch: producerEpoch + 1 }, previousProducerId)
 }
 
-export interface AddPartitions extends ProducerIdAndEpoch {
+export interface AddPartitionsCommand extends ProducerIdAndEpoch {
   readonly partitions: PartitionSet
   /** The ids of the partitions' topics. */
   readonly topicIds: readonly string[]
@@ -113,7 +113,7 @@ export interface AddPartitions extends ProducerIdAndEpoch {
 /** Responds with POLICY_VIOLATION if the transaction would have more than `partitionsMax` partitions. */
 export function decideAddPartitions(
   current: Current,
-  request: AddPartitions,
+  request: AddPartitionsCommand,
   { nowMs, partitionsMax }: { readonly nowMs: number; readonly partitionsMax: number },
 ): TransactionTransition {
   if (current !== undefined && isPrepared(current)) return WAIT
@@ -122,9 +122,9 @@ export function decideAddPartitions(
   const partitions = packPartitions([current.partitions, request.partitions].flatMap(unpackPartitions))
   const topicIds = withTopicIds(current, request.topicIds)
   const isSame = partitions === current.partitions && topicIds === current.topicIds
-  if (isOngoing && isSame) return respondWith(ErrorCode.NONE)
+  if (isOngoing && isSame) return responseOnlyTransition(ErrorCode.NONE)
   if (Math.max(countPartitions(partitions), topicIds.length) > partitionsMax) {
-    return respondWith(ErrorCode.POLICY_VIOLATION)
+    return responseOnlyTransition(ErrorCode.POLICY_VIOLATION)
   }
   return write({
     ...current,
@@ -144,7 +144,7 @@ export interface ProducerInPartition extends ProducerIdAndEpoch {
   readonly partition: number
 }
 
-export interface VerifyPartition extends ProducerInPartition {
+export interface VerifyPartitionCommand extends ProducerInPartition {
   /** The topic id according to the partition's leader. Absent if no batch depends on the result. */
   readonly topicId?: string
 }
@@ -155,26 +155,26 @@ export interface VerifyPartition extends ProducerInPartition {
  */
 export function decideVerifyPartition(
   current: Current,
-  request: VerifyPartition,
+  request: VerifyPartitionCommand,
   partitionsMax: number,
 ): TransactionTransition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isPart = current.state === 'Ongoing' && hasPartition(current.partitions, request.topic, request.partition)
   const topicIds = withTopicIds(current, [request.topicId ?? ZERO_UUID])
-  if (isPart && topicIds === current.topicIds) return respondWith(ErrorCode.NONE)
+  if (isPart && topicIds === current.topicIds) return responseOnlyTransition(ErrorCode.NONE)
   return isPart && topicIds.length <= partitionsMax
     ? write({ ...current, topicIds })
-    : respondWith(ErrorCode.TRANSACTION_ABORTABLE)
+    : responseOnlyTransition(ErrorCode.TRANSACTION_ABORTABLE)
 }
 
-export interface EndTransaction extends ProducerIdAndEpoch {
+export interface EndTxnCommand extends ProducerIdAndEpoch {
   readonly committed: boolean
   readonly clientVersion: 0 | 2
 }
 
 export function decideEndTxn(
   current: Current,
-  request: EndTransaction,
+  request: EndTxnCommand,
   context: TransitionContext,
 ): TransactionTransition {
   if (current === undefined) return notCurrent(current, request)
@@ -188,7 +188,7 @@ export function decideEndTxn(
     // A commit that arrives after the coordinator's abort gets PRODUCER_FENCED, because clients can recover from that but not from
     // INVALID_TXN_STATE (KAFKA-20785).
     const isOvertaken = committed && clientVersion === 2
-    return respondWith(isOvertaken ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_TXN_STATE)
+    return responseOnlyTransition(isOvertaken ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_TXN_STATE)
   }
   // The previous transaction is still completing. Make its producer wait, but reject any other at once, because an offline partition
   // can delay the markers for a long time.
@@ -199,7 +199,7 @@ export function decideEndTxn(
   // Ending a transaction that never began is an error, except for an abort in transaction version 2, where the producer can't know
   // whether any partition was added.
   if (current.state !== 'Ongoing' && (committed || clientVersion !== 2)) {
-    return respondWith(ErrorCode.INVALID_TXN_STATE)
+    return responseOnlyTransition(ErrorCode.INVALID_TXN_STATE)
   }
   if (clientVersion !== 2) {
     return write({ ...current, state, updatedMs: context.nowMs, clientVersion })
@@ -223,7 +223,7 @@ export function decideForcedAbort(
 }
 
 /** Completes a prepared transaction, once all of its markers are committed. */
-export function decideComplete(current: TransactionMetadata, nowMs: number): TransactionTransition {
+export function decideCompleteTransaction(current: TransactionMetadata, nowMs: number): TransactionTransition {
   assert(isPrepared(current), 'only a decided transaction can be completed')
   const rotates = current.nextProducerId !== -1
   return write({
@@ -239,7 +239,7 @@ export function decideComplete(current: TransactionMetadata, nowMs: number): Tra
 }
 
 /** Whether the coordinator will write a marker for the producer's open transaction in this partition. */
-export function holdsTransaction(current: TransactionMetadata, open: ProducerInPartition): boolean {
+export function willWriteMarkerFor(current: TransactionMetadata, open: ProducerInPartition): boolean {
   if (current.producerId !== open.producerId) return false
   if (!hasPartition(current.partitions, open.topic, open.partition)) return false
   // Batches of an earlier producer epoch are orphans, not part of the Ongoing transaction, although its commit marker would commit
@@ -276,7 +276,7 @@ function prepareWithBump(
 }
 
 /** Whether the request is a retry for the most recently decided transaction. */
-function isRepeatedEnd(current: TransactionMetadata, request: EndTransaction): boolean {
+function isRepeatedEnd(current: TransactionMetadata, request: EndTxnCommand): boolean {
   if (current.state === 'Empty' || current.state === 'Ongoing') return false
   if (request.clientVersion === 2) return isPredecessor(current, request)
   if (current.clientVersion !== 2) return isCurrent(current, request)
@@ -308,5 +308,5 @@ function continuingProducer(metadata: TransactionMetadata): ProducerIdAndEpoch {
 
 function notCurrent(current: Current, { producerId }: ProducerIdAndEpoch): TransactionTransition {
   const isKnown = producerId >= 0 && (producerId === current?.producerId || producerId === current?.previousProducerId)
-  return respondWith(isKnown ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_PRODUCER_ID_MAPPING)
+  return responseOnlyTransition(isKnown ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_PRODUCER_ID_MAPPING)
 }

@@ -2,7 +2,7 @@
 // command rather than a library, so it has its own adapter (kcat.ts).
 
 import { createInterface } from 'node:readline'
-import { Program, userEnvironment } from '../../harness/program.ts'
+import { Program, childProcessEnvironment } from '../../harness/program.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 export const codecs: readonly Codec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -58,7 +58,7 @@ export class SubprocessClient implements Client {
   constructor(name: string, command: string, args: readonly string[]) {
     this.name = name
     // Java's tools can print non-ASCII text only in a UTF-8 locale.
-    this.program = new Program(command, args, { env: userEnvironment({ LC_ALL: 'C.UTF-8' }) })
+    this.program = new Program(command, args, { env: childProcessEnvironment({ LC_ALL: 'C.UTF-8' }) })
     createInterface({ input: this.program.child.stdout! }).on('line', (line) => this.take(line))
     void this.program.ended.then(({ code, signal }) => this.fail(this.program.failure(`ended with ${code ?? signal}`)))
   }

@@ -3,7 +3,7 @@
 
 import { createInterface } from 'node:readline'
 import { Program } from '../../harness/program.ts'
-import { Digest, readRecords } from './clients/host.ts'
+import { PartitionRecordHasher, readRecords } from './clients/host.ts'
 import type { Client, MemberStatus, PartitionDigest, ProduceJob } from './client.ts'
 import { runOrThrow, sleep, type FinishedProcess, type CommandOptions } from '../../src/chaos/processes/process.ts'
 
@@ -106,8 +106,8 @@ export class KcatClient implements Client {
 }
 
 /** Reads `<key length> <value length>\n<key><value>` over and over; a null key has length -1. */
-function digestOf(output: Buffer): Digest {
-  const digest = new Digest()
+function digestOf(output: Buffer): PartitionRecordHasher {
+  const digest = new PartitionRecordHasher()
   let at = 0
   while (at < output.length) {
     const lineEnd = output.indexOf(10, at)

@@ -3,7 +3,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { Digest } from './clients/host.ts'
+import { PartitionRecordHasher } from './clients/host.ts'
 import type { PartitionDigest } from './client.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
@@ -49,7 +49,7 @@ function length(part: Buffer): Buffer {
 
 /** Returns the digests that a consumer must compute if record i went to partition i modulo `partitions`. */
 export function expectedDigests(input: PackageIndexInput, partitions: number): PartitionDigest[] {
-  const digests = Array.from({ length: partitions }, () => new Digest())
+  const digests = Array.from({ length: partitions }, () => new PartitionRecordHasher())
   for (let i = 0; i < input.count; i++) digests[i % partitions]?.add(input.keys[i], input.values[i])
   return digests.map((digest, partition) => digest.result(partition))
 }

@@ -9,17 +9,17 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { supportedApis, createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { clientNames, clientDependencies, SuiteContext, type Suite, type Test } from './suite.ts'
 import { suites } from './suites.ts'
 import { compactionSuite } from './suites/compaction.ts'
 import { groupsSuite } from './suites/groups.ts'
-import { packagesSuite } from './suites/packages.ts'
+import { debianIndexRoundTripSuite } from './suites/packages.ts'
 import { installSuiteDependency, type SuiteDependency } from './needs.ts'
 
-const { values: options, positionals } = commandLine(import.meta.filename, {
+const { values: options, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
     server: { type: 'string', default: 'chronik' },
@@ -94,7 +94,7 @@ async function main(): Promise<number> {
 /** Installs the dependencies of the chosen suites, and returns those that are unavailable. */
 async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<SuiteDependency>> {
   const wanted = new Set(chosen.flatMap((suite) => suite.needs))
-  if ([groupsSuite, packagesSuite, compactionSuite].some((suite) => chosen.includes(suite)))
+  if ([groupsSuite, debianIndexRoundTripSuite, compactionSuite].some((suite) => chosen.includes(suite)))
     for (const name of clientNames) for (const need of clientDependencies[name]) wanted.add(need)
   if (options.server === 'kafka') wanted.add('java')
   const missing = new Set<SuiteDependency>()

@@ -1,7 +1,7 @@
 // Every compatibility suite, in the order in which `npm run compat` runs them.
 
 import type { Suite } from './suite.ts'
-import { accessSuite } from './suites/access.ts'
+import { authorizerParitySuite } from './suites/access.ts'
 import { aclsSuite } from './suites/acls.ts'
 import { codecSuite } from './suites/codec.ts'
 import { compactionSuite } from './suites/compaction.ts'
@@ -16,20 +16,20 @@ import { installsSuite } from './suites/installs.ts'
 import { librarySuites } from './suites/libraries.ts'
 import { linkMetadataSuite } from './suites/link-metadata.ts'
 import { loginsSuite } from './suites/logins.ts'
-import { manualSuite } from './suites/manual.ts'
+import { manualCommandsSuite } from './suites/manual.ts'
 import { migrationSuite } from './suites/migration.ts'
 import { mirrorSuite } from './suites/mirror.ts'
-import { objectsSuite } from './suites/objects.ts'
-import { packagesSuite } from './suites/packages.ts'
+import { s3ClientSuite } from './suites/objects.ts'
+import { debianIndexRoundTripSuite } from './suites/packages.ts'
 import { prometheusSuite } from './suites/prometheus.ts'
 import { quotasSuite } from './suites/quotas.ts'
 import { quickstartSuite } from './suites/quickstart.ts'
 import { reassignmentsSuite } from './suites/reassignments.ts'
 import { registrySuite } from './suites/registry.ts'
-import { responsesSuite } from './suites/responses.ts'
+import { responseParitySuite } from './suites/responses.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
-import { storeSuites } from './suites/stores.ts'
+import { objectStoreSuites } from './suites/stores.ts'
 import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
 import { transactionsSuite } from './suites/transactions.ts'
@@ -44,15 +44,15 @@ export const suites: readonly Suite[] = [
   transactionsSuite,
   consumerProtocolSuite,
   shareConsumersSuite,
-  responsesSuite,
+  responseParitySuite,
   compactionSuite,
-  packagesSuite,
+  debianIndexRoundTripSuite,
   prometheusSuite,
   quickstartSuite,
-  manualSuite,
+  manualCommandsSuite,
   codecSuite,
   configsSuite,
-  accessSuite,
+  authorizerParitySuite,
   aclsSuite,
   delegationTokensSuite,
   quotasSuite,
@@ -62,9 +62,9 @@ export const suites: readonly Suite[] = [
   migrationSuite,
   ecosystemSuite,
   registrySuite,
-  objectsSuite,
+  s3ClientSuite,
   tieringSuite,
-  ...storeSuites,
+  ...objectStoreSuites,
   consoleSuite,
   installsSuite,
 ]

@@ -24,7 +24,7 @@ const TOPIC_CONFIGS = [
   `local.retention.bytes=${1024 * 1024}`,
 ]
 
-export class TieredTopic {
+export class TieredTopicFixture {
   readonly topic: string
   readonly cluster: ClusterProcesses
   readonly objects: ObjectServer
@@ -33,8 +33,8 @@ export class TieredTopic {
   /** The digests that consumers must compute. */
   expected: readonly PartitionDigest[] = []
 
-  static async start(context: SuiteContext): Promise<TieredTopic> {
-    const tiered = new TieredTopic(context, await context.freePorts(PORTS_PER_CLUSTER + 1))
+  static async start(context: SuiteContext): Promise<TieredTopicFixture> {
+    const tiered = new TieredTopicFixture(context, await context.freePorts(PORTS_PER_CLUSTER + 1))
     try {
       await tiered.#open()
     } catch (error) {

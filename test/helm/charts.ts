@@ -7,9 +7,9 @@ import type { Release } from '../../harness/released/releases.ts'
 import type { KubeTestCluster } from '../kubernetes/plane/plane.ts'
 import { extractReleasedChart } from './released-chart.ts'
 import { type KubeObject, RenderedChart } from './rendered.ts'
-import { helm3, crdFiles } from './tools.ts'
+import { helm3Path, crdFiles } from './tools.ts'
 
-export const chart = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
+export const helmChartDirectory = path.resolve(import.meta.dirname, '../../ops/helm/chronik')
 export const helmVersions = ['Helm 4', 'Helm 3'] as const
 export type HelmVersion = (typeof helmVersions)[number]
 
@@ -49,7 +49,7 @@ export class HelmTestHarness {
   /** Returns an environment in which `helm` is the given version. */
   environmentOf(version: HelmVersion): Readonly<Record<string, string>> {
     const { environment } = this.#plane
-    const first = version === 'Helm 3' ? `${path.dirname(helm3)}:` : ''
+    const first = version === 'Helm 3' ? `${path.dirname(helm3Path)}:` : ''
     return { ...environment, PATH: `${first}${environment['PATH'] ?? ''}` }
   }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { run } from '../../src/chaos/processes/process.ts'
-import { chart, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
+import { helmChartDirectory, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 
@@ -88,9 +88,9 @@ class Lifecycle {
 
   async withoutLookup(): Promise<void> {
     const name = `${this.#name}-argo`
-    const rendering = ['template', name, chart, '-n', 'shop']
+    const rendering = ['template', name, helmChartDirectory, '-n', 'shop']
     const { stderr } = await this.#charts.helm(rendering, this.#version)
-    const command = /^ {2}(helm template .*)$/m.exec(stderr)?.[1]?.replace('CHART', chart)
+    const command = /^ {2}(helm template .*)$/m.exec(stderr)?.[1]?.replace('CHART', helmChartDirectory)
     assert.ok(command !== undefined, stderr)
     const done = await run('sh', ['-c', command], { env: this.#charts.environmentOf(this.#version) })
     assert.equal(done.code, 0, done.stderr)

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../harness/wait.ts'
-import { chart, type HelmTestHarness, type HelmVersion } from './charts.ts'
+import { helmChartDirectory, type HelmTestHarness, type HelmVersion } from './charts.ts'
 
 export class Release {
   readonly name: string
@@ -15,7 +15,7 @@ export class Release {
     this.name = name
   }
 
-  helm(command: 'install' | 'upgrade', values: object, from = chart): Promise<string> {
+  helm(command: 'install' | 'upgrade', values: object, from = helmChartDirectory): Promise<string> {
     const args = [command, this.name, from, '-n', 'shop', ...this.#charts.given(values)]
     return this.#charts.helmOk(args, this.#version)
   }

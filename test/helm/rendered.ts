@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { mergeSettings } from '../../src/cli/options/merge-settings.ts'
-import { type StartOptions, startOptions } from '../../src/cli/options/start.ts'
+import { type StartOptions, startOptionsFromSettings } from '../../src/cli/options/start.ts'
 import { parseTomlFile } from '../../src/cli/options/toml-file.ts'
 
 interface Metadata {
@@ -113,7 +113,7 @@ export class RenderedChart {
     }
     const { '--set': sets = [], ...others } = flags
     assert.ok(this.#files.has(index))
-    return startOptions(
+    return startOptionsFromSettings(
       mergeSettings({
         flags: others,
         sets,

@@ -2,21 +2,21 @@
 
 import assert from 'node:assert/strict'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import { chart, type HelmTestHarness, helmVersions } from './charts.ts'
+import { helmChartDirectory, type HelmTestHarness, helmVersions } from './charts.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
 import { acceptedValueCases, rejectedValueCases } from './values.ts'
 
 export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
   const render = (values: object) => [
-    ...['template', 'log', chart, '-n', 'shop'],
+    ...['template', 'log', helmChartDirectory, '-n', 'shop'],
     ...charts.given({ secrets: 'existing', ...values }),
   ]
   return [
     ...helmVersions.map((version) => ({
       name: `${version} has nothing to say against the chart`,
       run: async () => {
-        const said = await charts.helmOk(['lint', '--strict', chart], version)
+        const said = await charts.helmOk(['lint', '--strict', helmChartDirectory], version)
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),

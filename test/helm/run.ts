@@ -6,9 +6,9 @@
 // Needs Linux, root, micromamba with conda-forge, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0
 // only without failures. If a requirement is missing, it prints the reason and exits with 77.
 
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
-import { installPrograms } from '../kubernetes/plane/install.ts'
+import { installControlPlaneBinaries } from '../kubernetes/plane/install.ts'
 import {
   sandboxShutdownSignal,
   INTERRUPTED_EXIT_CODE,
@@ -29,10 +29,12 @@ export interface ChartTest {
   readonly run: () => Promise<void>
 }
 
-const { values: options } = commandLine(import.meta.filename, { options: { only: { type: 'string', default: '' } } })
+const { values: options } = parseProgramArguments(import.meta.filename, {
+  options: { only: { type: 'string', default: '' } },
+})
 
 async function main(): Promise<number> {
-  const why = whyReleasesMissing() ?? (await installPrograms()) ?? (await installTools())
+  const why = whyReleasesMissing() ?? (await installControlPlaneBinaries()) ?? (await installTools())
   if (why !== undefined) return reportNotRunnable(why)
   return runInSandbox({ program: [import.meta.filename, '--only', options.only] })
 }

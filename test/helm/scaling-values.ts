@@ -1,7 +1,7 @@
 // The values for scaling, shards and the link, and what the chart must render for each.
 
 import assert from 'node:assert/strict'
-import { clusterOptionsProblem, findOwnFounderEntry } from '../../src/server/cluster-options.ts'
+import { clusterOptionsProblem, findSelfInInitialPeers } from '../../src/server/cluster-options.ts'
 import type { RenderedChart } from './rendered.ts'
 import type { AcceptedValuesCase, RejectedValuesCase } from './values.ts'
 
@@ -19,7 +19,7 @@ function founderIdOf(rendered: RenderedChart, pod: number): number | undefined {
   assert.ok(cluster?.join !== undefined && nodeId === undefined)
   const { lostDirectory: _none, ...options } = cluster
   assert.equal(clusterOptionsProblem(nodeId, { ...options, secret: 'x'.repeat(48) }), undefined)
-  return findOwnFounderEntry(nodeId, options)?.nodeId
+  return findSelfInInitialPeers(nodeId, options)?.nodeId
 }
 
 interface Port {

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
-import { chart, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
+import { helmChartDirectory, type HelmTestHarness, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
 import { perPodValues } from './scaling-values.ts'
@@ -74,7 +74,7 @@ async function reinstalls(charts: HelmTestHarness, release: Release): Promise<vo
 async function withoutLookups(charts: HelmTestHarness, release: Release): Promise<void> {
   const apply = async (values: object): Promise<void> => {
     const given = charts.given({ secrets: 'existing', ...values })
-    const manifests = await charts.helmOk(['template', release.name, chart, '-n', 'shop', ...given])
+    const manifests = await charts.helmOk(['template', release.name, helmChartDirectory, '-n', 'shop', ...given])
     await charts.kubectl(['apply', '-n', 'shop', '-f', '-'], manifests)
   }
   await apply(perPodValues(3))

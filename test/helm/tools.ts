@@ -8,7 +8,7 @@ import { runOrThrow } from '../../src/chaos/processes/process.ts'
 
 const cache = cachePath('helm')
 const helm3Directory = path.join(cache, 'helm-3.15')
-export const helm3 = path.join(helm3Directory, 'bin/helm')
+export const helm3Path = path.join(helm3Directory, 'bin/helm')
 
 /** Each Go module, with the paths of its CRD files. */
 const modules: readonly (readonly [module: string, files: readonly string[]])[] = [

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { installDebianTool, unpackDebianRoot } from './base.ts'
 import { cacheDirectory } from './buildah.ts'
-import { checkout, buildInputHash } from './source.ts'
+import { repositoryRoot, buildInputHash } from './source.ts'
 
 const [architecture, emulator] =
   process.arch === 'x64' ? ['arm64', 'qemu-aarch64-static'] : ['amd64', 'qemu-x86_64-static']
@@ -28,8 +28,8 @@ export async function buildEmulatedRoot(): Promise<EmulatedRoot> {
     const system = path.join(cacheDirectory, `system-${architecture}`)
     await unpackDebianRoot(system, architecture)
     const staging = `${directory}.${process.pid}`
-    const image = path.join(checkout, 'tools', 'image.mjs')
-    const options = { cwd: checkout, timeoutMs: 240_000 }
+    const image = path.join(repositoryRoot, 'tools', 'image.mjs')
+    const options = { cwd: repositoryRoot, timeoutMs: 240_000 }
     await runOrThrow(process.execPath, [image, architecture, system, staging], options)
     await runOrThrow('cp', ['-a', `${staging}/program/.`, `${staging}/runtime`])
     renameSync(`${staging}/runtime`, directory)

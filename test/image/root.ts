@@ -2,11 +2,11 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { createOnce } from '../../harness/install/cache.ts'
+import { createCacheEntryIfMissing } from '../../harness/install/cache.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { buildBaseImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
-import { checkout, dockerfile, buildInputHash, pruneCachedRoots } from './source.ts'
+import { repositoryRoot, dockerfile, buildInputHash, pruneCachedRoots } from './source.ts'
 
 /** The image's runtime configuration. */
 export interface ImageConfig {
@@ -36,7 +36,7 @@ export async function buildImageRoot(): Promise<ImageRoot> {
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
       rmSync(directory, { recursive: true, force: true })
-      await createOnce(directory, (staging) => runOrThrow('cp', ['-a', from, staging]))
+      await createCacheEntryIfMissing(directory, (staging) => runOrThrow('cp', ['-a', from, staging]))
     })
     await buildah('rmi', image)
     writeFileSync(description, JSON.stringify(config))
@@ -51,7 +51,7 @@ async function buildImage(): Promise<string> {
   await buildah(
     'build',
     ...['--isolation', 'chroot', '--build-arg', `BASE=${base}`],
-    ...['--file', path.join(checkout, dockerfile), '--tag', image, checkout],
+    ...['--file', path.join(repositoryRoot, dockerfile), '--tag', image, repositoryRoot],
   )
   // Remove the working containers that Buildah leaves behind for each build stage.
   await buildah('rm', '--all')

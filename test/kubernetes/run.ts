@@ -10,16 +10,16 @@
 // host can't run every scenario, it prints the reason and exits with 77.
 
 import path from 'node:path'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { reportNotRunnable } from '../../harness/not-runnable.ts'
-import { installPrograms } from './plane/install.ts'
+import { installControlPlaneBinaries } from './plane/install.ts'
 import { INTERRUPTED_EXIT_CODE, runInSandbox, sandboxDirectory } from './plane/namespaces.ts'
 import { runScenarioInSandbox } from './inside.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
-import { shell } from './shell.ts'
+import { interactiveShellScenario } from './shell.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     scenario: { type: 'string', multiple: true },
     repeat: { type: 'string', default: '1' },
@@ -34,14 +34,16 @@ async function main(): Promise<number> {
     for (const { name, about } of scenarios) console.log(`${name.padEnd(20)} ${about}`)
     return 0
   }
-  const wanted = options.shell ? [shell.name] : (options.scenario ?? scenarios.map(({ name }) => name))
+  const wanted = options.shell
+    ? [interactiveShellScenario.name]
+    : (options.scenario ?? scenarios.map(({ name }) => name))
   const chosen = wanted.map(scenarioOf)
   const unknown = wanted.filter((_, index) => chosen[index] === undefined)
   if (unknown.length > 0) {
     console.error(`there is no scenario ${unknown.join(', ')}; --list says what there is`)
     return 2
   }
-  const why = await installPrograms()
+  const why = await installControlPlaneBinaries()
   if (why !== undefined) return reportNotRunnable(why)
   const counts = { passed: 0, failed: 0 }
   const skipped: string[] = []
@@ -69,7 +71,7 @@ async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrup
   const code = await runInSandbox({
     program: [import.meta.filename, '--scenario', scenario.name, '--repeat', repeat],
     directory: directory === undefined ? undefined : path.resolve(directory, scenario.name),
-    interruptsGoInside: scenario === shell,
+    interruptsGoInside: scenario === interactiveShellScenario,
   })
   if (code === INTERRUPTED_EXIT_CODE) return 'interrupted'
   const seconds = Math.round((Date.now() - startedMs) / 1000)
@@ -78,7 +80,7 @@ async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrup
 }
 
 function scenarioOf(wanted: string | undefined): Scenario | undefined {
-  return [...scenarios, shell].find(({ name }) => name === wanted)
+  return [...scenarios, interactiveShellScenario].find(({ name }) => name === wanted)
 }
 
 async function inside(): Promise<number> {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
-import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { ROOT, CHRONIK } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
@@ -39,7 +39,7 @@ async function startDev(name: string, nodes: 1 | 3, more: readonly string[] = []
 
 async function tell({ directory }: Dev, ...args: readonly string[]): Promise<string> {
   const all = ['dev', ...args, '--data-dir', directory]
-  const { stdout } = await promisify(execFile)(CHRONIK, all, { env: userEnvironment() })
+  const { stdout } = await promisify(execFile)(CHRONIK, all, { env: childProcessEnvironment() })
   return stdout
 }
 
@@ -73,7 +73,7 @@ test('records survive a kill and restart of all nodes', { timeout: 120_000 }, as
   const dev = await startDev('killed', 3)
   const environment = { CHRONIK_BOOTSTRAP: dev.kafka, CHRONIK_CLUSTER_HTTP: dev.http }
   const run = async (args: readonly string[], input = ''): Promise<string> => {
-    const env = userEnvironment(environment)
+    const env = childProcessEnvironment(environment)
     const running = promisify(execFile)(CHRONIK, [...args, '--timeout', '60'], { env })
     running.child.stdin?.end(input)
     return (await running).stdout
@@ -115,7 +115,7 @@ test('a secured cluster accepts the user that its printed commands create', { ti
     const lines = dev.process.stdout.split('\n')
     const ours = lines.filter((line) => /^export |chronik (topic|user|produce|consume) /.test(line))
     assert.equal(ours.length, 5)
-    const env = userEnvironment({ CHRONIK_BOOTSTRAP: dev.kafka })
+    const env = childProcessEnvironment({ CHRONIK_BOOTSTRAP: dev.kafka })
     const run = promisify(execFile)
     return (await run('sh', ['-euc', ours.join('\n')], { env, cwd: ROOT })).stdout
   }
@@ -124,7 +124,7 @@ test('a secured cluster accepts the user that its printed commands create', { ti
   await dev.process.stop()
   // Restart without the security flag. The cluster must remain secured.
   const again = await startDev('secured', 1)
-  const env = userEnvironment({ CHRONIK_BOOTSTRAP: again.kafka })
+  const env = childProcessEnvironment({ CHRONIK_BOOTSTRAP: again.kafka })
   const stranger = promisify(execFile)(CHRONIK, ['topic', 'list', '--timeout', '5'], { env })
   await assert.rejects(stranger, /--command-config FILE/)
   await again.process.stop()

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
-import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
 import { ROOT, CHRONIK } from '../../harness/paths.ts'
 import { QUICKSTART_TOPIC, quickstarts } from '../../src/cli/start/quickstart.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
@@ -27,14 +27,14 @@ const startNode = (...args: string[]) =>
 
 async function readAll(port: number): Promise<string> {
   const args = ['consume', QUICKSTART_TOPIC, '-b', `127.0.0.1:${port}`, '--until-end', '--quiet']
-  const { stdout } = await run(CHRONIK, args, { env: userEnvironment() })
+  const { stdout } = await run(CHRONIK, args, { env: childProcessEnvironment() })
   return stdout
 }
 
 async function paste(port: number): Promise<void> {
   const hint = quickstarts(`127.0.0.1:${port}`).find(({ client }) => client === 'node')
   assert.ok(hint)
-  const env = userEnvironment()
+  const env = childProcessEnvironment()
   await run('sh', ['-c', hint.text], { cwd: ROOT, env })
 }
 

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { CHRONIK } from '../../harness/paths.ts'
 
@@ -24,7 +24,7 @@ test('a node notifies its supervisor that it is ready, alive and stopping', { ti
   writeFileSync(join(folder, 'systemd-notify'), script, { mode: 0o755 })
   const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'data')]
   const node = new Program(CHRONIK, ['start', ...options], {
-    env: userEnvironment({
+    env: childProcessEnvironment({
       PATH: `${folder}:${process.env['PATH']}`,
       NOTIFY_SOCKET: join(folder, 'socket'),
       WATCHDOG_USEC: '400000',

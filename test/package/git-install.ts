@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { userEnvironment } from '../../harness/program.ts'
+import { childProcessEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { reportNotRunnable } from '../../harness/not-runnable.ts'
 
@@ -21,7 +21,7 @@ test('npm installs the latest commit from git', { timeout: 600_000 }, (context) 
     execFileSync(program, args, {
       cwd: app,
       encoding: 'utf8',
-      env: userEnvironment(),
+      env: childProcessEnvironment(),
       stdio: ['ignore', 'pipe', 'pipe'],
     })
   writeFileSync(join(app, 'package.json'), '{ "private": true }')

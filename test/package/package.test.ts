@@ -18,7 +18,7 @@ import { join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
-import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 
@@ -33,7 +33,12 @@ after(() => {
 })
 
 const run = (cwd: string, program: string, ...args: string[]): string =>
-  execFileSync(program, args, { cwd, encoding: 'utf8', env: userEnvironment(), stdio: ['ignore', 'pipe', 'pipe'] })
+  execFileSync(program, args, {
+    cwd,
+    encoding: 'utf8',
+    env: childProcessEnvironment(),
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
 
 before(
   () => {

@@ -2,12 +2,12 @@
 
 import { API_PATH } from '../../src/admin/api-path.ts'
 import { type OperationTable, toOpenApiSchema } from '../../src/admin/api/openapi.ts'
-import type { Operation, ReferenceSection } from '../../src/admin/api/operation.ts'
+import type { Operation, ApiDocsSection } from '../../src/admin/api/operation.ts'
 import { operations } from '../../src/admin/api/operations.ts'
 import { type JsonSchema, describeAcceptedValues } from '../../src/admin/api/accepted-values.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
-const SUBJECTS: readonly ReferenceSection[] = [
+const SUBJECTS: readonly ApiDocsSection[] = [
   'Cluster',
   'Topics',
   'Records',

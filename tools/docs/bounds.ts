@@ -4,7 +4,7 @@ import { EVENT_STREAM_READERS_MAX } from '../../src/admin/watch/feed.ts'
 import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../../src/env/http.ts'
 import { BATCH_BYTES_MAX } from '../../src/records/batch-header.ts'
 import { UNCOMPRESSED_BYTES_MAX } from '../../src/records/codecs.ts'
-import { PEERS_MAX } from '../../src/server/cluster-options.ts'
+import { INITIAL_PEERS_MAX } from '../../src/server/cluster-options.ts'
 import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const MIB = 1024 * 1024
@@ -34,7 +34,7 @@ export function fixedLimitsTable(): string {
         String(EVENT_STREAM_READERS_MAX),
         'A further request for the event stream gets status 503 `TOO_MANY_STREAMS`; use another node.',
       ],
-      ['Nodes in a cluster', String(PEERS_MAX), 'The node refuses to start, and gives the reason.'],
+      ['Nodes in a cluster', String(INITIAL_PEERS_MAX), 'The node refuses to start, and gives the reason.'],
     ],
   )
 }

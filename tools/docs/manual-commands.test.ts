@@ -7,8 +7,8 @@ import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
 import { Failure } from '../../src/base/failure.ts'
 import { commands } from '../../src/cli/commands.ts'
-import { programFor } from '../../src/cli/program.ts'
-import { chronikCalls, commandLines, quotedCommands, matchesDocumentedOutput, transcript } from '../../harness/docs/manual-commands.ts'
+import { buildCommandLineParser } from '../../src/cli/program.ts'
+import { extractChronikArguments, commandLines, quotedCommands, matchesDocumentedOutput, extractConsoleExamples } from '../../harness/docs/manual-commands.ts'
 
 const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
@@ -23,7 +23,7 @@ function disarm(command: Command): void {
 
 /** Parses the arguments without running the command. */
 async function problemOf(args: readonly string[], isQuoted = false): Promise<string | undefined> {
-  const program = await programFor(args, commands)
+  const program = await buildCommandLineParser(args, commands)
   disarm(program)
   try {
     await program.parseAsync(args, { from: 'user' })
@@ -38,7 +38,7 @@ async function problemOf(args: readonly string[], isQuoted = false): Promise<str
 async function problemsIn(page: string): Promise<string[]> {
   const problems: string[] = []
   for (const find of [commandLines, quotedCommands]) {
-    for (const args of find(page).flatMap(chronikCalls)) {
+    for (const args of find(page).flatMap(extractChronikArguments)) {
       const isQuoted = find === quotedCommands
       const problem = await problemOf(
         args.filter((arg) => arg !== '…'),
@@ -73,7 +73,7 @@ test("a wrong command, option or argument count is detected", async () => {
 })
 
 test('a transcript pairs each command with its output, which must match in full', () => {
-  const steps = transcript('```console\n$ one\n$ two\nnode … is up (1.5 s)\n…\nend\n```\n')
+  const steps = extractConsoleExamples('```console\n$ one\n$ two\nnode … is up (1.5 s)\n…\nend\n```\n')
   assert.deepEqual(
     steps.map(({ command }) => command),
     ['one', 'two'],

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { findDocReferences, whyBroken } from '../tidy-docs.ts'
+import { findDocReferences, explainBrokenReference } from '../tidy-docs.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 
@@ -25,7 +25,7 @@ for (const { version, commit } of RELEASES) {
     }))
     assert.ok(printed.length > 20)
     assert.deepEqual(
-      printed.flatMap((link) => whyBroken(link, pages) ?? []),
+      printed.flatMap((link) => explainBrokenReference(link, pages) ?? []),
       [],
     )
   })

@@ -12,13 +12,13 @@ import { install } from '../../harness/install/provide.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../../harness/browser.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { screenshotChaosReport } from './screenshot-report.ts'
 
 const images = path.join(import.meta.dirname, '../..', 'docs', 'images')
 const PORT_BASE = 19_600
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: { seconds: { type: 'string', default: '100' }, 'console-only': { type: 'boolean' } },
 })
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { resolveBrokerConfigs } from '../../src/base/config/resolve.ts'
 import { settings } from '../../src/cli/options/options.ts'
-import { STOP_MS_MAX } from '../../src/cli/start/stopping.ts'
+import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '../../src/cli/start/stopping.ts'
 import { dashboardText } from './dashboard.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
@@ -58,7 +58,7 @@ describe('the systemd unit', () => {
       [],
     )
     const waitMs = Number(given.get('CHRONIK_STOP_WAIT_MS'))
-    assert.ok(waitMs > 0 && waitMs + 2 * STOP_MS_MAX < seconds('TimeoutStopSec') * 1000)
+    assert.ok(waitMs > 0 && waitMs + 2 * CLEAN_SHUTDOWN_TIMEOUT_MS < seconds('TimeoutStopSec') * 1000)
     assert.ok(seconds('TimeoutStopSec') <= 90, 'as long as machines give their services at a shutdown')
   })
 

@@ -23,7 +23,7 @@ import { measureRecoveryTime } from '../../harness/load/probe.ts'
 import { ProduceTrafficMonitor } from './produce-watch.ts'
 import { TcpProxies } from './taps.ts'
 import { writeDebugArtifacts } from '../../src/chaos/debug-artifacts.ts'
-import { checkRun, describeDelivery } from '../../harness/load/judged.ts'
+import { verifyTopicAgainstHistory, describeProduceAttempt } from '../../harness/load/judged.ts'
 
 export interface FailureTestBenchOptions {
   readonly directory: string
@@ -232,7 +232,7 @@ export class FailureTestBench {
     const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
     const first = failed[0]
     if (first === undefined) return
-    const text = `${what}: ${failed.length} of ${deliveries.length} not acknowledged, the first: ${describeDelivery(first)}`
+    const text = `${what}: ${failed.length} of ${deliveries.length} not acknowledged, the first: ${describeProduceAttempt(first)}`
     if (clients[this.client].givesUp) this.say(`(${text}; ${this.client} does not try again)`)
     else this.problem(text)
   }
@@ -240,7 +240,7 @@ export class FailureTestBench {
   /** Waits until all running replicas are in sync again, then reads the whole topic and checks it against the history. */
   async judge(): Promise<void> {
     await this.whole()
-    const { line, problems } = await checkRun(this.env, this.recorder, {
+    const { line, problems } = await verifyTopicAgainstHistory(this.env, this.recorder, {
       bootstrap: this.cluster.bootstrap(),
       topic: TOPIC,
       partitions: this.partitions.length,

@@ -10,17 +10,17 @@ export const CURRENT_EXECUTABLE = CHRONIK
 const WAIT_MS_MAX = 130_000
 
 /** The executables installed on the node's machine before and after the restart. The admin commands use them too. */
-export interface BuildChange {
+export interface RestartExecutables {
   readonly from: string
   readonly to: string
 }
 
-interface Restart extends Partial<BuildChange> {
-  readonly access?: ClusterAccess | undefined
+interface Restart extends Partial<RestartExecutables> {
+  readonly access?: AdminClientSettings | undefined
 }
 
 /** The client settings that admin commands need on a cluster that requires authentication. */
-export interface ClusterAccess {
+export interface AdminClientSettings {
   readonly commandConfig: string
 }
 
@@ -41,7 +41,7 @@ export async function restart(
 export async function clusterCommand(
   cluster: ClusterProcesses,
   id: number,
-  by: string | { readonly program: string; readonly access: ClusterAccess | undefined },
+  by: string | { readonly program: string; readonly access: AdminClientSettings | undefined },
   ...args: readonly string[]
 ): Promise<void> {
   const { program, access } = typeof by === 'string' ? { program: by, access: undefined } : by

@@ -15,14 +15,14 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
 import { tryInstall, type ToolDependency } from '../../harness/install/provide.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { FailureTestBench } from './bench.ts'
 import { clientNames, clients, type ClientName } from '../../harness/load/clients.ts'
 import type { TimingSamples } from '../../harness/load/figures.ts'
 import type { Scenario } from './scenario.ts'
 import { scenarios, ciScenarioSelection } from './scenarios.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     scenario: { type: 'string', multiple: true },
     client: { type: 'string', multiple: true },

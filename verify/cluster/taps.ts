@@ -1,5 +1,5 @@
 // TCP proxies ("taps") between clients and nodes. Each node advertises its tap, which forwards every byte after a delay and shows
-// complete requests and responses to a watcher. If `TcpProxyLinks` are given, the bytes pass through a slow network.
+// complete requests and responses to a watcher. If `TcpProxySlowLinks` are given, the bytes pass through a slow network.
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
@@ -21,7 +21,7 @@ export interface TcpProxyPorts {
   tapPort(id: number): number
 }
 
-export interface TcpProxyLinks {
+export interface TcpProxySlowLinks {
   readonly toNodes: SlowNetworkLink
   readonly toClients: SlowNetworkLink
 }
@@ -30,7 +30,7 @@ export class TcpProxies {
   readonly #ids: readonly number[]
   readonly #ports: TcpProxyPorts
   readonly #watch: ((node: number) => TrafficObserver) | undefined
-  readonly #lines: TcpProxyLinks | undefined
+  readonly #lines: TcpProxySlowLinks | undefined
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
 
@@ -39,7 +39,7 @@ export class TcpProxies {
     ids: readonly number[],
     ports: TcpProxyPorts,
     watch: ((node: number) => TrafficObserver) | undefined,
-    lines?: TcpProxyLinks,
+    lines?: TcpProxySlowLinks,
   ) {
     this.#ids = ids
     this.#ports = ports

@@ -4,7 +4,7 @@
 import { readdirSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
-import { buildDriver } from '../../harness/install/compile.ts'
+import { buildLoadDriver } from '../../harness/install/compile.ts'
 import { Program } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
@@ -25,7 +25,7 @@ export async function restartWithLongLog(
   bytes: number,
   cycles: number,
 ): Promise<boolean> {
-  const driver = await buildDriver()
+  const driver = await buildLoadDriver()
   await withClusterAt(nodeEnv(), server.bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions: 1 }))
   const servedMs: number[] = []
   let end = -1

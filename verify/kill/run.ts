@@ -13,7 +13,7 @@ import path from 'node:path'
 import { createServerOfKind } from '../../harness/kafka/kafka-server.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { install } from '../../harness/install/provide.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { type Server } from '../../src/chaos/processes/server.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
@@ -26,10 +26,10 @@ import { waitUntilSettled } from '../../src/chaos/processes/settled.ts'
 import { TailingConsumer } from '../../src/chaos/tail.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
-import { checkRun } from '../../harness/load/judged.ts'
+import { verifyTopicAgainstHistory } from '../../harness/load/judged.ts'
 import { restartWithLongLog } from './long-log.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     cycles: { type: 'string' },
     seed: { type: 'string', default: String(Date.now() % 1_000_000) },
@@ -120,7 +120,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
     await Promise.all(drivers.map((driver) => driver.close()))
     await waitUntilSettled(tail.close())
   }
-  const { line, problems } = await checkRun(env, recorder, where)
+  const { line, problems } = await verifyTopicAgainstHistory(env, recorder, where)
   const refused = drivers
     .flatMap(({ deliveries }) => deliveries)
     .filter(({ outcome }) => outcome !== 'ok')

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../src/base/brand.ts'
 import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { isUndecided } from '../../src/controller/commands.ts'
+import { isCommandOutcomeUnknown } from '../../src/controller/commands.ts'
 import type { MetadataView } from '../../src/controller/metadata/metadata-view.ts'
 import { replaceDisks } from '../../src/server/testing/lost-disks.ts'
 import { SIM_SECRET, SimCluster } from '../../src/server/testing/sim-cluster.ts'
@@ -42,7 +42,7 @@ class Scaled {
     const leave = () => this.cluster.settle(this.metadata.changeMember({ kind: 'leave', nodeId }))
     // A command sent to a killed controller has an unknown outcome, so it is retried.
     const first = await leave()
-    const left = isUndecided(first) ? await leave() : first
+    const left = isCommandOutcomeUnknown(first) ? await leave() : first
     assert.equal(left.errorMessage, null)
     const others = this.cluster.up.filter((host) => this.cluster.node(host).nodeId !== id)
     const isGone = (host: number) => this.#views.get(host)!.image.removedMembers.has(nodeId)

@@ -9,9 +9,9 @@ import { runChaosCommand } from '../../src/chaos/run-command.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
 import { growScenario } from '../../src/chaos/scenarios/grow.ts'
 import { shrinkScenario } from '../../src/chaos/scenarios/shrink.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: { runs: { type: 'string', default: '10' }, seed: { type: 'string', default: '1' } },
 })
 

@@ -6,16 +6,16 @@
 // --large takes larger bounds for the sound rules (hours). --variant runs one broken rule and prints the behaviour found.
 // The exit code is 0 only if the sound rules hold and every broken rule is found.
 
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { membershipModel } from './membership/model.ts'
 import type { BrokenRuleCheck, TlcCheck, Model } from './model.ts'
 import { replicationModel } from './replication/model.ts'
-import { type Outcome, installTlc, runTlc } from './tlc.ts'
+import { type TlcResult, installTlc, runTlc } from './tlc.ts'
 import { transactionsModel } from './transactions/model.ts'
 
 const MODELS = [replicationModel, membershipModel, transactionsModel]
 
-const { values: options } = commandLine(import.meta.filename, {
+const { values: options } = parseProgramArguments(import.meta.filename, {
   options: {
     model: { type: 'string' },
     large: { type: 'boolean', default: false },
@@ -69,7 +69,7 @@ async function checkSound(model: Model): Promise<boolean> {
   return good
 }
 
-function counted({ states }: Outcome, { random }: TlcCheck): string {
+function counted({ states }: TlcResult, { random }: TlcCheck): string {
   const number = (n: number) => n.toLocaleString('en-US')
   return random === undefined
     ? `${number(states)} distinct states`
@@ -91,7 +91,7 @@ async function findVariants(model: Model): Promise<boolean> {
   return good
 }
 
-function runVariant(variant: BrokenRuleCheck): Promise<Outcome> {
+function runVariant(variant: BrokenRuleCheck): Promise<TlcResult> {
   return runTlc({ ...variant, workers: 1, timeoutMs: variantTimeoutMs })
 }
 
@@ -112,7 +112,7 @@ async function showVariant(models: readonly Model[], name: string): Promise<bool
   return outcome.violation !== undefined
 }
 
-function describeVariant(variant: BrokenRuleCheck, { violation, states, ms }: Outcome): string {
+function describeVariant(variant: BrokenRuleCheck, { violation, states, ms }: TlcResult): string {
   const name = variant.name.padEnd(28)
   const searched = `${states.toLocaleString('en-US')} states, ${seconds(ms)}`
   if (violation === undefined) return `NOT FOUND ${name} ${searched}`
@@ -122,7 +122,7 @@ function describeVariant(variant: BrokenRuleCheck, { violation, states, ms }: Ou
   return `found  ${name} ${steps}: ${violation.property}; ${searched}`
 }
 
-function printTrace(model: Model, { violation }: Outcome): void {
+function printTrace(model: Model, { violation }: TlcResult): void {
   if (violation !== undefined) console.log(model.describeTrace(violation.behaviour).join('\n'))
 }
 

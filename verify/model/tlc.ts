@@ -21,7 +21,7 @@ export interface TlcTask extends TlcCheck {
   readonly timeoutMs: number
 }
 
-export interface Outcome {
+export interface TlcResult {
   /** The number of distinct states, or of all visited states in a random search. */
   readonly states: number
   readonly ms: number
@@ -59,7 +59,7 @@ async function javaVersion(): Promise<number | undefined> {
 }
 
 /** Runs one task to completion. Rejects if TLC times out, or fails for any reason other than a violation. */
-export async function runTlc(task: TlcTask): Promise<Outcome> {
+export async function runTlc(task: TlcTask): Promise<TlcResult> {
   const directory = path.join(cache, 'runs', `${task.name}.${process.pid}`)
   mkdirSync(path.join(directory, 'tmp'), { recursive: true })
   writeFileSync(path.join(directory, 'MC.tla'), task.module)
@@ -89,7 +89,7 @@ export async function runTlc(task: TlcTask): Promise<Outcome> {
   }
 }
 
-function read(task: TlcTask, output: string, ms: number): Outcome {
+function read(task: TlcTask, output: string, ms: number): TlcResult {
   const pattern = task.random === undefined ? /([\d,]+) distinct states found/g : /([\d,]+) states checked/g
   const counts = [...output.matchAll(pattern)].at(-1)?.[1] ?? '0'
   const states = Number(counts.replaceAll(',', ''))

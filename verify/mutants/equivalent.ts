@@ -2,7 +2,7 @@
 // the code changes, its mutant gets a new key (`npm run mutants -- --list`), and the reason must be reviewed.
 
 export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
-  'committer.ts /Committer/takeTruncate always: offset < state.fileEnd':
+  'committer.ts /JournalCommitter/takeTruncate always: offset < state.fileEnd':
     'where the cut is at or above the end of the files, the loop finds no segment and nothing is cleaned up; ' +
     'tails wait one frame longer for their writeback, that is all',
   'find-damage.ts /nextMagic never: found - MAGIC_FIELD_POS + BATCH_HEADER_BYTES > block.length':
@@ -10,7 +10,7 @@ export const EQUIVALENT_STORAGE_MUTANTS: Readonly<Record<string, string>> = {
     'believed, and where it is not, the next block begins before it',
   'memory-pool.ts /MemoryPool/recycle never: this.#freeBytes <= this.#keptBytesMax':
     'within the bound, the loop takes nothing from the sizes that follow',
-  'log-state.ts /LogState/truncate always: offset < this.fileEnd':
+  'log-state.ts /JournaledLogState/truncate always: offset < this.fileEnd':
     'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
   "damaged-logs.ts /startWithVoters always: record.type === 'epoch-start'": 'no other record has a `voters` field',
   "journal-record.ts /typeOf always: record.type === 'epoch-start'": 'no other record has a `voters` field',
@@ -23,7 +23,8 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'elections.ts /Elections/newTerm unset: this.#grant = undefined':
     'a grant of an earlier term is to one whom this replica did not vote for in this one, so that `hasVoted` holds it ' +
     'back, or it is replaced when the vote is given',
-  "roles.ts /Roles/onVoteRequest never: this.#role === 'leader'": 'a leader has voted for itself in its term',
+  "roles.ts /RaftRoleTransitions/onVoteRequest never: this.#role === 'leader'":
+    'a leader has voted for itself in its term',
   'follower.ts /Follower/newTerm unset: this.#lastAck = undefined':
     'the first message of a leader asks for an answer, whatever was said before',
   'follower.ts /Follower/hasProgress never: durability.suspect': 'a suspect then says the same more often',
@@ -32,7 +33,7 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'elections.ts /Elections/startElection unset: this.#logStart = log.logStart':
     'a log start that was heard in an earlier candidacy is as good: what lies below it is committed, and one that is below ' +
     'the own log start moves nothing',
-  'roles.ts /Roles/becomeFollower no newTerm: this.#elections.newTerm()':
+  'roles.ts /RaftRoleTransitions/becomeFollower no newTerm: this.#elections.newTerm()':
     'votes and requests are reset before each attempt, and a grant of an earlier term is held back by `hasVoted`',
   'log-view.ts /LogView/holds never: position.epoch === this.#end.epoch':
     'a short way for the last epoch: the table says the same of it',
@@ -53,9 +54,9 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'below its start, which is asked first',
   'disk-health.ts /DiskHealth/clearStall only STALLED_MS_MAX: Math.min(2 * this.#stalledMs, STALLED_MS_MAX)':
     'twice the least is the most: the bound holds should either be changed',
-  'formation.ts /Formation/persistAndAnnounce always: error instanceof Error':
+  'formation.ts /ClusterFormation/persistAndAnnounce always: error instanceof Error':
     'whatever writes a cluster down fails with an Error',
-  'formation.ts /Formation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
+  'formation.ts /ClusterFormation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
   'formation-status.ts /decodeFormationStatus always: isRecord(value)':
     'what is no object has no version, and is refused for that',
   'formation-status.ts /decodeFormationStatus always: isRecord(formed)':

@@ -4,21 +4,21 @@
 import type { Mutant } from './find-mutants.ts'
 
 /** The test or failure that kills a mutant. */
-export type Killer =
+export type MutantKiller =
   | { readonly kind: 'unit'; readonly file: string }
   | { readonly kind: 'fuzz'; readonly seed: number }
   | { readonly kind: 'hang' | 'crash' | 'nobody' }
 
 /** The test or failure that killed each mutant, keyed by `Mutant.key`. */
-export type Killers = ReadonlyMap<string, Killer>
+export type KillersByMutant = ReadonlyMap<string, MutantKiller>
 
 const INDENT = '  '
 const FUZZ = /^fuzz, seed (\d+)$/
 const OTHERS = { hang: 'the tests never end', crash: 'the tests can not even be run', nobody: 'nothing yet' } as const
 
-export function parseKillers(text: string): Killers {
-  const killers = new Map<string, Killer>()
-  let killer: Killer | undefined
+export function parseKillers(text: string): KillersByMutant {
+  const killers = new Map<string, MutantKiller>()
+  let killer: MutantKiller | undefined
   for (const line of text.split('\n')) {
     if (!line.startsWith(INDENT)) killer = parseKiller(line)
     else if (killer !== undefined) killers.set(line.slice(INDENT.length), killer)
@@ -26,7 +26,7 @@ export function parseKillers(text: string): Killers {
   return killers
 }
 
-function parseKiller(text: string): Killer | undefined {
+function parseKiller(text: string): MutantKiller | undefined {
   const seed = FUZZ.exec(text)?.[1]
   if (seed !== undefined) return { kind: 'fuzz', seed: Number(seed) }
   if (text === OTHERS.hang) return { kind: 'hang' }
@@ -35,7 +35,7 @@ function parseKiller(text: string): Killer | undefined {
   return text.endsWith('.test.ts') ? { kind: 'unit', file: text } : undefined
 }
 
-export function describeKiller(killer: Killer): string {
+export function describeKiller(killer: MutantKiller): string {
   switch (killer.kind) {
     case 'unit':
       return killer.file
@@ -47,7 +47,7 @@ export function describeKiller(killer: Killer): string {
 }
 
 /** Formats the killers of `mutants` only. Entries for other mutants are stale, and are dropped. */
-export function formatKillers(mutants: readonly Mutant[], killers: Killers): string {
+export function formatKillers(mutants: readonly Mutant[], killers: KillersByMutant): string {
   const keysOf = new Map<string, string[]>()
   for (const { key } of mutants) {
     const killer = killers.get(key)

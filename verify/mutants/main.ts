@@ -15,16 +15,16 @@ import { writeFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { Program, userEnvironment } from '../../harness/program.ts'
+import { Program, childProcessEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { linesChangedSince } from './changed-lines.ts'
 import type { Mutant } from './find-mutants.ts'
-import { describeKiller, formatKillers, parseKillers, type Killer, type Killers } from './killers.ts'
+import { describeKiller, formatKillers, parseKillers, type MutantKiller, type KillersByMutant } from './killers.ts'
 import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { selectFiles } from './select-files.ts'
-import { TARGETS, type Stage, type MutationTarget } from './targets.ts'
+import { TARGETS, type MutationTestStage, type MutationTarget } from './targets.ts'
 
 const TEST = /\.test\.ts$/
 /** Extracts the file of a failed test from the test runner's output. */
@@ -41,7 +41,7 @@ interface Verdict {
 }
 
 interface Failure {
-  readonly killer: Killer
+  readonly killer: MutantKiller
   readonly text: string
 }
 
@@ -65,7 +65,7 @@ async function makeTree(parent: string, name: string, { copies }: MutationTarget
 interface Effort {
   readonly target: MutationTarget
   readonly seeds: number
-  readonly known: Killers
+  readonly known: KillersByMutant
 }
 
 async function tryMutant(tree: string, mutant: Mutant, effort: Effort): Promise<Verdict> {
@@ -119,7 +119,11 @@ async function findFailure(
   return undefined
 }
 
-async function runAgain(tree: string, stage: Stage, known: Killer | undefined): Promise<Failure | undefined> {
+async function runAgain(
+  tree: string,
+  stage: MutationTestStage,
+  known: MutantKiller | undefined,
+): Promise<Failure | undefined> {
   if (stage.kind === 'unit') return known?.kind === 'unit' ? runUnitTests(tree, stage, known.file) : undefined
   if (known?.kind !== 'fuzz') return undefined
   return runFuzz(tree, { from: known.seed, seeds: 1 }, stage.timeoutMs)
@@ -144,7 +148,7 @@ async function runFuzz(
 /** Runs the stage's tests, or only the file named `only` if it belongs to this stage. */
 async function runUnitTests(
   tree: string,
-  stage: Extract<Stage, { kind: 'unit' }>,
+  stage: Extract<MutationTestStage, { kind: 'unit' }>,
   only?: string,
 ): Promise<Failure | undefined> {
   const tests = selectFiles(tree, stage.tests).filter(
@@ -180,7 +184,7 @@ async function run(
   },
 ): Promise<{ readonly output: string; readonly passed: boolean; readonly ended: boolean }> {
   const command = ['-c', 'ulimit -t "$0"; exec "$@"', String(Math.ceil(limits.timeoutMs / 1000))]
-  const env = userEnvironment({ ...limits.environment, NODE_COMPILE_CACHE: join(tree, '..', 'cache') })
+  const env = childProcessEnvironment({ ...limits.environment, NODE_COMPILE_CACHE: join(tree, '..', 'cache') })
   const tests = new Program('sh', [...command, process.execPath, ...args], { cwd: tree, env })
   tests.child.stdout?.on('data', () => limits.enough?.test(tests.output) === true && tests.signal('SIGKILL'))
   await tests.killUnless(tests.ended, WAITING_FACTOR * limits.timeoutMs)
@@ -197,7 +201,7 @@ function report({ mutant, outcome, failure, seconds }: Verdict): void {
 }
 
 async function main(): Promise<boolean> {
-  const { values } = commandLine(import.meta.filename, {
+  const { values } = parseProgramArguments(import.meta.filename, {
     options: {
       target: { type: 'string', default: 'storage' },
       seeds: { type: 'string', default: '400' },

@@ -1,6 +1,6 @@
 // The targets of mutation testing: the source files, the mutations applied to them, and the tests that must kill the mutants.
 
-import type { Selection } from './select-files.ts'
+import type { FileSelection } from './select-files.ts'
 import { EQUIVALENT_RAFT_MUTANTS, EQUIVALENT_STORAGE_MUTANTS } from './equivalent.ts'
 
 /** Selects the mutations that are applied to a source file. */
@@ -20,10 +20,10 @@ export interface MutationRules {
 }
 
 /** Tests that run together. The next stage runs only if they pass. */
-export type Stage =
+export type MutationTestStage =
   | {
       readonly kind: 'unit'
-      readonly tests: readonly Selection[]
+      readonly tests: readonly FileSelection[]
       /** If set, only tests whose title contains this text run. */
       readonly named?: string
       readonly environment?: Readonly<Record<string, string>>
@@ -34,11 +34,11 @@ export type Stage =
   | { readonly kind: 'fuzz'; readonly timeoutMs: number }
 
 export interface MutationTarget {
-  readonly sources: readonly Selection[]
+  readonly sources: readonly FileSelection[]
   /** The folders that are copied into a mutated tree. Everything else is symlinked. */
   readonly copies: readonly string[]
   readonly rules: MutationRules
-  readonly stages: readonly Stage[]
+  readonly stages: readonly MutationTestStage[]
   readonly equivalent: Readonly<Record<string, string>>
 }
 
@@ -64,7 +64,7 @@ const STORAGE: MutationTarget = {
       'throwIfDataExists',
       'writeIdentity',
       'writeCheckpoint',
-      'loadTails',
+      'loadLogTailsFromJournal',
       'reconcileSegmentFiles',
       'checkReleases',
       'checkNothingAfter',

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { encodeOffsets } from '../../src/backup/cluster-state.ts'
-import type { OpenBackup } from '../../src/backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
 import {
   collectAsync,
@@ -26,7 +26,7 @@ test(
   { skip: whyReleasesMissing() ?? false },
   async () => {
     const file = path.join(releasedSources(RELEASE_0_2), 'backup', 'open-backup.ts')
-    const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof OpenBackup }
+    const released = (await import(pathToFileURL(file).href)) as { OpenBackup: typeof PointInTimeBackupView }
     const store = new MemoryStore()
     const open = async () => (await released.OpenBackup.open(store, { backup: 'test' }))!
     const writer = await openWriter(store, { pageChunks: 2 })

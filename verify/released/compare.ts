@@ -1,9 +1,9 @@
 // Compares the records that a fixture lists as produced with the records that are read back.
 
 import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
-import { type Fixture, toFixtureHeaders, type FixtureRecord, fixtureTextOf } from './fixture.ts'
+import { type Fixture, toFixtureHeaders, type FixtureRecord, encodeFixtureBytes } from './fixture.ts'
 
-export interface Differences {
+export interface FixtureRecordDiff {
   /** Acknowledged records that are missing or changed. */
   readonly missing: readonly FixtureRecord[]
   /** Records that were read but never produced in this form. */
@@ -13,7 +13,7 @@ export interface Differences {
 export function diffFixtureRecords(
   { state, records }: Pick<Fixture, 'records'> & { readonly state: Pick<Fixture['state'], 'topics'> },
   read: readonly ConsumedRecord[],
-): Differences {
+): FixtureRecordDiff {
   const found = new Map(read.map((record) => [lineOf(notedOf(record)), notedOf(record)]))
   const lastOf = new Map(read.map((record) => [keyOf(notedOf(record)), record.offset as number]))
   const topics = new Map(state.topics.map((topic) => [topic.name, topic]))
@@ -43,8 +43,8 @@ function notedOf({ key, value, headers, ...place }: ConsumedRecord): FixtureReco
     partition,
     offset,
     timestampMs,
-    key: fixtureTextOf(key),
-    value: fixtureTextOf(value),
+    key: encodeFixtureBytes(key),
+    value: encodeFixtureBytes(value),
     headers: toFixtureHeaders(headers),
   }
 }

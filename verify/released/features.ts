@@ -15,7 +15,7 @@ import { Producer } from '../../src/client/producer/producer.ts'
 import { findShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
-import { avroRecord } from '../../src/server/testing/registry-client.ts'
+import { avroRecordSchemaRequestBody } from '../../src/server/testing/registry-client.ts'
 import {
   initTransactionalProducer,
   runScriptedTransaction,
@@ -41,11 +41,11 @@ const OPEN_ID = 'open'
 const PLACE = { topic: TRANSACTIONAL_TOPIC, partition: 0 }
 const TIMEOUT_MS = 60_000
 
-const [ORDER_1, ORDER_2] = [avroRecord('Order', 'x'), avroRecord('Order', 'x', 'y')]
+const [ORDER_1, ORDER_2] = [avroRecordSchemaRequestBody('Order', 'x'), avroRecordSchemaRequestBody('Order', 'x', 'y')]
 const PROTOBUF = { schemaType: 'PROTOBUF', schema: 'syntax = "proto3";\nmessage M { int32 x = 1; }' }
 const JSON_SCHEMA = { schemaType: 'JSON', schema: '{"type":"string"}' }
 const REFERRING = {
-  ...avroRecord('Invoice', { name: 'order', type: 'Order' }),
+  ...avroRecordSchemaRequestBody('Invoice', { name: 'order', type: 'Order' }),
   references: [{ name: 'Order', subject: 'orders', version: 2 }],
 }
 /** The registered schemas. Their ids start at 2, because id 1 belongs to a deleted version. */
@@ -113,7 +113,7 @@ export async function writeFeatureFixtureData(nodes: FixtureEndpoints, replicati
 }
 
 /** Leaves a transaction open and a member in its group. The caller calls `abort` after the nodes have stopped. */
-export async function openTransactionAndGroup(
+export async function leaveTxnAndGroupOpen(
   cluster: Cluster,
 ): Promise<{ readonly noted: FixtureFeatureState; readonly abort: () => void }> {
   const open = await initTransactionalProducer(cluster, OPEN_ID)
@@ -173,7 +173,7 @@ export async function resumeTransactionAndGroups(
   assert.deepEqual([types.get(READERS), types.get(WORKERS.groupId)], ['consumer', 'share'])
 
   await checkSchemas(nodes)
-  const added = await registry(nodes, 'POST /subjects/added/versions', avroRecord('Added', 'x'))
+  const added = await registry(nodes, 'POST /subjects/added/versions', avroRecordSchemaRequestBody('Added', 'x'))
   assert.partialDeepStrictEqual(added, { id: Object.keys(SCHEMAS).length + 2 })
 
   assert.partialDeepStrictEqual(await describeLinks(cluster), [{ name: LINKED_TOPIC, ...noted.link }])
@@ -195,7 +195,7 @@ export async function checkStateAfterSecondStart(nodes: FixtureEndpoints): Promi
 }
 
 /** Checks the transactions, groups and other level 14 state after the fixture's backup has been restored. */
-export async function checkRestored(nodes: FixtureEndpoints): Promise<void> {
+export async function checkRestoredFeatureState(nodes: FixtureEndpoints): Promise<void> {
   const { cluster } = nodes
   await waitForValues(cluster, TRANSACTIONAL_TOPIC, ['a', 'b', 'c'])
   const [progress] = await findShareOffsets(cluster, WORKERS.groupId)

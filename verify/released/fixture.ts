@@ -22,7 +22,7 @@ export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
 export const FEATURE_PREFIX = 'feature.'
 export const HTTP_TOKEN = 'the-token-of-the-http-api-of-a-fixture'
 
-/** One line of records.jsonl. Bytes are encoded by `fixtureTextOf`. */
+/** One line of records.jsonl. Bytes are encoded by `encodeFixtureBytes`. */
 export interface FixtureRecord {
   readonly topic: string
   readonly partition: number
@@ -105,7 +105,7 @@ export interface Fixture {
 const TEXT_BYTES_MAX = 48
 
 /** Returns short text unchanged, and a digest for other bytes. This encoding must never change, because fixtures store it. */
-export function fixtureTextOf(bytes: Uint8Array | null): string | null {
+export function encodeFixtureBytes(bytes: Uint8Array | null): string | null {
   if (bytes === null) return null
   const text = Buffer.from(bytes).toString()
   const isPlain = bytes.length <= TEXT_BYTES_MAX && Buffer.from(text).equals(bytes)
@@ -114,7 +114,7 @@ export function fixtureTextOf(bytes: Uint8Array | null): string | null {
 }
 
 export function toFixtureHeaders(headers: LogRecord['headers']): FixtureRecord['headers'] {
-  return headers.map(({ key, value }) => [fixtureTextOf(key), fixtureTextOf(value)] as const)
+  return headers.map(({ key, value }) => [encodeFixtureBytes(key), encodeFixtureBytes(value)] as const)
 }
 
 /** Throws if the fixture already exists. `data` is a directory with a subdirectory per node, named after its id. */
@@ -138,7 +138,7 @@ export function readFixture(directory: string): Fixture {
 }
 
 /** Extracts the data directories of the fixture's nodes into `root`. */
-export function unpackData(directory: string, root: string): void {
+export function unpackFixtureDataDirs(directory: string, root: string): void {
   unpack(readFileSync(path.join(directory, 'data')), root)
 }
 

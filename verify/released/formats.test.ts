@@ -22,7 +22,7 @@ import { type FormatTablePair, loadFormatTablePair, type FormatTables } from './
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { plain } from './formats/format.ts'
 import { FIRST_RELEASE, type Release, RELEASES } from '../../harness/released/releases.ts'
-import { runConversation } from './talk.ts'
+import { runRpcConversation } from './talk.ts'
 
 const missing = whyReleasesMissing()
 if (missing === undefined) {
@@ -62,11 +62,11 @@ function compareFormats({ today, released }: FormatTablePair): void {
 function compareCalls(release: Release, { today, released }: FormatTablePair): void {
   for (const [i, { name, heard, learned }] of today.conversations.entries()) {
     test(`RPC: ${name}`, async () => {
-      const expected = await runConversation(released, released, i)
+      const expected = await runRpcConversation(released, released, i)
       assert.deepEqual(plain(expected.heard), plain(heard))
       assert.deepEqual(plain(expected.learned), plain(learned))
       for (const [asking, serving] of pairs({ today, released })) {
-        assert.deepEqual(plain(await runConversation(asking, serving, i)), plain(expected))
+        assert.deepEqual(plain(await runRpcConversation(asking, serving, i)), plain(expected))
       }
     })
   }

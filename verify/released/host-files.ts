@@ -4,7 +4,7 @@ import path from 'node:path'
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import { packFiles, unpackFiles } from './packing.ts'
 
-export function packHost({ files }: SimHost): Uint8Array {
+export function packSimHostDisk({ files }: SimHost): Uint8Array {
   return packFiles(
     files.files().map(({ path: name, file }) => {
       const content = new Uint8Array(file.bytes)
@@ -14,7 +14,7 @@ export function packHost({ files }: SimHost): Uint8Array {
   )
 }
 
-export function unpackOnHost({ files }: SimHost, packed: Buffer): void {
+export function unpackSimHostDisk({ files }: SimHost, packed: Buffer): void {
   for (const { name, content } of unpackFiles(packed)) {
     files.makeDirectory(path.posix.dirname(name))
     const file = files.createFile(name, 'fixture')

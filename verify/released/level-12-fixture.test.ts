@@ -11,16 +11,16 @@ import { asNodeId } from '../../src/base/brand.ts'
 import { FeatureLevel } from '../../src/base/format-level.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { levelOf } from '../../src/controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../src/controller/metadata/metadata-image.ts'
 import { SimReassignments } from '../../src/server/testing/moves.ts'
-import { avroRecord, RegistryClient } from '../../src/server/testing/registry-client.ts'
+import { avroRecordSchemaRequestBody, RegistryClient } from '../../src/server/testing/registry-client.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
 import { consumeAllValues } from '../../src/server/testing/transaction-script.ts'
-import { packHost, unpackOnHost } from './host-files.ts'
+import { packSimHostDisk, unpackSimHostDisk } from './host-files.ts'
 
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-12')
 const TOPICS = ['checkpointed', 'journaled', 'joint']
-const [V1, V2] = [avroRecord('A', 'x'), avroRecord('A', 'x', 'y')]
+const [V1, V2] = [avroRecordSchemaRequestBody('A', 'x'), avroRecordSchemaRequestBody('A', 'x', 'y')]
 /** The simulated time at which the nodes restart. It is later than every timestamp in the fixture. */
 const REOPENED_MS = 60_000
 
@@ -57,12 +57,12 @@ async function write(): Promise<void> {
   await moves.begin('joint', [2])
   const { raft } = moves.replica(1, moves.logId('joint'))!
   await sim.until('a committed joint epoch', () => raft.voters.isJoint && raft.established)
-  assert.equal(levelOf(moves.metadata.image), FeatureLevel.MEMBERSHIP)
+  assert.equal(activeFeatureLevelOf(moves.metadata.image), FeatureLevel.MEMBERSHIP)
   assert.ok(sim.simulation.nowMs < REOPENED_MS)
   mkdirSync(FIXTURE, { recursive: true })
   for (const node of [1, 2]) {
     sim.kill(node)
-    writeFileSync(path.join(FIXTURE, `node-${node}`), packHost(sim.host(node)))
+    writeFileSync(path.join(FIXTURE, `node-${node}`), packSimHostDisk(sim.host(node)))
   }
 }
 
@@ -71,7 +71,7 @@ test('members, moves and schemas continue from directories of level 12', async (
   const { sim, moves } = switchedOff(2)
   await sim.pass(REOPENED_MS)
   for (const node of [1, 2]) {
-    unpackOnHost(sim.host(node), readFileSync(path.join(FIXTURE, `node-${node}`)))
+    unpackSimHostDisk(sim.host(node), readFileSync(path.join(FIXTURE, `node-${node}`)))
   }
   sim.joinsThrough(2, [1])
   await sim.boot(1, 2)
@@ -89,5 +89,5 @@ test('members, moves and schemas continue from directories of level 12', async (
   assert.equal((await registry.ok('GET /schemas/ids/1'))['schema'], V1.schema)
   assert.equal((await registry.ok('GET /config/a'))['compatibilityLevel'], 'FULL')
   assert.equal(await registry.register('b', V2), 2)
-  assert.equal(await registry.register('c', avroRecord('C', 'z')), 3)
+  assert.equal(await registry.register('c', avroRecordSchemaRequestBody('C', 'z')), 3)
 })

@@ -24,7 +24,7 @@ import {
   consumeAllValues,
   consumeFromShareGroup,
 } from '../../src/server/testing/transaction-script.ts'
-import { packHost, unpackOnHost } from './host-files.ts'
+import { packSimHostDisk, unpackSimHostDisk } from './host-files.ts'
 
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-10')
 const NODE = {
@@ -92,14 +92,14 @@ async function write(): Promise<void> {
 
   const state: NotedState = { endedMs: cluster.simulation.nowMs, open: open.identity!, member }
   mkdirSync(FIXTURE, { recursive: true })
-  writeFileSync(path.join(FIXTURE, 'data'), packHost(cluster.host(1)))
+  writeFileSync(path.join(FIXTURE, 'data'), packSimHostDisk(cluster.host(1)))
   writeFileSync(path.join(FIXTURE, 'state.json'), `${JSON.stringify(state, null, 2)}\n`)
 }
 
 async function reopened({ endedMs }: NotedState): Promise<SimCluster> {
   const cluster = SimCluster.off({ ...NODE, seed: 2 })
   await cluster.pass(endedMs)
-  unpackOnHost(cluster.host(1), readFileSync(path.join(FIXTURE, 'data')))
+  unpackSimHostDisk(cluster.host(1), readFileSync(path.join(FIXTURE, 'data')))
   await cluster.boot(1)
   return cluster
 }

@@ -10,7 +10,7 @@ import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
 import { type FixtureEndpoints, LINKED_TOPIC, LINKED_VALUES, produceValue, waitForValues } from './features.ts'
 
-export async function linkTopic(program: string, root: string, to: FixtureEndpoints): Promise<void> {
+export async function copyTopicWithReleasedLink(program: string, root: string, to: FixtureEndpoints): Promise<void> {
   const port = await freePorts(2)
   const server = new ChronikServer({ directory: path.join(root, 'source'), program: [program], port })
   await server.start()

@@ -9,11 +9,11 @@ import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { ProtocolError } from '../../src/protocol/errors.ts'
 import { RpcDefinition } from '../../src/peers/define-rpc.ts'
-import { CallMethod } from '../../src/peers/methods.ts'
+import { RpcMethodId } from '../../src/peers/methods.ts'
 import { COMMANDS } from '../../src/controller/command-table.ts'
 import { commandSamples } from './messages/commands.ts'
 import { handshakeSamples } from './messages/handshakes.ts'
-import { exchangesOf, rpcSamples } from './messages/rpcs.ts'
+import { splitRequestResponsePairs, rpcSamples } from './messages/rpcs.ts'
 
 const FILE = path.join(import.meta.dirname, 'messages', 'fixtures.json')
 const fixtures = JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, readonly string[]>
@@ -66,7 +66,7 @@ test('every controller command has a fixture', () => {
 })
 
 test('every RPC number has a definition, and no RPC has two', () => {
-  assert.deepEqual(new Set(rpcs.map(({ id }) => id)), new Set(Object.values(CallMethod)))
+  assert.deepEqual(new Set(rpcs.map(({ id }) => id)), new Set(Object.values(RpcMethodId)))
   assert.equal(new Set(rpcs.map(({ name }) => name)).size, rpcs.length)
 })
 
@@ -74,7 +74,7 @@ for (const rpc of rpcs) {
   test(`${rpc.name} has a fixture, checks each of its JSON values, and tolerates added fields`, async () => {
     const sample = samples.get(`rpc ${rpc.name}`)
     assert.ok(sample, 'add a sample to verify/released/messages/rpcs.ts')
-    for (const [request, response] of exchangesOf(rpc.name, await sample())) {
+    for (const [request, response] of splitRequestResponsePairs(rpc.name, await sample())) {
       checkJson(request, (bytes) => rpc.request.decode(bytes))
       checkJson(response, (bytes) => rpc.response.decode(bytes, rpc.request.decode(request)))
     }

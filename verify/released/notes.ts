@@ -13,7 +13,7 @@ import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/records/build.ts'
 import { dataRecordsIn } from '../../src/records/read.ts'
 import { withLeaderConnection } from '../../src/chaos/clients/reading.ts'
-import { type FixtureBatch, toFixtureHeaders, type FixtureRecord, fixtureTextOf } from './fixture.ts'
+import { type FixtureBatch, toFixtureHeaders, type FixtureRecord, encodeFixtureBytes } from './fixture.ts'
 
 /** The last Produce version that identifies topics by name. */
 const PRODUCE_VERSION_MAX = 12
@@ -56,8 +56,8 @@ export class ProduceRecorder {
       partition,
       offset: null,
       timestampMs: null,
-      key: fixtureTextOf(record.key),
-      value: fixtureTextOf(record.value),
+      key: encodeFixtureBytes(record.key),
+      value: encodeFixtureBytes(record.value),
       headers: toFixtureHeaders(headers),
     }
     try {
@@ -89,8 +89,8 @@ export class ProduceRecorder {
         ...place,
         offset: baseOffset + offset,
         timestampMs,
-        key: fixtureTextOf(key),
-        value: fixtureTextOf(value),
+        key: encodeFixtureBytes(key),
+        value: encodeFixtureBytes(value),
         headers: toFixtureHeaders(headers),
       })
     }

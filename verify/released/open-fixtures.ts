@@ -19,7 +19,7 @@ import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { CURRENT_EXECUTABLE } from '../cluster/restarting.ts'
 import { diffFixtureRecords } from './compare.ts'
 import { describeCluster } from './describe.ts'
-import { checkStateAfterSecondStart, checkRestored, resumeTransactionAndGroups } from './features.ts'
+import { checkStateAfterSecondStart, checkRestoredFeatureState, resumeTransactionAndGroups } from './features.ts'
 import {
   FEATURE_PREFIX,
   type Fixture,
@@ -28,7 +28,7 @@ import {
   type FixtureObjectStoreState,
   partitionsOf,
   readFixture,
-  unpackData,
+  unpackFixtureDataDirs,
 } from './fixture.ts'
 import { ProduceRecorder, sendRawBatch } from './notes.ts'
 import { readAll } from './read-all.ts'
@@ -63,7 +63,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
   const fixture = readFixture(directory)
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-fixture-'))
   try {
-    unpackData(directory, root)
+    unpackFixtureDataDirs(directory, root)
     const place = { root, raftPort }
     const { stores, features } = fixture.state
     const added = await started(place, fixture, async (nodes) => {
@@ -147,7 +147,7 @@ async function checkBackup(
     assert.ok(backedUp.some(({ topic }) => topic === TIERED_TOPIC))
     const read = await readAll(node.cluster, partitionsOf(state))
     assert.deepEqual(diffFixtureRecords({ state, records: backedUp }, read), { missing: [], strange: [] })
-    if (state.features !== undefined) await checkRestored(node)
+    if (state.features !== undefined) await checkRestoredFeatureState(node)
   } finally {
     await node.stop()
   }

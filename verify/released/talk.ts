@@ -8,7 +8,7 @@ type Rpc = InstanceType<FormatTables['Rpc']>
 
 const FRAMES_MAX = 100
 
-export interface ConversationTranscript {
+export interface RpcConversationTranscript {
   /** Frames, in the order in which they were sent. */
   readonly said: readonly Uint8Array[]
   /** The requests as the serving nodes decoded them. */
@@ -17,11 +17,11 @@ export interface ConversationTranscript {
 }
 
 /** Runs the conversation with the index `which`. */
-export async function runConversation(
+export async function runRpcConversation(
   asking: FormatTables,
   serving: FormatTables,
   which: number,
-): Promise<ConversationTranscript> {
+): Promise<RpcConversationTranscript> {
   const said: Uint8Array[] = []
   const heard: unknown[] = []
   const timers = new FakeClock()

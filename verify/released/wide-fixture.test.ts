@@ -11,10 +11,10 @@ import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { MAX_TIMESTAMP } from '../../src/partition/list-offsets.ts'
 import { crcAt, TIMESTAMP_TYPE_BIT } from '../../src/records/batch-header.ts'
 import { buildUncheckedBatch, NANOSECOND_TIMESTAMP } from '../../src/records/testing/boundary-values.ts'
-import { ManualLink } from '../../src/server/testing/manual-link.ts'
+import { LinkedTopicTestWriter } from '../../src/server/testing/manual-link.ts'
 import { dumpLog } from '../../src/server/testing/linked.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
-import { packHost, unpackOnHost } from './host-files.ts'
+import { packSimHostDisk, unpackSimHostDisk } from './host-files.ts'
 
 const FIXTURE = path.join(import.meta.dirname, 'level-fixtures', 'level-15-wide-headers')
 const NODE = { nodes: 1, bounds: { storage: { journalFileBytes: 1 << 20 } } }
@@ -39,20 +39,20 @@ async function write(): Promise<void> {
   cluster.levels.set(1, { min: FeatureLevel.FIRST, max: FeatureLevel.WIDE_BATCH_HEADERS })
   await cluster.boot(1)
   const configs = { 'retention.ms': '-1' }
-  const link = await cluster.settle(ManualLink.create(cluster.client(), PLACE.topic, 1, configs))
+  const link = await cluster.settle(LinkedTopicTestWriter.create(cluster.client(), PLACE.topic, 1, configs))
   await cluster.settle(link.append(BATCHES.slice(0, TIMESTAMPS.length)))
   await cluster.stop(1)
   await cluster.boot(1)
   for (const batch of BATCHES.slice(TIMESTAMPS.length)) await cluster.settle(link.append([batch]))
   cluster.kill(1)
-  writeFileSync(FIXTURE, packHost(cluster.host(1)))
+  writeFileSync(FIXTURE, packSimHostDisk(cluster.host(1)))
 }
 
 test('batches with wide header timestamps are served unchanged from a directory of level 15', async () => {
   if (!existsSync(FIXTURE) && process.env['CHRONIK_WRITE_FIXTURE'] !== undefined) await write()
   const cluster = SimCluster.off({ ...NODE, seed: 2 })
   await cluster.pass(WRITING_MS)
-  unpackOnHost(cluster.host(1), readFileSync(FIXTURE))
+  unpackSimHostDisk(cluster.host(1), readFileSync(FIXTURE))
   const client = cluster.client()
   for (const round of ['as it is', 'after a clean stop']) {
     await cluster.boot(1)

@@ -136,7 +136,7 @@ export async function produceUntilAborted(notes: ProduceRecorder, signal: AbortS
 }
 
 /** Creates an empty group, a deleted group, and a group with a live member, which the caller must close. */
-export async function formGroups(
+export async function createFixtureGroups(
   cluster: Cluster,
 ): Promise<{ readonly groups: readonly FixtureGroup[]; readonly member: GroupConsumer }> {
   const open = async (groupId: string, sessionTimeoutMs: number): Promise<GroupConsumer> => {

@@ -15,9 +15,9 @@ import { runOrThrow, sleep } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
 import { describeCluster } from './describe.ts'
-import { openTransactionAndGroup, writeFeatureFixtureData, TRANSACTIONAL_TOPIC } from './features.ts'
+import { leaveTxnAndGroupOpen, writeFeatureFixtureData, TRANSACTIONAL_TOPIC } from './features.ts'
 import { fixturesDirectory, HTTP_TOKEN, type FixtureObjectStoreState, partitionsOf, writeFixture } from './fixture.ts'
-import { linkTopic } from './link-source.ts'
+import { copyTopicWithReleasedLink } from './link-source.ts'
 import { ProduceRecorder } from './notes.ts'
 import { findRelease, type Release } from '../../harness/released/releases.ts'
 import {
@@ -29,7 +29,13 @@ import {
   storeConfigs,
   TIERED_TOPIC,
 } from './stores.ts'
-import { fillTopics, formGroups, produceUntilAborted, MULTI_PARTITION_TOPIC, untilCompacted } from './workload.ts'
+import {
+  fillTopics,
+  createFixtureGroups,
+  produceUntilAborted,
+  MULTI_PARTITION_TOPIC,
+  untilCompacted,
+} from './workload.ts'
 
 interface Kind {
   readonly name: string
@@ -220,7 +226,7 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     if (hasStores) await writeTieredAndSecurityData(cluster, notes, ids.length)
     if (hasFeatures) {
       await writeFeatureFixtureData(nodes, ids.length)
-      await linkTopic(program, root, nodes)
+      await copyTopicWithReleasedLink(program, root, nodes)
     }
     if (joined.length > 0) {
       await nodes.join()
@@ -238,8 +244,8 @@ async function make(release: Release, { name, nodes: ids, end }: Kind, target: s
     const done = new AbortController()
     const loading = produceUntilAborted(notes, done.signal)
     await nodes.killFirst()
-    const { groups, member } = await formGroups(cluster)
-    const features = hasFeatures ? await openTransactionAndGroup(cluster) : undefined
+    const { groups, member } = await createFixtureGroups(cluster)
+    const features = hasFeatures ? await leaveTxnAndGroupOpen(cluster) : undefined
     const state = await describeCluster(cluster)
     await sleep(LOAD_MS)
     if (end === 'stopped') {

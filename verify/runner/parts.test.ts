@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ROOT } from '../../harness/paths.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import { PARTS } from '../parts.ts'
+import { VERIFY_COMMAND_GROUPS } from '../parts.ts'
 
 const RUNNERS = { compat: 'test/compat', failures: 'verify/cluster', kubernetes: 'test/kubernetes' }
 
@@ -13,7 +13,7 @@ for (const [task, folder] of Object.entries(RUNNERS)) {
     const { stdout } = await runOrThrow(process.execPath, [`${ROOT}/${folder}/run.ts`, '--list'], {
       timeoutMs: 240_000,
     })
-    const named = PARTS.flatMap(({ full }) => full)
+    const named = VERIFY_COMMAND_GROUPS.flatMap(({ full }) => full)
       .filter((command) => command[2] === task)
       .flatMap((command) => command.slice(3).filter((word) => word !== '--scenario'))
     assert.deepEqual(named.toSorted(), stdout.toString().match(/^\S+/gm)?.toSorted())

@@ -20,7 +20,7 @@ export interface Row extends Step {
 }
 
 /** Whether the checkout has the same sources as this commit. */
-export type MatchesCheckout = (commit: string) => boolean
+export type CommitMatchesCheckout = (commit: string) => boolean
 
 const HEAD = ['suite', 'command', 'commit', 'result', 'seconds', 'note']
 const NOT_RUN = 'not run'
@@ -33,7 +33,7 @@ export const rowOf = (rows: readonly Row[], step: Step): Row | undefined =>
  * Returns the rows with this result added. An earlier failure on the same sources stays visible after a pass, so that flaky tests are
  * noticed.
  */
-export function mergeReportRow(rows: readonly Row[], row: Row, isCurrent: MatchesCheckout): Row[] {
+export function mergeReportRow(rows: readonly Row[], row: Row, isCurrent: CommitMatchesCheckout): Row[] {
   const earlier = rowOf(rows, row)
   const others = rows.filter((one) => one !== earlier)
   if (row.result !== 'passed' || earlier === undefined || !isCurrent(earlier.commit)) {
@@ -44,7 +44,7 @@ export function mergeReportRow(rows: readonly Row[], row: Row, isCurrent: Matche
 }
 
 /** Formats the report with one row per step. Results of commands that are not in `steps` are dropped. */
-export function formatReport(steps: readonly Step[], rows: readonly Row[], isCurrent: MatchesCheckout): string {
+export function formatReport(steps: readonly Step[], rows: readonly Row[], isCurrent: CommitMatchesCheckout): string {
   const cells = steps.map((step) => {
     const row = rowOf(rows, step)
     const outcome = row === undefined ? ['', NOT_RUN, '', ''] : [row.commit, row.result, String(row.seconds), row.note]
@@ -57,7 +57,7 @@ export function formatReport(steps: readonly Step[], rows: readonly Row[], isCur
   ].join('\n\n')
 }
 
-function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: MatchesCheckout): string {
+function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: CommitMatchesCheckout): string {
   const current = steps.flatMap((step) => rowOf(rows, step) ?? []).filter(({ commit }) => isCurrent(commit))
   const count = (result: Result): number => current.filter((row) => row.result === result).length
   const commit = current[0]?.commit

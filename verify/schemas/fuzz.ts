@@ -3,10 +3,10 @@
 //   node verify/schemas/fuzz.ts [--seeds 2000] [--seed 1]
 
 import { SchemaFuzzer } from '../../src/schemas/testing/fuzz.ts'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { checkJsonSchemaVerdict } from './json-verdicts.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: { seeds: { type: 'string', default: '2000' }, seed: { type: 'string', default: '1' } },
 })
 const fuzzer = new SchemaFuzzer()

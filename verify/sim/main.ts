@@ -24,12 +24,12 @@
 //                 counts (implied by --mode combined)
 
 import { availableParallelism } from 'node:os'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { whyReleasesMissing } from '../../harness/released/checkout.ts'
 import { findRelease, RELEASES } from '../../harness/released/releases.ts'
 import type { BuildMix } from './cluster/builds.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES, type ProfileName, profileOf } from './profiles.ts'
-import { RECORDED_FINDINGS } from './recorded-findings.ts'
+import { EXPECTED_BUG_FINDINGS } from './recorded-findings.ts'
 import { printSeedResult, reportCoverage, runBatch, printLine } from './runner/batch.ts'
 import { type BugSearch, searchForBugs } from './runner/hunt.ts'
 import { featuresOf, allowsMixedVersions } from './runner/plan-seed.ts'
@@ -39,7 +39,7 @@ import type { SeedTask } from './runner/summary.ts'
 import regressions from './seeds.json' with { type: 'json' }
 import type { Bug } from './world/bug.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string' },
@@ -117,7 +117,7 @@ function huntOf(bug: Bug, given: SeedTask): BugSearch | undefined {
   const task = { ...given, nodes: given.nodes ?? bug.nodes }
   if (given.features !== undefined) return featuresOf(given).includes(featureOf(bug)) ? { bug, task } : undefined
   if (values.recorded || (given.mode === 'combined' && given.bug === undefined)) {
-    const recorded = RECORDED_FINDINGS[given.mode]?.[bug.name]
+    const recorded = EXPECTED_BUG_FINDINGS[given.mode]?.[bug.name]
     return recorded && { bug, task: { ...task, seed: recorded.seed }, finding: recorded.finding }
   }
   const home = profileOf(bug)

@@ -5,18 +5,18 @@ import { MEMBERSHIP_BUGS } from './features/membership/bugs.ts'
 import type { ProfileName } from './profiles.ts'
 import type { ProblemName } from './world/problems.ts'
 
-export interface RecordedFinding {
+export interface ExpectedBugFinding {
   /** Matched against a problem formatted as `name: where: text`. */
   readonly finding: RegExp
   /** The first seed to try. If a timing change means that it no longer finds the bug, the following seeds are tried. */
   readonly seed: number
 }
 
-const from = (seed: number, ...names: readonly ProblemName[]): RecordedFinding => ({
+const from = (seed: number, ...names: readonly ProblemName[]): ExpectedBugFinding => ({
   seed,
   finding: new RegExp(`^(${names.join('|')}):`),
 })
-const loss = (seed: number): RecordedFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
+const loss = (seed: number): ExpectedBugFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
 
 /** The seed known to trigger each membership bug. Unlisted bugs use seed 1. */
 const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
@@ -29,7 +29,7 @@ const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
   'join-from-member-address': 2,
 }
 
-export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<string, RecordedFinding>>>> = {
+export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<string, ExpectedBugFinding>>>> = {
   // This profile lists only a few bugs, because CI runs them on every change.
   short: {
     'sync-does-nothing': from(1, 'node-failed', 'lost-write', 'unseen', 'vanished'),

@@ -9,8 +9,8 @@ import { SINGLE_NODE_FAULTS, makePlan, type Plan } from './cluster/plan.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
 import { runSeed } from './runner/run.ts'
 import { STORE_FAULTS } from './faults/store-faults.ts'
-import { STOP_FAULTS } from './faults/shutdown-faults.ts'
-import { BUILD_FAULTS } from './faults/upgrades.ts'
+import { SHUTDOWN_FAULTS } from './faults/shutdown-faults.ts'
+import { UPGRADE_FAULTS } from './faults/upgrades.ts'
 
 test('a run is determined by its seed', async () => {
   const options = { seed: 16, mode: 'short', builds: 'one', nodes: 3 } as const
@@ -37,8 +37,8 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
       ...CLUSTER_FAULTS,
       ...DAMAGE_FAULTS,
       ...STORE_FAULTS,
-      ...BUILD_FAULTS,
-      ...STOP_FAULTS,
+      ...UPGRADE_FAULTS,
+      ...SHUTDOWN_FAULTS,
     ].toSorted(),
   )
   for (const { faults, builds } of plans) {
@@ -48,7 +48,7 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
 
 test('plans: a third of the clusters have two builds, which changes nothing else', () => {
   const planOf = (i: number, builds?: BuildMix): Plan => makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
-  const upgrades: readonly string[] = BUILD_FAULTS
+  const upgrades: readonly string[] = UPGRADE_FAULTS
   let drawn = 0
   for (let i = 0; i < 300; i++) {
     const two = planOf(i, 'two')

@@ -17,7 +17,7 @@ import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
 import { fetchAllGroupOffsets } from '../../src/client/admin/all-offsets.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { retryKafkaRequest } from '../../src/client/retrying.ts'
@@ -79,7 +79,7 @@ async function fill(client: Cluster): Promise<void> {
   await forEachPipelined(Array(GROUPS).keys(), (i) => {
     const group = `group-${i}`
     const offsets = [{ topic: 'wide', partition: i % WIDE_PARTITIONS, offset: 1 }]
-    return commitOffsets(new Coordinator(client, group), group, offsets, NO_MEMBER, STEP_MS_MAX)
+    return commitOffsets(new Coordinator(client, group), group, offsets, NON_MEMBER_COMMITTER, STEP_MS_MAX)
   })
 }
 

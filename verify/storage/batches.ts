@@ -2,7 +2,7 @@
 
 import { asLeaderEpoch, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
-import { stampBatches, type BatchSummary } from '../../src/records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch, type BatchSummary } from '../../src/records/batch-header.ts'
 import { BatchBuilder } from '../../src/records/build.ts'
 import type { ModelBatch } from './model.ts'
 
@@ -35,7 +35,7 @@ export function makeBatches(
     parts.push(builder.build())
   }
   const bytes = new Uint8Array(Buffer.concat(parts))
-  const summary = stampBatches(bytes, asOffset(at.base), asLeaderEpoch(at.epoch))
+  const summary = assignBatchOffsetsAndEpoch(bytes, asOffset(at.base), asLeaderEpoch(at.epoch))
   let from = 0
   const batches = summary.map((batch): ModelBatch => {
     const own = bytes.slice(from, from + batch.bytes)

@@ -8,11 +8,11 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { commandLine } from '../../harness/command-line.ts'
+import { parseProgramArguments } from '../../harness/command-line.ts'
 import { CRASHES, FEATURES, type CrashPoint, type Feature, type FuzzOptions } from './plan.ts'
 import { describeFailure, fuzzSeed, type FuzzResult } from './run.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: {
     seed: { type: 'string' },
     seeds: { type: 'string', default: '200' },

@@ -3,11 +3,11 @@
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import {
-  DESCRIPTOR_BYTES_MAX,
+  LOG_DESCRIPTOR_BYTES_MAX,
   StoreError,
   type SegmentRange,
   type Store,
-  type StoredBytes,
+  type LogReadResult,
   type StoredLog,
 } from '../../src/storage/store.ts'
 import { makeBatches } from './batches.ts'
@@ -215,7 +215,7 @@ export const saveHardState: Operation = (life, log, model) => {
 
 export function createLog(life: StoreLifetime, id: string): void {
   const { store, model, chance } = life
-  const descriptor = chance.bytes(chance.chance(0.02) ? DESCRIPTOR_BYTES_MAX : chance.below(300))
+  const descriptor = chance.bytes(chance.chance(0.02) ? LOG_DESCRIPTOR_BYTES_MAX : chance.below(300))
   const options = { directory: `topic-${id}`, config: pickLogConfig(chance), descriptor }
   let log: StoredLog
   try {
@@ -271,9 +271,9 @@ export function trackDurability(life: StoreLifetime, log: StoredLog, model: LogM
 /** The end offset and the size limit of each log's last read. */
 const readers = new WeakMap<StoredLog, { readonly next: number; readonly maxBytes: number }>()
 /** The bytes of each log's last read, which are held until its next read, with a copy to detect changes. */
-const borrowed = new WeakMap<StoredLog, { readonly bytes: StoredBytes; readonly was: Buffer }>()
+const borrowed = new WeakMap<StoredLog, { readonly bytes: LogReadResult; readonly was: Buffer }>()
 
-function borrow(log: StoredLog, bytes: StoredBytes): void {
+function borrow(log: StoredLog, bytes: LogReadResult): void {
   const last = borrowed.get(log)
   borrowed.set(log, { bytes, was: Buffer.concat(bytes.chunks) })
   if (last === undefined) return
@@ -281,7 +281,7 @@ function borrow(log: StoredLog, bytes: StoredBytes): void {
   last.bytes.release?.()
 }
 
-export const read: Operation = (life, log, model) => {
+export const readAndCheckLog: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
   const drawn = chance.between(image.localStart, image.end)
@@ -297,7 +297,7 @@ export const read: Operation = (life, log, model) => {
   const untouched = (): boolean => model.accepted === accepted && !model.dropped
   const result = log.read({ from: asOffset(from), below: asOffset(below), maxBytes })
   count(life, result instanceof Promise ? 'read from disk' : 'read from memory')
-  const check = (bytes: StoredBytes): void => {
+  const check = (bytes: LogReadResult): void => {
     checkRead({ before: image, now: model.image }, { from, below, maxBytes }, bytes)
     readers.set(log, { next: bytes.next, maxBytes })
     borrow(log, bytes)
@@ -318,7 +318,7 @@ export const read: Operation = (life, log, model) => {
 function checkRead(
   images: { readonly before: LogImage; readonly now: LogImage },
   request: { readonly from: number; readonly below: number; readonly maxBytes: number },
-  got: StoredBytes,
+  got: LogReadResult,
 ): void {
   const bytes = Buffer.concat(got.chunks)
   expect(bytes.byteLength === got.bytes, 'a read that counts its bytes wrong')
@@ -358,7 +358,7 @@ export const saveSnapshot: Operation = (life, log, model) => {
   count(life, 'snapshot')
 }
 
-export const latestSnapshot: Operation = (life, log, model) => {
+export const checkLatestSnapshot: Operation = (life, log, model) => {
   const upTo = life.chance.between(model.image.logStart, model.image.end)
   const { accepted } = model
   life.watch(
@@ -439,9 +439,9 @@ export const WEIGHTED_OPERATIONS: readonly (readonly [number, Operation, Feature
   [0.7, resetLogForInstall, 'install'],
   [1, saveHardState, 'hard-state'],
   [0.7, dropLog, 'drop'],
-  [4, read, 'reads'],
+  [4, readAndCheckLog, 'reads'],
   [1, saveSnapshot, 'snapshots'],
-  [1, latestSnapshot, 'snapshots'],
+  [1, checkLatestSnapshot, 'snapshots'],
   [1, rewriteSealedSegments, 'rewrite'],
   [0.3, changeLogConfig],
 ]

@@ -4,10 +4,10 @@
 // the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
 
 import kafkajs from 'kafkajs'
-import { LoadGenerator, parseLoadArguments, type LoadRecord } from '../../../src/chaos/clients/load.ts'
+import { LoadGenerator, parseLoadArguments, type GeneratedRecord } from '../../../src/chaos/clients/load.ts'
 
 interface Waiting {
-  readonly record: LoadRecord
+  readonly record: GeneratedRecord
   resolve(offset: number): void
   reject(error: unknown): void
 }

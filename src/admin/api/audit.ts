@@ -9,7 +9,7 @@ import type { Operation } from './operation.ts'
 
 type Values = Readonly<Record<string, unknown>>
 
-export interface HttpChange {
+export interface AuditedHttpRequest {
   readonly operation: Operation
   readonly params: Values
   readonly query: unknown
@@ -28,7 +28,7 @@ const MESSAGES: Readonly<Record<AuditOutcome, string>> = {
   failed: 'a change over HTTP was rejected',
 }
 
-export function auditHttpChange(log: Logger, requester: Requester, change: HttpChange): void {
+export function auditHttpRequest(log: Logger, requester: Requester, change: AuditedHttpRequest): void {
   const { audit, summary } = change.operation
   if (audit === undefined || audit === 'none') return
   const input: Values = { ...(change.query as Values), ...(change.body as Values) }

@@ -10,7 +10,7 @@ import { ApiError } from '../errors.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
-import type { LossAdmin } from '../loss-admin.ts'
+import type { DataLossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { Requester } from '../../security/authorizer.ts'
@@ -24,7 +24,7 @@ export interface ApiContext {
   /** The metadata, and a method for every controller command. */
   readonly controller: MetadataView
   /** Lists and accepts data loss. Available during startup, because unaccepted data loss may keep the node from starting. */
-  readonly losses: LossAdmin
+  readonly losses: DataLossAdmin
   readonly timers: Timers
   /** Undefined if no object store is configured. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
@@ -40,7 +40,7 @@ export interface ApiContext {
 }
 
 /** Runs `scan` once `scans` has a free slot. */
-export function withScanSlot<T>({ scans }: ApiContext, scan: () => Promise<T>): Promise<T> {
+export function withScanConcurrencyLimit<T>({ scans }: ApiContext, scan: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     scans.run(
       () =>

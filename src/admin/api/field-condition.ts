@@ -43,7 +43,7 @@ export function parseCondition(text: string, place: string): FieldCondition {
 }
 
 /** Builds a condition from a form's separate path and value inputs. Either input may contain the operator. */
-export function conditionOfInputs(path: string, value: string | undefined, place: string): FieldCondition {
+export function parseConditionFromForm(path: string, value: string | undefined, place: string): FieldCondition {
   if (value === undefined) return parseCondition(path, place)
   if (/[=<>]\s*$/.test(path)) return parseCondition(`${path}${value}`, place)
   const [, sign = '=', wanted = value] = /^\s*(!=|[<>]=?(?=\s*[+-]?[\d.]+\s*$))\s*(.*)$/s.exec(value) ?? []
@@ -76,7 +76,7 @@ function stepsOf(path: string, place: string): string[] {
 }
 
 /** The inverse of `stepsOf`. */
-export function pathOf(steps: readonly string[]): string {
+export function formatJsonFieldPath(steps: readonly string[]): string {
   const parts = steps.map((step) => {
     if (/^\d+$/.test(step)) return `[${step}]`
     return /^[^.[\]=<>!~\s]+$/.test(step) ? `.${step}` : `["${step.replace(/["\\]/g, '\\$&')}"]`

@@ -3,7 +3,7 @@
 import { nearestName } from '../../base/nearest.ts'
 import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
-import { type FieldCondition, type ComparisonOperator, pathOf } from './field-condition.ts'
+import { type FieldCondition, type ComparisonOperator, formatJsonFieldPath } from './field-condition.ts'
 import { plainTextOf } from './record-json.ts'
 
 /** The number of records for each outcome of the filter. Each record is counted once. */
@@ -63,7 +63,7 @@ export class FieldFilter {
     const { steps } = this.#condition
     const name = steps.at(-1)?.toLowerCase()
     const [sameName] = [...this.#paths].find(([, one]) => one.at(-1)?.toLowerCase() === name) ?? []
-    return sameName ?? nearestName(pathOf(steps).slice(0, EXCERPT_CHARACTERS), [...this.#paths.keys()])
+    return sameName ?? nearestName(formatJsonFieldPath(steps).slice(0, EXCERPT_CHARACTERS), [...this.#paths.keys()])
   }
 
   matches(record: UndecodedRecord): boolean {
@@ -130,7 +130,7 @@ export class FieldFilter {
       if (this.#paths.size >= SAMPLED_PATHS) return
       if (name.length > EXCERPT_CHARACTERS) continue
       const path = [...steps, name]
-      this.#paths.set(pathOf(path), path)
+      this.#paths.set(formatJsonFieldPath(path), path)
       this.#sample(fieldAt(value, [name]), path)
     }
   }

@@ -25,7 +25,7 @@ export const textField = (charactersMax = 249): z.ZodMiniString =>
   z.string().check(z.minLength(1), z.maxLength(charactersMax))
 
 /** The schema of a node id or partition index. */
-export const indexField = (): z.ZodMiniNumber => integerField(0, INT32_MAX)
+export const nodeIdOrPartitionField = (): z.ZodMiniNumber => integerField(0, INT32_MAX)
 
 /** The pagination parameters of a list request. */
 export const paginationFields = (limitDefault: number, limitMax: number) => ({
@@ -46,7 +46,7 @@ export const nextPageField = () =>
   )
 
 /** The JSON representation of bytes. */
-export const jsonBytes = namedSchema(
+export const jsonBytesSchema = namedSchema(
   'Bytes',
   withDescription(
     'Text if the bytes are UTF-8 without control characters other than tab and line breaks; otherwise base64.',

@@ -8,9 +8,9 @@ import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
-import { byCodeUnit } from '../names.ts'
+import { compareByCodeUnit } from '../names.ts'
 import type { ApiContext } from './context.ts'
-import { fetchLags, sumOfKnown } from './lag.ts'
+import { fetchLags, sumIfAllKnown } from './lag.ts'
 import { fetchHighWatermarks } from './leaders.ts'
 import type { OperationResponse } from './operation.ts'
 import type { groupOperations } from './operations/groups.ts'
@@ -31,7 +31,7 @@ export async function offsetRowsOf(
     const ofTopic = getOrInsert(byTopic, row.topic, () => ({}))
     ofTopic[row.partition] = row
   }
-  const topics = [...byTopic].toSorted(([a], [b]) => byCodeUnit(a, b))
+  const topics = [...byTopic].toSorted(([a], [b]) => compareByCodeUnit(a, b))
   // Integer keys are iterated in order, so thousands of partitions need no sorting.
   return topics.flatMap(([, ofTopic]) => Object.values(ofTopic))
 }
@@ -98,7 +98,7 @@ async function shareRows(here: ApiContext, { groupId }: DescribedGroup): Promise
 
 export function shareGroupTotals(rows: readonly OffsetRow[]): QueueFigures {
   const total = (name: Exclude<keyof QueueFigures, 'deadLetterError'>): number | null =>
-    sumOfKnown(rows.map(({ queue }) => queue?.[name] ?? null))
+    sumIfAllKnown(rows.map(({ queue }) => queue?.[name] ?? null))
   return {
     waiting: total('waiting'),
     inFlight: total('inFlight'),

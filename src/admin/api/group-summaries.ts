@@ -3,17 +3,17 @@
 import { partitionsWithoutCommit } from '../../client/admin/groups.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
-import { type DescribedGroup, describeGroupsAt } from '../../client/admin/group-descriptions.ts'
-import { groupsOfNode, coversAllCoordinatorPartitions } from '../../client/admin/group-list.ts'
+import { type DescribedGroup, describeGroupsAtCoordinator } from '../../client/admin/group-descriptions.ts'
+import { listGroupsAtCoordinator, coversAllCoordinatorPartitions } from '../../client/admin/group-list.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
-import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
+import { shareOffsetsAtCoordinator } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import type { ApiContext } from './context.ts'
-import { type LagLookup, fetchLags, sumOfKnown, fetchUncommittedTotals } from './lag.ts'
+import { type LagLookup, fetchLags, sumIfAllKnown, fetchUncommittedPartitionTotals } from './lag.ts'
 import { askNode } from './leaders.ts'
 import type { OperationResponse, IsAuthorized } from './operation.ts'
 import { GROUP_STATES, type groupOperations } from './operations/groups.ts'
@@ -46,7 +46,7 @@ export async function listGroupsOf(here: ApiContext): Promise<GroupList> {
   const { nodes } = here.admin.view()
   const lists = await Promise.all(
     nodes.map(async ({ nodeId }) => {
-      const list = await askNode(here, nodeId, (connection) => groupsOfNode(connection, nodeId))
+      const list = await askNode(here, nodeId, (connection) => listGroupsAtCoordinator(connection, nodeId))
       return { nodeId, list }
     }),
   )
@@ -104,7 +104,7 @@ export async function fetchGroupSummaries(
   }
   const [lags, uncommitted] = await Promise.all([
     fetchLags(here, positions),
-    fetchUncommittedTotals(here, [...omitted.values()].flat()),
+    fetchUncommittedPartitionTotals(here, [...omitted.values()].flat()),
   ])
   const rows: GroupRow[] = []
   for (const id of groupIds) {
@@ -159,7 +159,7 @@ async function lagOf(
 ): Promise<number | null> {
   await turns.take(partitions.length / OFFSETS_PER_STEP)
   const existing = partitions.filter((one) => partitionExists(here, one))
-  return sumOfKnown(existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)))
+  return sumIfAllKnown(existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)))
 }
 
 export function parseGroupState(text: string): State {
@@ -174,7 +174,7 @@ async function describe(
 ): Promise<void> {
   for (let at = 0; at < ids.length; at += GROUPS_PER_REQUEST) {
     const some = ids.slice(at, at + GROUPS_PER_REQUEST)
-    for (const [groupId, group] of await describeGroupsAt(connection, some)) {
+    for (const [groupId, group] of await describeGroupsAtCoordinator(connection, some)) {
       if (!(group instanceof KafkaError)) found.set(groupId, group)
       else if (group.code === NOT_FOUND) found.set(groupId, undefined)
     }
@@ -195,7 +195,7 @@ async function collectShareOffsets(
 ): Promise<void> {
   const ask = async (groupId: string): Promise<void> => {
     try {
-      const started = (await shareOffsetsAt(connection, groupId)).flatMap(
+      const started = (await shareOffsetsAtCoordinator(connection, groupId)).flatMap(
         ({ topic, partition, startOffset: committed, lag: shareLag }) =>
           committed === null ? [] : [{ topic, partition, committed, shareLag }],
       )

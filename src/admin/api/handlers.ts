@@ -13,7 +13,7 @@ import { sessionHandlers } from './handlers/session.ts'
 import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
 import { transactionHandlers } from './handlers/transactions.ts'
-import { watchHandlers } from './handlers/watch.ts'
+import { monitoringHandlers } from './handlers/watch.ts'
 import type { Handlers } from './context.ts'
 import { buildOpenApiDocument } from './openapi.ts'
 import { type Operations, operations } from './operations.ts'
@@ -29,7 +29,7 @@ export const handlers: Handlers<Operations> = {
   ...transactionHandlers,
   ...configHandlers,
   ...securityHandlers,
-  ...watchHandlers,
+  ...monitoringHandlers,
   ...chaosHandlers,
   ...sessionHandlers,
   openApi: (_input, { timers }) => {

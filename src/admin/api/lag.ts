@@ -3,7 +3,7 @@
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { Turns } from '../../env/turns.ts'
 import type { ApiContext } from './context.ts'
-import { fetchEndOffsetsWithSkipCounts, fetchPartitionExtents } from './leaders.ts'
+import { fetchEndOffsetsForLag, fetchPartitionOffsetBounds } from './leaders.ts'
 
 export interface GroupPosition extends TopicPartition {
   /** Null if only the end offset is needed. */
@@ -36,7 +36,7 @@ export async function fetchLags(here: ApiContext, positions: Iterable<GroupPosit
   const rounds = await Promise.all(
     Array.from({ length: OFFSETS_PER_PARTITION_MAX }, (_, rank) => {
       const asked = partitions.filter(({ offsets }) => rank < offsets.length)
-      return fetchEndOffsetsWithSkipCounts(
+      return fetchEndOffsetsForLag(
         here,
         asked.map(({ at, offsets }) => ({ ...at, lagFrom: offsets[rank]! })),
       )
@@ -55,21 +55,21 @@ export async function fetchLags(here: ApiContext, positions: Iterable<GroupPosit
 }
 
 /** The partitions without a committed offset, which a group's lag excludes, and the records that they retain. */
-export interface UncommittedTotals {
+export interface UncommittedPartitionTotals {
   readonly partitions: number
   readonly records: number | null
 }
 
 /** Queries the uncommitted partitions of many groups in one pass. The returned function computes the totals for one group. */
-export async function fetchUncommittedTotals(
+export async function fetchUncommittedPartitionTotals(
   here: ApiContext,
   partitions: Iterable<TopicPartition>,
-): Promise<(ofGroup: readonly TopicPartition[]) => { readonly uncommitted?: UncommittedTotals }> {
+): Promise<(ofGroup: readonly TopicPartition[]) => { readonly uncommitted?: UncommittedPartitionTotals }> {
   const distinct = new Map<string, TopicPartition>()
   for await (const { topic, partition } of new Turns(here.timers).each(partitions)) {
     distinct.set(clientPartitionKey({ topic, partition }), { topic, partition })
   }
-  const extents = await fetchPartitionExtents(here, [...distinct.values()])
+  const extents = await fetchPartitionOffsetBounds(here, [...distinct.values()])
   const retained = (at: TopicPartition): number | null => {
     const extent = extents.get(clientPartitionKey(at))
     return extent === undefined ? null : Math.max(0, extent.end - extent.logStart)
@@ -77,11 +77,11 @@ export async function fetchUncommittedTotals(
   return (ofGroup) =>
     ofGroup.length === 0
       ? {}
-      : { uncommitted: { partitions: ofGroup.length, records: sumOfKnown(ofGroup.map(retained)) } }
+      : { uncommitted: { partitions: ofGroup.length, records: sumIfAllKnown(ofGroup.map(retained)) } }
 }
 
 /** Returns null if any value is null, because a partial sum would look like progress. */
-export function sumOfKnown(values: Iterable<number | null>): number | null {
+export function sumIfAllKnown(values: Iterable<number | null>): number | null {
   let sum = 0
   for (const value of values) {
     if (value === null) return null

@@ -2,8 +2,8 @@
 
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import type { ApiContext } from './context.ts'
-import { fetchEndOffsetsWithSkipCounts } from './leaders.ts'
-import type { ReadRange } from './record-pages.ts'
+import { fetchEndOffsetsForLag } from './leaders.ts'
+import type { RecordPageRange } from './record-pages.ts'
 
 const ROUNDS = 3
 /** The maximum range per partition. Older records are reached with the `older` cursor. */
@@ -12,17 +12,17 @@ const OFFSETS_MAX = 10_000
 const EMPTY_GROWTH = 8
 
 /** The ranges, extended backwards until each holds about `count` committed records. */
-export async function extendRangesToCount(
+export async function findLastNRecordRanges(
   here: ApiContext,
   topic: string,
-  ranges: readonly ReadRange[],
+  ranges: readonly RecordPageRange[],
   count: number,
-): Promise<ReadRange[]> {
+): Promise<RecordPageRange[]> {
   const widened = new Map(ranges.map((range) => [range.partition, range]))
-  const skippedFrom = async (some: readonly ReadRange[], edge: 'from' | 'to') => {
+  const skippedFrom = async (some: readonly RecordPageRange[], edge: 'from' | 'to') => {
     const asked = some.map((one) => ({ topic, partition: one.partition, lagFrom: one[edge] }))
-    const ends = await fetchEndOffsetsWithSkipCounts(here, asked)
-    return ({ partition }: ReadRange): number => ends.get(clientPartitionKey({ topic, partition }))?.skipped ?? 0
+    const ends = await fetchEndOffsetsForLag(here, asked)
+    return ({ partition }: RecordPageRange): number => ends.get(clientPartitionKey({ topic, partition }))?.skipped ?? 0
   }
   let short = ranges
   for (let round = 0; round < ROUNDS && short.length > 0; round++) {

@@ -21,7 +21,7 @@ const LATEST = -1
 /** The ListOffsets timestamp for the first offset on the leader's local disk (KIP-405). */
 const EARLIEST_LOCAL = -4
 
-export interface PartitionExtent {
+export interface PartitionOffsetBounds {
   readonly logStart: number
   /** The high watermark; under `read_committed`, the last stable offset. */
   readonly end: number
@@ -51,16 +51,16 @@ function countOf({ admin }: ApiContext, topic: string): number {
   throw new ApiError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`)
 }
 
-export async function fetchPartitionExtents(
+export async function fetchPartitionOffsetBounds(
   here: ApiContext,
   partitions: readonly TopicPartition[],
   isolation: Isolation = 'read_uncommitted',
-): Promise<ByPartition<PartitionExtent>> {
+): Promise<ByPartition<PartitionOffsetBounds>> {
   const [starts, ends] = await Promise.all([
     fetchOffsetsAtTime(here, partitions, EARLIEST),
     fetchOffsetsAtTime(here, partitions, LATEST, isolation),
   ])
-  const extents = new Map<string, PartitionExtent>()
+  const extents = new Map<string, PartitionOffsetBounds>()
   for await (const [key, end] of new Turns(here.timers).each(ends)) {
     const logStart = starts.get(key)
     if (logStart !== undefined) extents.set(key, { logStart, end })
@@ -82,7 +82,7 @@ export function fetchLastStableOffsets(
   return fetchOffsetsAtTime(here, partitions, LATEST, 'read_committed')
 }
 
-export interface EndOffsetWithSkipCount {
+export interface EndOffsetWithLagExclusions {
   /** The high watermark. */
   readonly end: number
   /** A lower bound of the markers and aborted records from `lagFrom` up to `end`. */
@@ -90,10 +90,10 @@ export interface EndOffsetWithSkipCount {
 }
 
 /** Fetches high watermarks and skipped counts. `lagFrom` is a consumer's offset, or -1. Each partition may appear only once. */
-export function fetchEndOffsetsWithSkipCounts(
+export function fetchEndOffsetsForLag(
   here: ApiContext,
   readers: readonly (TopicPartition & { readonly lagFrom: number })[],
-): Promise<ByPartition<EndOffsetWithSkipCount>> {
+): Promise<ByPartition<EndOffsetWithLagExclusions>> {
   return askLeaders(here, readers, async (connection, led) => {
     const from = new Map(led.map((one) => [clientPartitionKey(one), one.lagFrom]))
     const answer = await connection.request(listOffsets, () => ({
@@ -172,7 +172,7 @@ const TRIES = 3
 const PAUSE_MS = 300
 
 /** Retries until every partition has a result, because a leader that just failed or resigned is replaced quickly. */
-export function retryUntilAllReported<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
+export function retryUntilAllLeadersRespond<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
   { kafka }: ApiContext,
   count: number,
   ask: () => Promise<T>,

@@ -46,7 +46,7 @@ interface OperationFacts {
   readonly needs: RequiredPermissions | PathResourcePermission
   readonly quota: QuotaKind
   /** The heading under which the reference page lists the operation. */
-  readonly subject: ReferenceSection
+  readonly subject: ApiDocsSection
   readonly summary: string
   /** Additional documentation that the field descriptions do not cover. */
   readonly details?: string
@@ -87,7 +87,7 @@ export interface CallerIdentity {
   logOut(): void
 }
 
-export type ReferenceSection =
+export type ApiDocsSection =
   | 'Logins'
   | 'Cluster'
   | 'Topics'

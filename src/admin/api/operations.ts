@@ -3,7 +3,7 @@
 import type { Method } from './operation.ts'
 import { chaosOperations } from './operations/chaos.ts'
 import { clusterOperations } from './operations/cluster.ts'
-import { descriptionOperations } from './operations/description.ts'
+import { openApiDocumentOperations } from './operations/description.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
 import { linkOperations } from './operations/links.ts'
@@ -14,7 +14,7 @@ import { sessionOperations } from './operations/session.ts'
 import { topicOperations } from './operations/topics.ts'
 import { tierOperations } from './operations/tiers.ts'
 import { transactionOperations } from './operations/transactions.ts'
-import { watchOperations } from './operations/watch.ts'
+import { monitoringOperations } from './operations/watch.ts'
 
 export const operations = {
   ...clusterOperations,
@@ -27,10 +27,10 @@ export const operations = {
   ...transactionOperations,
   ...configOperations,
   ...securityOperations,
-  ...watchOperations,
+  ...monitoringOperations,
   ...chaosOperations,
   ...sessionOperations,
-  ...descriptionOperations,
+  ...openApiDocumentOperations,
 } as const
 
 export type Operations = typeof operations
@@ -39,4 +39,4 @@ export type OperationName = keyof Operations
 /** The union of all operations. Clients select one by method and path, so that they need only type imports. */
 type AnyOperation = Operations[OperationName]
 export type PathOf<M extends Method> = Extract<AnyOperation, { method: M }>['path']
-export type OperationAt<M extends Method, Path extends string> = Extract<AnyOperation, { method: M; path: Path }>
+export type OperationForRoute<M extends Method, Path extends string> = Extract<AnyOperation, { method: M; path: Path }>

@@ -1,7 +1,7 @@
 // Pagination of lists that are sorted by name.
 
 import type { Turns } from '../../env/turns.ts'
-import { firstNames } from '../names.ts'
+import { selectSortedNamePage } from '../names.ts'
 
 export interface PageOfNames {
   readonly items: readonly string[]
@@ -31,7 +31,7 @@ export async function pageOfNames(
     total++
     return true
   }
-  const first = await firstNames(turns, names, { after, limit: limit + 1, matches })
+  const first = await selectSortedNamePage(turns, names, { after, limit: limit + 1, matches })
   const items = first.slice(0, limit)
   return { items, next: first.length > limit ? (items.at(-1) ?? null) : null, total }
 }

@@ -1,7 +1,7 @@
 // Extracts path parameters from a request. Most HTTP clients remove the segments `.` and `..`, even when percent-encoded, and an
 // empty segment matches no route. Such a value can be given in the query instead: `/groups/-?id=..`.
 
-import { NAME_IN_QUERY } from '../api-path.ts'
+import { NAME_IN_QUERY_PLACEHOLDER } from '../api-path.ts'
 import { ApiError } from '../errors.ts'
 
 export interface PathParams {
@@ -18,7 +18,7 @@ export function pathParams(pattern: readonly string[], segments: readonly string
     if (!part.startsWith('{')) continue
     const name = part.slice(1, -1)
     const segment = decoded(segments[i] ?? '')
-    const given = segment === NAME_IN_QUERY ? rest.getAll(name) : []
+    const given = segment === NAME_IN_QUERY_PLACEHOLDER ? rest.getAll(name) : []
     if (given.length > 1) throw new ApiError('BAD_REQUEST', `${name} is given twice`)
     if (given.length === 1) rest.delete(name)
     params[name] = given[0] ?? segment

@@ -9,14 +9,14 @@ import type { LoadedRegistry } from '../../schema-registry/load.ts'
 import { hasSchemaIdFraming, isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
-import type { SchemaSource } from '../../schemas/schema.ts'
+import type { SchemaWithReferences } from '../../schemas/schema.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import { ApiError } from '../errors.ts'
 import { raceTimeout } from '../../env/retry.ts'
 import type { ApiContext } from './context.ts'
 import type { OperationInput } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
-import { bytesFrom } from './record-json.ts'
+import { decodeRequestBytes } from './record-json.ts'
 
 type Body = OperationInput<(typeof recordOperations)['produce']>['body']
 
@@ -48,7 +48,7 @@ export async function encodeProduceRecord(
       throw bad(`${part}Message needs ${part}Schema`)
     }
     if (text === null || text === undefined) continue
-    record[part] = bytesFrom(text, { base64: body.base64, field: part })
+    record[part] = decodeRequestBytes(text, { base64: body.base64, field: part })
     if (subject !== undefined) {
       record[part] = await withSchema(here, requester, { part, subject, text, message: body[`${part}Message`] })
       // Remove any schema id header, because deserializers would use it instead of the id just written into the payload.
@@ -103,7 +103,7 @@ async function latestSchema(
   loaded: LoadedRegistry,
   requester: Requester,
   subject: string,
-): Promise<SchemaSource & { readonly id: number; readonly version: number }> {
+): Promise<SchemaWithReferences & { readonly id: number; readonly version: number }> {
   try {
     const latest = { kind: 'version', subject, version: LATEST_VERSION, deleted: false } as const
     const { id, version } = await loaded.registry.run(latest, requester)

@@ -2,7 +2,7 @@
 
 import { type UndecodedRecord, hasSchemaIdFraming } from '../../schemas/records/decoder.ts'
 import { ApiError } from '../errors.ts'
-import { conditionOfInputs } from './field-condition.ts'
+import { parseConditionFromForm } from './field-condition.ts'
 import { FieldFilter } from './field-filter.ts'
 import type { OperationResponse } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
@@ -19,12 +19,12 @@ export interface FilterQuery {
 }
 
 /** If the key or value was decoded, its bytes are the decoded JSON. */
-export interface FilteredRecord extends UndecodedRecord {
+export interface FilterableRecord extends UndecodedRecord {
   readonly isKeyDecoded?: boolean
 }
 
 type FilterReport = Pick<OperationResponse<(typeof recordOperations)['records']>, 'untested' | 'field'>
-type Filter = (record: FilteredRecord) => boolean
+type Filter = (record: FilterableRecord) => boolean
 
 export class RecordFilter {
   readonly #filters: Filter[] = []
@@ -44,12 +44,12 @@ export class RecordFilter {
     }
     if (contains !== undefined) this.#filters.push(this.#byText(contains))
     if (jsonPath === undefined) return
-    const field = new FieldFilter(conditionOfInputs(jsonPath, jsonValue, 'jsonPath'), jsonIn ?? 'value')
+    const field = new FieldFilter(parseConditionFromForm(jsonPath, jsonValue, 'jsonPath'), jsonIn ?? 'value')
     this.#filters.push((record) => field.matches(record))
     this.#field = field
   }
 
-  matches(record: FilteredRecord): boolean {
+  matches(record: FilterableRecord): boolean {
     return this.#filters.every((filter) => filter(record))
   }
 

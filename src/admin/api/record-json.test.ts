@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { headersFrom, recordJson } from './record-json.ts'
+import { decodeRequestRecordHeaders, recordJson } from './record-json.ts'
 
 test('a header key that is not UTF-8 keeps its bytes', () => {
   const headers = [Buffer.from('é'), Buffer.from([0xff])].map((key) => ({ key, value: null }))
@@ -12,5 +12,5 @@ test('a header key that is not UTF-8 keeps its bytes', () => {
     { key: 'é', value: null },
     { key: '\ufffd', keyBase64: '/w==', value: null },
   ])
-  assert.throws(() => headersFrom([{ key: '\ud800', value: '' }], false), /headers\.0\.key/)
+  assert.throws(() => decodeRequestRecordHeaders([{ key: '\ud800', value: '' }], false), /headers\.0\.key/)
 })

@@ -51,7 +51,7 @@ export function plainTextOf(bytes: Uint8Array): string | undefined {
 }
 
 /** Converts a request's key, value or header value from text or base64 to bytes. Throws ApiError. */
-export function bytesFrom(
+export function decodeRequestBytes(
   text: string | null | undefined,
   { base64, field }: { readonly base64: boolean; readonly field: string },
 ): Uint8Array | null {
@@ -67,12 +67,12 @@ function utf8Of(text: string, field: string): Uint8Array {
   throw new ApiError('BAD_REQUEST', `${field}: this is not well-formed Unicode`)
 }
 
-export function headersFrom(
+export function decodeRequestRecordHeaders(
   headers: readonly { readonly key: string; readonly value: string | null }[],
   base64: boolean,
 ): RecordHeader[] {
   return headers.map(({ key, value }, i) => ({
     key: utf8Of(key, `headers.${i}.key`),
-    value: bytesFrom(value, { base64, field: `headers.${i}.value` }),
+    value: decodeRequestBytes(value, { base64, field: `headers.${i}.value` }),
   }))
 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import { olderOffsets } from './record-pages.ts'
+import { backwardPageCursor } from './record-pages.ts'
 
 const range = { partition: 0, from: 0, to: 6, logStart: 0 }
 
@@ -11,7 +11,7 @@ function older(returned: readonly number[], matched: number, scannedTo: number):
   const rest = { timestampMs: 0, key: null, value: null, headers: [], compression: 'none' } as const
   const records = returned.map((offset) => ({ partition: 0, offset: asOffset(offset), ...rest }))
   const result = { records, next: new Map([[0, scannedTo]]), done: scannedTo === 6, scanned: matched }
-  return olderOffsets([range], result, matched).get(0)
+  return backwardPageCursor([range], result, matched).get(0)
 }
 
 test('records that did not fit the response, or were not scanned, remain for the next page', () => {

@@ -2,7 +2,7 @@
 
 import type { ScanRange, ScanResult } from './record-scan.ts'
 
-export interface ReadRange extends ScanRange {
+export interface RecordPageRange extends ScanRange {
   readonly logStart: number
 }
 
@@ -22,7 +22,11 @@ export function parseOffsets(text: string): Offsets {
  * without such records are omitted. `matched` counts all records that passed the filter, including those that did not fit the
  * response.
  */
-export function olderOffsets(ranges: readonly ReadRange[], { records, next }: ScanResult, matched: number): Offsets {
+export function backwardPageCursor(
+  ranges: readonly RecordPageRange[],
+  { records, next }: ScanResult,
+  matched: number,
+): Offsets {
   const oldestReturned = new Map(records.toReversed().map((one) => [one.partition, one.offset]))
   const older = new Map<number, number>()
   for (const { partition, from, to, logStart } of ranges) {

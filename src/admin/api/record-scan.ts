@@ -4,7 +4,7 @@
 import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
-import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'
+import { fetchBatches, type FetchedBatches, decodeRecordsFromOffset } from '../../client/consumer/fetch-request.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -19,14 +19,14 @@ import {
   SCAN_BYTES_MAX,
   SCAN_MS_MAX,
 } from './operations/records.ts'
-import type { FilteredRecord } from './record-filter.ts'
+import type { FilterableRecord } from './record-filter.ts'
 
 export interface MatchedRecord extends LogRecord {
   readonly partition: number
   readonly compression: Codec
 }
 
-export type ScannedRecord = LogRecord & FilteredRecord
+export type ScannedRecord = LogRecord & FilterableRecord
 
 export interface ScanRequest {
   readonly topic: string
@@ -245,7 +245,7 @@ class Scan {
       if (this.#headersFound >= BATCH_RECORDS_AND_HEADERS_MAX) return came
       const compression = codecOf(codecIdAt(bytes, at)) ?? 'none'
       await this.#turns.take(length / STEP_BYTES)
-      const { records, next } = recordsFrom(
+      const { records, next } = decodeRecordsFromOffset(
         bytes.subarray(at, at + length),
         progress.position,
         true,

@@ -8,7 +8,7 @@ import { API_PATH } from '../api-path.ts'
 import { Turns } from '../../env/turns.ts'
 import { errorResponse, ApiError, jsonErrorResponse } from '../errors.ts'
 import { type Caller, authorizeOperation, HandlerAuthorizer, streamWhileAuthorized } from './access.ts'
-import { auditHttpChange } from './audit.ts'
+import { auditHttpRequest } from './audit.ts'
 import { apiErrorOfClientError } from './client-errors.ts'
 import { handlers } from './handlers.ts'
 import type { ApiContext } from './context.ts'
@@ -98,7 +98,7 @@ async function answer(
     body: parseRequestBody(operation.body, request),
   }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
-    auditHttpChange(log, caller.requester, { operation, ...input, outcome, answer })
+    auditHttpRequest(log, caller.requester, { operation, ...input, outcome, answer })
   const asked = new HandlerAuthorizer(caller)
   let value: unknown
   try {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { timeOf } from './times.ts'
+import { parseRequestTimestamp } from './times.ts'
 
 test('numbers are always milliseconds, and dates must be ISO 8601', () => {
   for (const [given, timeMs] of [
@@ -15,13 +15,13 @@ test('numbers are always milliseconds, and dates must be ISO 8601', () => {
     ['2026-01-31T00:00', new Date(2026, 0, 31).getTime()],
     ['0001-01-01T00:00:00Z', 0],
   ] as const) {
-    assert.equal(timeOf(given, 'time'), timeMs, String(given))
+    assert.equal(parseRequestTimestamp(given, 'time'), timeMs, String(given))
   }
   for (const [given, message] of [
     ['yesterday', /^time: give a time as 2026-01-31T12:00:00Z, or as milliseconds since 1970$/],
     ['31.01.2026', /^time: give a time as/],
     ['2026-02-30', /since 1970 \(2026-02-30: 2026-02 has 28 days\)$/],
   ] as const) {
-    assert.throws(() => timeOf(given, 'time'), { name: 'ApiError', message })
+    assert.throws(() => parseRequestTimestamp(given, 'time'), { name: 'ApiError', message })
   }
 })

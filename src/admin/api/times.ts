@@ -5,7 +5,7 @@ import { localClock } from '../../env/node/dates.ts'
 import { ApiError } from '../errors.ts'
 
 /** Returns milliseconds since 1970, clamped to 0. A number always means milliseconds. Throws ApiError. */
-export function timeOf(given: string | number, field: string): number {
+export function parseRequestTimestamp(given: string | number, field: string): number {
   if (typeof given === 'number') return Math.max(0, given)
   if (/^\d{1,15}$/.test(given)) return Number(given)
   // The API accepts only ISO 8601, not the other formats that `parsePointInTime` supports.

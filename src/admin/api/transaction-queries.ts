@@ -3,7 +3,7 @@
 import { throwIfError } from '../../client/client-error.ts'
 import { coversAllCoordinatorPartitions, withLeadershipCheck } from '../../client/admin/group-list.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
-import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
+import { describeTxnsAtCoordinator, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
 import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeProducers } from '../../protocol/messages/describe-producers.ts'
@@ -76,7 +76,7 @@ export async function describeTransactionalIds(
     Array.from(byNode, async ([nodeId, own]) => {
       for (let at = 0; at < own.length; at += IDS_PER_REQUEST) {
         const some = own.slice(at, at + IDS_PER_REQUEST)
-        const found = await askNode(here, nodeId, (to) => describeTransactionsAt(to, nodeId, some))
+        const found = await askNode(here, nodeId, (to) => describeTxnsAtCoordinator(to, nodeId, some))
         if (found === undefined) return false
         for (const one of found) byId.set(one.transactionalId, one)
       }

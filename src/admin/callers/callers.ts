@@ -13,7 +13,7 @@ import { sleepFor } from '../../env/retry.ts'
 import { hasSameCredentials, Sessions } from './sessions.ts'
 import {
   bearerTokenOf,
-  cookieIn,
+  readRequestCookie,
   HTTP_LISTENER,
   basicCredentialsOf,
   type BasicCredentials,
@@ -96,7 +96,7 @@ export class HttpAuthenticator {
       const holds = (): boolean => hasSameCredentials(credentials, this.#credentialsOf(user))
       return { principal: { type: 'User', name: user }, by: 'password', holds }
     }
-    const session = cookieIn(request, this.#cookieName(request))
+    const session = readRequestCookie(request, this.#cookieName(request))
     const user = session === undefined ? undefined : this.#userOf(session)
     if (session !== undefined && user !== undefined) {
       const holds = (): boolean => this.#userOf(session) === user
@@ -122,7 +122,7 @@ export class HttpAuthenticator {
 
   /** Closes the session and returns a Set-Cookie value that deletes its cookie. */
   logOut(request: HttpRequest): string {
-    this.#sessions.close(cookieIn(request, this.#cookieName(request)) ?? '')
+    this.#sessions.close(readRequestCookie(request, this.#cookieName(request)) ?? '')
     return this.#setCookie(request, '', 0)
   }
 

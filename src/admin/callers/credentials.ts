@@ -1,14 +1,14 @@
 // Extracts credentials from the headers of an HTTP request.
 
 import type { HttpRequest } from '../../env/http.ts'
-import type { RequestInterface } from '../../security/authorizer.ts'
+import type { RequestEntryPoint } from '../../security/authorizer.ts'
 import { CONSOLE_HEADER } from '../api-path.ts'
 
 /** The name of the port in logs and audit records. */
 export const HTTP_LISTENER = 'HTTP'
 
 /** Whether the request came from the console. Like a client id, this is self-reported and not verified. */
-export function requestSourceOf({ headers }: Pick<HttpRequest, 'headers'>): RequestInterface {
+export function requestSourceOf({ headers }: Pick<HttpRequest, 'headers'>): RequestEntryPoint {
   return headers[CONSOLE_HEADER] === undefined ? 'http' : 'console'
 }
 
@@ -32,7 +32,7 @@ export function basicCredentialsOf({ headers }: Pick<HttpRequest, 'headers'>): B
 }
 
 /** Returns undefined if the cookie was not sent. */
-export function cookieIn({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
+export function readRequestCookie({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
   const pairs = (headers['cookie'] ?? '').split(';').map((pair) => pair.trim())
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
 }

@@ -10,9 +10,9 @@ import type { ClusterNode } from '../../peers/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 import type { ShareManager } from '../../share/share.ts'
 import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
-import { EndOffsets } from './end-offsets.ts'
-import { type ReaderPosition, SkippedOffsets, type SkippedOffsetsOptions } from './skipped-offsets.ts'
-import { declareUncommittedPartitions } from './uncommitted-partitions.ts'
+import { HighWatermarkCache } from './end-offsets.ts'
+import { type ReaderPosition, LagExclusionCounter, type LagExclusionCounterOptions } from './skipped-offsets.ts'
+import { declareUncommittedPartitionGauge } from './uncommitted-partitions.ts'
 
 export interface ClusterMetricsOptions {
   readonly nodeId: NodeId
@@ -23,7 +23,7 @@ export interface ClusterMetricsOptions {
   readonly controller: MetadataView
   readonly groups: GroupCoordinator
   readonly share: Pick<ShareManager, 'coordinatedTopics' | 'coordinatedPositions' | 'declareMetrics'>
-  readonly partitions: SkippedOffsetsOptions['partitions']
+  readonly partitions: LagExclusionCounterOptions['partitions']
 }
 
 export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOptions): void {
@@ -61,8 +61,12 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     new LinkedTopics(controller, parts.clock),
     () => controller.controllerId === nodeId,
   )
-  const ends = new EndOffsets({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups, share) })
-  const skipped = new SkippedOffsets({ ...parts, calls: cluster.calls, positions: () => positionsOf(groups, share) })
+  const ends = new HighWatermarkCache({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups, share) })
+  const skipped = new LagExclusionCounter({
+    ...parts,
+    calls: cluster.calls,
+    positions: () => positionsOf(groups, share),
+  })
   metrics.beforeReading(() => ends.refresh())
   metrics.beforeReading(() => skipped.refresh())
   declareGroupMetrics(metrics, groups, (topic, partition, offset) => {
@@ -70,7 +74,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     if (end === undefined) return undefined
     return Math.max(0, end - offset - skipped.of({ topic, partition, offset, readCommitted: true }))
   })
-  declareUncommittedPartitions(metrics, groups, controller)
+  declareUncommittedPartitionGauge(metrics, groups, controller)
   share.declareMetrics(metrics, {
     endOf: (topic, partition) => ends.of(topic, partition),
     skippedFrom: (position) => skipped.withDeleted(position),

@@ -14,7 +14,7 @@ import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 
-export interface EndOffsetsOptions {
+export interface HighWatermarkCacheOptions {
   readonly timers: Timers
   readonly calls: RpcTransport
   readonly host: Pick<RaftLogHost, 'get' | 'leaderOf' | 'isUp'>
@@ -33,12 +33,12 @@ export const HIGH_WATERMARKS_RPC = defineRpc({
   response: jsonBody(json.array(json.nullable(json.integer))),
 })
 
-export class EndOffsets {
-  readonly #options: EndOffsetsOptions
+export class HighWatermarkCache {
+  readonly #options: HighWatermarkCacheOptions
   /** The last reported high watermarks of partitions without a local replica. */
   readonly #elsewhere: Measured<ReadonlyMap<LogId, number>>
 
-  constructor(options: EndOffsetsOptions) {
+  constructor(options: HighWatermarkCacheOptions) {
     this.#options = options
     this.#elsewhere = new Measured(options.timers, () => this.#ask())
     HIGH_WATERMARKS_RPC.serve(options.calls, (ids) => ids.map((id) => this.#led(id) ?? null))

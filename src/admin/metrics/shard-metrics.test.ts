@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import { mergePages, renderShardMetrics } from './shard-metrics.ts'
+import { mergeShardMetricsPages, renderShardMetrics } from './shard-metrics.ts'
 
 test('a family appears once, and ACLs filter the series of every shard', async () => {
   const simulation = new Simulation(1)
@@ -16,7 +16,7 @@ test('a family appears once, and ACLs filter the series of every shard', async (
     for (const group of [hidden, 'open']) counters.of(group).add(index + 5)
     return renderShardMetrics(metrics, index, timers)
   })
-  const pieces = mergePages(await simulation.settle(Promise.all(pages)), (_, value) => value !== hidden)
+  const pieces = mergeShardMetricsPages(await simulation.settle(Promise.all(pages)), (_, value) => value !== hidden)
   assert.equal(
     [...pieces].join(''),
     '# HELP a_total A\n# TYPE a_total counter\na_total{group="open",shard="0"} 5\na_total{group="open",shard="1"} 6\n',

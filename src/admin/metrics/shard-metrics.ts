@@ -69,7 +69,7 @@ export async function renderShardMetrics(metrics: Metrics, index: number, timers
   return page
 }
 
-export function* mergePages(pages: readonly ShardMetricsPage[], shows?: SeriesFilter): Iterable<string> {
+export function* mergeShardMetricsPages(pages: readonly ShardMetricsPage[], shows?: SeriesFilter): Iterable<string> {
   const headers = new Set(pages.flatMap((page) => [...page.keys()]))
   let text = ''
   let seen = 0

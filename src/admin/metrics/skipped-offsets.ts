@@ -8,7 +8,7 @@ import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
-import { levelOf, logIdOf } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
@@ -24,7 +24,7 @@ export interface ReaderPosition {
   readonly readCommitted: boolean
 }
 
-export interface SkippedOffsetsOptions {
+export interface LagExclusionCounterOptions {
   readonly timers: Timers
   readonly calls: RpcTransport
   readonly host: Pick<RaftLogHost, 'leaderOf'>
@@ -55,7 +55,7 @@ type Query = json.Infer<typeof partitionQuery>
 type Counts = json.Infer<typeof partitionCounts>
 
 /** The response has one entry for each query: null where the partition has no offsets to skip, or is not on the node. */
-export const SKIPPED_OFFSETS_RPC = defineRpc({
+export const LAG_EXCLUSIONS_RPC = defineRpc({
   name: 'SKIPPED_OFFSETS',
   since: FeatureLevel.TRANSACTIONS,
   request: jsonBody(json.array(partitionQuery)),
@@ -69,14 +69,14 @@ const READS_MAX = 200
 /** The work that one position counts for when deciding whether to yield to the event loop. */
 const STEPS_PER_POSITION = 0.1
 
-export class SkippedOffsets {
-  readonly #options: SkippedOffsetsOptions
+export class LagExclusionCounter {
+  readonly #options: LagExclusionCounterOptions
   readonly #counts: Measured<ReadonlyMap<string, Counts>>
 
-  constructor(options: SkippedOffsetsOptions) {
+  constructor(options: LagExclusionCounterOptions) {
     this.#options = options
     this.#counts = new Measured(options.timers, () => this.#measure())
-    SKIPPED_OFFSETS_RPC.serve(options.calls, (queries) => this.#count(queries))
+    LAG_EXCLUSIONS_RPC.serve(options.calls, (queries) => this.#count(queries))
   }
 
   refresh(): Promise<void> {
@@ -104,7 +104,7 @@ export class SkippedOffsets {
 
   async #measure(): Promise<ReadonlyMap<string, Counts>> {
     const found = new Map<string, Counts>()
-    if (levelOf(this.#options.controller.image) < SKIPPED_OFFSETS_RPC.since) return found
+    if (activeFeatureLevelOf(this.#options.controller.image) < LAG_EXCLUSIONS_RPC.since) return found
     const known = this.#counts.value
     const asked = Array.from(await this.#queriesByNode(), async ([node, queries]) => {
       const results = await (node === 'local' ? this.#count(queries) : this.#ask(node, queries))
@@ -149,7 +149,7 @@ export class SkippedOffsets {
     if (node === undefined) return results
     for (let at = 0; at < queries.length; at += QUERIES_PER_CALL) {
       const request = queries.slice(at, at + QUERIES_PER_CALL)
-      const response = await SKIPPED_OFFSETS_RPC.tryCall(this.#options.calls, node, request, RESPONSE_MS_MAX)
+      const response = await LAG_EXCLUSIONS_RPC.tryCall(this.#options.calls, node, request, RESPONSE_MS_MAX)
       if (response === undefined) break
       results.push(...response)
     }

@@ -8,7 +8,7 @@ import type { Group } from '../../groups/group.ts'
 /** The number of offsets and topics to process before yielding to the event loop. */
 const LOOKUPS_PER_TURN = 5_000
 
-export function declareUncommittedPartitions(
+export function declareUncommittedPartitionGauge(
   metrics: Metrics,
   groups: Pick<GroupCoordinator, 'coordinatedGroups'>,
   controller: Pick<MetadataView, 'image'>,

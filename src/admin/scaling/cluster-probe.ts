@@ -10,12 +10,12 @@ import type { ClusterProbe, DiskUsage } from '../../controller/balance/cluster-l
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
-import type { LogHost } from '../../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 
 export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>
   readonly dataDir: string
-  readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isLeaderEligible'>
+  readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isLeaderEligible'>
   readonly calls: RpcTransport
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly isTrusted: (nodeId: NodeId) => boolean

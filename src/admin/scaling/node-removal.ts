@@ -13,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 import { poll, type RetryEnv } from '../../env/retry.ts'
 import type { ReassignmentTracker } from './reassignment-tracker.ts'
-import { previewRemoval, stallReasons, previewWithoutMoves } from './removal-preview.ts'
+import { previewRemoval, explainStalledNodeRemoval, previewWithoutMoves } from './removal-preview.ts'
 import { NO_CONTROLLER, type AdminRefusal, isRetriableAdminError, adminRefusal, adminRefusalOf } from './results.ts'
 import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
@@ -79,7 +79,7 @@ export class NodeRemoval {
     const preview =
       state === 'member'
         ? await previewRemoval(this.#parts, departure)
-        : previewWithoutMoves(isIdle ? stallReasons(this.#parts, departure) : [])
+        : previewWithoutMoves(isIdle ? explainStalledNodeRemoval(this.#parts, departure) : [])
     if ('error' in preview) return preview
     const metadataVoter = metadataVoters().some((voter) => nodes.includes(voter))
     const facts = { up: probe.isUp(nodeId), metadataVoter }

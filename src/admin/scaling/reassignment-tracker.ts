@@ -9,7 +9,7 @@ import type { ClusterProbe } from '../../controller/balance/cluster-load.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import {
-  type GroupMembership,
+  type RaftGroupMembership,
   movingPartitions,
   nodeIdsOf,
   type Reassignment,
@@ -17,14 +17,14 @@ import {
 } from '../../controller/reassignment/membership.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
-import type { LogHost } from '../../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 import type { LearnerProgress } from '../../replication/catch-up/learner-progress.ts'
 import type { MoveProgress, ReassignmentProgress, Reassignments } from './scaling-admin.ts'
 
 export interface ReassignmentTrackerOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
   readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs'>
-  readonly host: Pick<LogHost, 'describeCatchUps'>
+  readonly host: Pick<ReplicatedLogHost, 'describeCatchUps'>
   readonly probe: Pick<ClusterProbe, 'isUp' | 'takesReplicas' | 'sizesOf'>
 }
 
@@ -37,7 +37,7 @@ interface MovingGroup {
   readonly id: LogId
   readonly topic: string
   readonly partition: number
-  readonly membership: GroupMembership
+  readonly membership: RaftGroupMembership
   readonly reassignment: Reassignment
 }
 

@@ -52,7 +52,7 @@ export async function previewRemoval(parts: Parts, departure: LeavingNodes): Pro
 }
 
 /** Explains why leaving nodes have not been removed, although no move is running. */
-export function stallReasons(parts: Parts, departure: LeavingNodes): string[] {
+export function explainStalledNodeRemoval(parts: Parts, departure: LeavingNodes): string[] {
   const shards = whyShardCannotLeave(parts.controller.image, departure.nodes)
   return obstaclesOf(planOf(parts, departure), departure).concat(shards ?? [])
 }

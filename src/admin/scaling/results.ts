@@ -1,6 +1,6 @@
 // Converts controller command results to admin results.
 
-import { type CommandResult, isUndecided } from '../../controller/commands.ts'
+import { type CommandResult, isCommandOutcomeUnknown } from '../../controller/commands.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { AdminError, AdminErrorCode } from '../cluster-admin.ts'
 import { ApiError } from '../errors.ts'
@@ -54,5 +54,8 @@ export function adminRefusalOf({ errorCode, errorMessage }: CommandResult): Admi
 export function throwIfCommandFailed(result: CommandResult): void {
   if (result.errorCode === ErrorCode.NONE) return
   const { code, message } = adminRefusalOf(result).error
-  throw new ApiError(code === 'TIMED_OUT' && !isUndecided(result) ? errorName(result.errorCode) : code, message)
+  throw new ApiError(
+    code === 'TIMED_OUT' && !isCommandOutcomeUnknown(result) ? errorName(result.errorCode) : code,
+    message,
+  )
 }

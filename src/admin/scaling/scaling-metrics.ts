@@ -7,7 +7,7 @@ import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import type { ReassignmentTracker, TrackedReassignments } from './reassignment-tracker.ts'
 
-export interface ScalingMetricsParts {
+export interface ScalingMetricsOptions {
   readonly nodeId: NodeId
   readonly timers: Timers
   readonly metadata: Pick<MetadataView, 'image' | 'controllerId'>
@@ -15,7 +15,7 @@ export interface ScalingMetricsParts {
   readonly metadataVoters: () => readonly NodeId[]
 }
 
-export function declareScalingMetrics(metrics: Metrics, parts: ScalingMetricsParts): void {
+export function declareScalingMetrics(metrics: Metrics, parts: ScalingMetricsOptions): void {
   const { nodeId, timers, metadata, tracker, metadataVoters } = parts
   const gauge = (name: string, help: string, read: () => number): void => metrics.read('gauge', { name, help }, read)
   gauge('chronik_nodes', 'Nodes in the cluster', () => metadata.image.members.size)

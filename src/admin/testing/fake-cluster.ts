@@ -6,16 +6,16 @@ import type {
   AdminResult,
   ClusterAdmin,
   ClusterOverview,
-  DrainAccepted,
+  NodeDrainResult,
   FeatureLevelView,
-  MetadataCopy,
+  MetadataBackupSnapshot,
   NodeView,
   PartitionView,
   DamagedReplicaCounts,
-  TierView,
+  TieredPartitionView,
   TopicView,
   LeaderTransferResult,
-  TransferRequest,
+  LeaderTransferRequest,
   FeatureUpgradeResult,
 } from '../cluster-admin.ts'
 import type { ScalingAdmin } from '../scaling/scaling-admin.ts'
@@ -28,7 +28,7 @@ export class FakeCluster implements ClusterAdmin {
   metadataOffset = 5
   level: FeatureLevelView = { inForce: 1, known: 2 }
   /** By `<topic>-<partition>`. */
-  readonly tiers = new Map<string, TierView>()
+  readonly tiers = new Map<string, TieredPartitionView>()
   readonly nodes: NodeView[] = [1, 2, 3].map(fakeNode)
   readonly #topics = new Map<string, PartitionView[]>()
 
@@ -70,7 +70,7 @@ export class FakeCluster implements ClusterAdmin {
     return { id: `id-of-${name}`, internal: false, configs: {}, cleanupPolicy: ['delete'], tiered: false }
   }
 
-  tierOf(topic: string, partition: number): TierView | undefined {
+  tierOf(topic: string, partition: number): TieredPartitionView | undefined {
     return this.tiers.get(`${topic}-${partition}`)
   }
 
@@ -86,7 +86,7 @@ export class FakeCluster implements ClusterAdmin {
     return this.partitionsOf(topic).slice(from)
   }
 
-  transferLeader({ topic, partition, to = 2 }: TransferRequest): Promise<AdminResult<LeaderTransferResult>> {
+  transferLeader({ topic, partition, to = 2 }: LeaderTransferRequest): Promise<AdminResult<LeaderTransferResult>> {
     this.asked.push(`transfer ${topic}-${partition} to ${to}`)
     return this.#answer(() => {
       const partitions = this.#topics.get(topic) ?? []
@@ -98,12 +98,12 @@ export class FakeCluster implements ClusterAdmin {
     })
   }
 
-  drain(nodeId: number): Promise<AdminResult<DrainAccepted>> {
+  drain(nodeId: number): Promise<AdminResult<NodeDrainResult>> {
     this.asked.push(`drain ${nodeId}`)
     return this.#answer(() => this.#setDraining(nodeId, true))
   }
 
-  undrain(nodeId: number): Promise<AdminResult<DrainAccepted>> {
+  undrain(nodeId: number): Promise<AdminResult<NodeDrainResult>> {
     this.asked.push(`undrain ${nodeId}`)
     return this.#answer(() => this.#setDraining(nodeId, false))
   }
@@ -117,13 +117,13 @@ export class FakeCluster implements ClusterAdmin {
     })
   }
 
-  metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataCopy> {
+  metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataBackupSnapshot> {
     const open = (): Uint8Array => Uint8Array.of(1)
     const secret = secrets ? (): Uint8Array => Uint8Array.of(2) : undefined
     return { ok: true, value: { clusterId: 'fake', offset: this.metadataOffset, open, secret, deletedTopics: [] } }
   }
 
-  #setDraining(nodeId: number, draining: boolean): DrainAccepted {
+  #setDraining(nodeId: number, draining: boolean): NodeDrainResult {
     const at = this.nodes.findIndex((node) => node.nodeId === nodeId)
     const node = this.nodes[at]
     if (node === undefined) throw new Error('the test asks for a node that is not there')

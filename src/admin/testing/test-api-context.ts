@@ -6,13 +6,13 @@ import { NodeTimers } from '../../env/node/node-clock.ts'
 import type { ApiContext, LocalKafkaClient } from '../api/context.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import type { LossAdmin } from '../loss-admin.ts'
+import type { DataLossAdmin } from '../loss-admin.ts'
 import type { ClusterMonitor } from '../watch/cluster-monitor.ts'
 import type { ClusterEventStream } from '../watch/feed.ts'
 
 export function testApiContext(
   admin: ClusterAdmin,
-  losses?: LossAdmin,
+  losses?: DataLossAdmin,
   cleaner?: ApiContext['cleaner'],
 ): Promise<ApiContext> {
   return Promise.resolve({
@@ -20,7 +20,7 @@ export function testApiContext(
     get controller(): ApiContext['controller'] {
       return assert.fail('the test asks for something that takes a controller')
     },
-    get losses(): LossAdmin {
+    get losses(): DataLossAdmin {
       return losses ?? assert.fail('the test asks for losses')
     },
     timers: new NodeTimers(),

@@ -8,7 +8,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { nodeIdsOf } from '../../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../../env/env.ts'
 import type { Partition } from '../../partition/partition.ts'
-import type { LogHost } from '../../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 import { logMetadataChanges } from './changes.ts'
 import { NodeEventLogger } from './node-event-logger.ts'
 
@@ -17,7 +17,7 @@ export interface ClusterEventLoggerOptions {
   readonly nodeId: NodeId
   readonly broker: Pick<Broker, 'partitions' | 'cluster'>
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
-  readonly host: Pick<LogHost, 'isLeaderEligible' | 'storageFull' | 'leaves' | 'inSync'>
+  readonly host: Pick<ReplicatedLogHost, 'isLeaderEligible' | 'storageFull' | 'leaves' | 'inSync'>
   readonly metrics: Metrics
 }
 

@@ -1,15 +1,15 @@
 // Collects statistics and events from all nodes. Each query has a short timeout, so a dead or slow node causes missing data but no delay.
 
 import type { OperationResponse } from '../api/operation.ts'
-import type { watchOperations } from '../api/operations/watch.ts'
+import type { monitoringOperations } from '../api/operations/watch.ts'
 import type { Clock } from '../../env/env.ts'
 import type { EventLog, NodeEvent } from './event-log.ts'
 import type { StatsHistory } from './node-stats.ts'
-import type { WatchResponses, WatchQuery } from './watch-rpc.ts'
+import type { MonitoringResponses, MonitoringQuery } from './watch-rpc.ts'
 
-export type StatsOfNodes = OperationResponse<(typeof watchOperations)['stats']>['nodes']
-export type HistoryOfNodes = OperationResponse<(typeof watchOperations)['statsHistory']>['nodes']
-export type Events = OperationResponse<(typeof watchOperations)['events']>
+export type StatsOfNodes = OperationResponse<(typeof monitoringOperations)['stats']>['nodes']
+export type HistoryOfNodes = OperationResponse<(typeof monitoringOperations)['statsHistory']>['nodes']
+export type Events = OperationResponse<(typeof monitoringOperations)['events']>
 export type Event = Events['events'][number]
 
 /** Serves this node's own statistics and events. */
@@ -22,8 +22,8 @@ export class NodeMonitor {
     this.#events = events
   }
 
-  answer<Q extends WatchQuery>(question: Q): Promise<WatchResponses[Q['kind']]>
-  async answer(question: WatchQuery): Promise<WatchResponses[WatchQuery['kind']]> {
+  answer<Q extends MonitoringQuery>(question: Q): Promise<MonitoringResponses[Q['kind']]>
+  async answer(question: MonitoringQuery): Promise<MonitoringResponses[MonitoringQuery['kind']]> {
     switch (question.kind) {
       case 'stats':
         return this.#stats.now()
@@ -41,7 +41,10 @@ export interface ClusterMonitorOptions {
   readonly own: NodeMonitor
   readonly nodes: () => readonly { readonly nodeId: number; readonly up: boolean }[]
   /** Resolves with undefined if the node does not respond in time. */
-  readonly ask: <Q extends WatchQuery>(nodeId: number, question: Q) => Promise<WatchResponses[Q['kind']] | undefined>
+  readonly ask: <Q extends MonitoringQuery>(
+    nodeId: number,
+    question: Q,
+  ) => Promise<MonitoringResponses[Q['kind']] | undefined>
 }
 
 /** How long statistics are cached, so that concurrent callers share one query. */
@@ -90,9 +93,9 @@ export class ClusterMonitor {
     return answers.map(([nodeId, stats]) => stats ?? { nodeId, atMs, up: false })
   }
 
-  async #askAll<Q extends WatchQuery>(
+  async #askAll<Q extends MonitoringQuery>(
     questionFor: (nodeId: number) => Q,
-  ): Promise<(readonly [number, WatchResponses[Q['kind']] | undefined])[]> {
+  ): Promise<(readonly [number, MonitoringResponses[Q['kind']] | undefined])[]> {
     const { nodeId: own, nodes, ask } = this.#options
     return Promise.all(
       nodes().map(async ({ nodeId, up }) => {

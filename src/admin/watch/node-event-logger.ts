@@ -4,13 +4,13 @@ import type { NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Logger } from '../../env/env.ts'
-import type { LogHost } from '../../replicated-log/replicated-log.ts'
+import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 
 export interface NodeEventLoggerOptions {
   readonly log: Logger
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'controllerId'>
-  readonly host: Pick<LogHost, 'isLeaderEligible' | 'storageFull' | 'leaves'>
+  readonly host: Pick<ReplicatedLogHost, 'isLeaderEligible' | 'storageFull' | 'leaves'>
   readonly metrics: Metrics
 }
 

@@ -6,7 +6,7 @@ import { ClusterMonitor, NodeMonitor } from './cluster-monitor.ts'
 import type { EventLog } from './event-log.ts'
 import { ClusterEventStream } from './feed.ts'
 import { StatsHistory } from './node-stats.ts'
-import { WATCH_RPC } from './watch-rpc.ts'
+import { MONITORING_RPC } from './watch-rpc.ts'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
@@ -40,14 +40,14 @@ export class NodeMonitoring {
     }))
     const stats = new StatsHistory({ nodeId, metrics, clock, timers, space })
     const own = new NodeMonitor(stats, events)
-    WATCH_RPC.serve(calls, (question) => own.answer(question))
+    MONITORING_RPC.serve(calls, (question) => own.answer(question))
     this.watch = new ClusterMonitor({
       nodeId,
       clock,
       own,
       nodes: () => admin.view().nodes,
       // The RPC has already validated the response against the query's kind.
-      ask: (node, question) => WATCH_RPC.tryCall(calls, asNodeId(node), question, ANSWER_MS_MAX) as Promise<never>,
+      ask: (node, question) => MONITORING_RPC.tryCall(calls, asNodeId(node), question, ANSWER_MS_MAX) as Promise<never>,
     })
     this.feed = new ClusterEventStream({
       timers,

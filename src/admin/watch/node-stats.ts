@@ -7,9 +7,9 @@ import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import type { Measured } from '../../env/measured.ts'
 import type { OperationResponse } from '../api/operation.ts'
-import type { watchOperations } from '../api/operations/watch.ts'
+import type { monitoringOperations } from '../api/operations/watch.ts'
 
-type Any = OperationResponse<(typeof watchOperations)['stats']>['nodes'][number]
+type Any = OperationResponse<(typeof monitoringOperations)['stats']>['nodes'][number]
 export type NodeStats = Extract<Any, { readonly up: true }>
 type Times = NodeStats['produceMs']
 

@@ -55,13 +55,13 @@ const question = json.variants({
 
 const ANSWERS = { stats, history: json.array(stats), events: json.array(event) }
 
-export type WatchQuery = json.Infer<typeof question>
+export type MonitoringQuery = json.Infer<typeof question>
 /** The response type for each kind of query. */
-export type WatchResponses = json.ObjectOf<typeof ANSWERS>
+export type MonitoringResponses = json.ObjectOf<typeof ANSWERS>
 
-export const WATCH_RPC = defineRpc({
+export const MONITORING_RPC = defineRpc({
   name: 'WATCH',
   since: FeatureLevel.FIRST,
   request: jsonBody(question),
-  response: jsonBodyFor<WatchResponses[keyof WatchResponses], WatchQuery>(({ kind }) => ANSWERS[kind]),
+  response: jsonBodyFor<MonitoringResponses[keyof MonitoringResponses], MonitoringQuery>(({ kind }) => ANSWERS[kind]),
 })

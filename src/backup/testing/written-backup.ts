@@ -6,13 +6,13 @@ import type { Env } from '../../env/env.ts'
 import { encodeMetadataSnapshot } from '../../controller/metadata/metadata-snapshot.ts'
 import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import { stampBatch } from '../../records/batch-header.ts'
+import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { ChunkChainWriter, type ChunkChainWriterOptions } from '../chain-writer.ts'
 import { ChunkDraft, type ClusterStateUpdate, type FetchedRecordRange } from '../chunk-draft.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
-export const FOLDER = 'backups/test/01767225600000-000000000000/'
+export const TEST_BACKUP_BASE_FOLDER = 'backups/test/01767225600000-000000000000/'
 
 export const runWithoutRetry = (action: () => Promise<void>): Promise<void> => action()
 
@@ -24,7 +24,13 @@ export function openWriter(
   store: ObjectStore,
   options: Partial<ChunkChainWriterOptions> = {},
 ): Promise<ChunkChainWriter> {
-  return ChunkChainWriter.open({ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv(), ...options })
+  return ChunkChainWriter.open({
+    store,
+    folder: TEST_BACKUP_BASE_FOLDER,
+    clusterId: 'a cluster',
+    env: writerEnv(),
+    ...options,
+  })
 }
 
 /** One record for each offset. */
@@ -39,7 +45,7 @@ export function testRecordRange(
     timestampMs: 1000 + from + i,
   }))
   const batches = to === from ? new Uint8Array(0) : buildBatch(records, { codec: 'none' }).slice()
-  if (to > from) stampBatch(batches, 0, from as Offset, 3 as LeaderEpoch)
+  if (to > from) setBatchOffsetAndEpoch(batches, 0, from as Offset, 3 as LeaderEpoch)
   return {
     topicId: TOPIC_ID,
     partition,

@@ -9,7 +9,7 @@ export type ConfigValue = boolean | number | string | readonly string[]
 export type Importance = 'high' | 'medium' | 'low'
 
 /** Kafka's dynamic update modes: fixed at startup, updatable per broker, or updatable both per broker and cluster-wide. */
-export type DynamicMode = 'read-only' | 'per-broker' | 'cluster-wide'
+export type ConfigUpdateMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
 export interface ConfigDefinition<T extends ConfigValue = ConfigValue> {
   readonly type: ConfigType
@@ -18,7 +18,7 @@ export interface ConfigDefinition<T extends ConfigValue = ConfigValue> {
   readonly defaultText: string
   readonly documentation: string
   readonly importance: Importance
-  readonly dynamic: DynamicMode
+  readonly dynamic: ConfigUpdateMode
   /** Inclusive bounds of a number. */
   readonly min: number | undefined
   readonly max: number | undefined
@@ -53,7 +53,7 @@ interface Options<T extends ConfigValue> {
   readonly default: T
   readonly documentation: string
   readonly importance?: Importance
-  readonly dynamic?: DynamicMode
+  readonly dynamic?: ConfigUpdateMode
   readonly refuse?: (value: T) => string | undefined
   readonly synonyms?: readonly (string | ConfigSynonym)[]
 }

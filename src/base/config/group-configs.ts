@@ -3,13 +3,13 @@
 // timeouts.
 
 import { booleanConfig, type ConfigValues, enumConfig, intConfig, stringConfig } from './definition.ts'
-import { groupDefaultConfigs, type GroupDefaultName } from './group-default-configs.ts'
+import { groupDefaultConfigs, type GroupDefaultConfigName } from './group-default-configs.ts'
 import { parseOffsetReset } from './offset-reset.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000
 
 /** Defines a group config whose default and bounds come from broker configs. */
-const bounded = (synonym: GroupDefaultName, min: number, documentation: string) =>
+const bounded = (synonym: GroupDefaultConfigName, min: number, documentation: string) =>
   intConfig({ default: groupDefaultConfigs[synonym].default, synonyms: [synonym], min, documentation })
 
 export const groupConfigs = {

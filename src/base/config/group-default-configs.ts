@@ -1,6 +1,6 @@
 // The broker configs that give group configs (`group-configs.ts`) their defaults and bounds, with Kafka's names and ranges.
 
-import { type ConfigDefinition, type DynamicMode, intConfig } from './definition.ts'
+import { type ConfigDefinition, type ConfigUpdateMode, intConfig } from './definition.ts'
 
 /** A default value, and the range that the broker config itself accepts. */
 type Range = readonly [value: number, min: number, max?: number]
@@ -9,7 +9,7 @@ interface Ranges {
   readonly default: Range
   readonly min: Range
   readonly max: Range
-  readonly dynamic?: DynamicMode
+  readonly dynamic?: ConfigUpdateMode
 }
 
 type Triple<Kind extends string, Name extends string> = Record<
@@ -23,7 +23,7 @@ function triple<const Kind extends string, const Name extends string>(
   name: Name,
   ranges: Ranges,
 ): Triple<Kind, Name> {
-  const config = (role: string, [value, min, max]: Range, dynamic: DynamicMode = 'read-only') =>
+  const config = (role: string, [value, min, max]: Range, dynamic: ConfigUpdateMode = 'read-only') =>
     intConfig({
       default: value,
       min,
@@ -62,13 +62,13 @@ export const groupDefaultConfigs = {
   }),
 }
 
-export type GroupDefaultName = keyof typeof groupDefaultConfigs
+export type GroupDefaultConfigName = keyof typeof groupDefaultConfigs
 
 /** The names of the broker configs for one group config. */
 export interface GroupConfigBounds {
-  readonly default: GroupDefaultName
-  readonly min: GroupDefaultName
-  readonly max: GroupDefaultName
+  readonly default: GroupDefaultConfigName
+  readonly min: GroupDefaultConfigName
+  readonly max: GroupDefaultConfigName
 }
 
 /** The broker configs that hold each group config's default and bounds, keyed by group config name. */
@@ -82,8 +82,8 @@ export const GROUP_CONFIG_BOUNDS: ReadonlyMap<string, GroupConfigBounds> = new M
 )
 
 /** Returns an error message unless every default is within its bounds and each heartbeat interval is below its session timeout. */
-export function groupDefaultsProblem(valueOf: (name: GroupDefaultName) => number): string | undefined {
-  const shown = (name: GroupDefaultName): string => `${name} (${valueOf(name)})`
+export function groupDefaultsProblem(valueOf: (name: GroupDefaultConfigName) => number): string | undefined {
+  const shown = (name: GroupDefaultConfigName): string => `${name} (${valueOf(name)})`
   for (const { default: name, min, max } of GROUP_CONFIG_BOUNDS.values()) {
     if (valueOf(name) < valueOf(min)) return `${shown(name)} must be at least ${shown(min)}`
     if (valueOf(name) > valueOf(max)) return `${shown(name)} must be at most ${shown(max)}`

@@ -7,7 +7,7 @@ import type { AnyConfigDefinition, ConfigTable, ConfigValue } from './definition
 import { tlsConfigs } from './tls-configs.ts'
 import { JWKS_ACCESS_CONFIGS, JWKS_URL_CONFIG, SASL_MECHANISMS, saslConfigs } from './authentication-configs.ts'
 import { parseConfig } from './parse.ts'
-import type { ConfigTexts } from './resolve.ts'
+import type { RawConfigValues } from './resolve.ts'
 
 const PREFIX = 'listener.name.'
 const perListenerConfigs: ConfigTable = { ...tlsConfigs, ...saslConfigs }
@@ -39,12 +39,16 @@ export function staticConfigDefinition(name: string): AnyConfigDefinition | unde
 }
 
 /** Returns the listener's override, else the broker-wide value, else undefined. */
-export function listenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
-  return listenerOverrideText(texts, listener, config) ?? texts.get(config)
+export function effectiveListenerConfigValue(
+  texts: RawConfigValues,
+  listener: string,
+  config: string,
+): string | undefined {
+  return listenerOverrideValue(texts, listener, config) ?? texts.get(config)
 }
 
 /** Returns the listener's own override, without falling back to the broker-wide value. */
-export function listenerOverrideText(texts: ConfigTexts, listener: string, config: string): string | undefined {
+export function listenerOverrideValue(texts: RawConfigValues, listener: string, config: string): string | undefined {
   return texts.get(`${PREFIX}${listener.toLowerCase()}.${config}`)
 }
 
@@ -53,7 +57,7 @@ export function listenerOverrideText(texts: ConfigTexts, listener: string, confi
  * the broker-wide configs, which can change at runtime.
  */
 export function listenerSaslConfigs(
-  texts: ConfigTexts,
+  texts: RawConfigValues,
   listener: string,
   ofNode: () => BrokerConfigs,
 ): (mechanism?: string) => BrokerConfigs {
@@ -69,11 +73,11 @@ export function listenerSaslConfigs(
 
 type Overrides = Record<string, ConfigValue>
 
-function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): Overrides {
+function overridesOf(texts: RawConfigValues, listener: string, mechanism?: string): Overrides {
   const overrides: Overrides = {}
   const prefix = mechanism === undefined ? '' : `${mechanism.toLowerCase()}.`
   for (const [config, definition] of Object.entries(saslConfigs as ConfigTable)) {
-    const text = listenerOverrideText(texts, listener, prefix + config)
+    const text = listenerOverrideValue(texts, listener, prefix + config)
     if (text === undefined) continue
     const parsed = parseConfig(config, definition, text, { honoured: false })
     assert(parsed.ok, () => `${config} of listener ${listener} was not validated`)
@@ -82,7 +86,7 @@ function overridesOf(texts: ConfigTexts, listener: string, mechanism?: string): 
   // A listener with its own JWKS URL does not inherit the token file, which would leak the token to another identity provider.
   const hasOwnUrl = Object.hasOwn(overrides, JWKS_URL_CONFIG)
   const tokenFile = JWKS_ACCESS_CONFIGS.tokenFile
-  if (hasOwnUrl && listenerOverrideText(texts, listener, tokenFile) === undefined) {
+  if (hasOwnUrl && listenerOverrideValue(texts, listener, tokenFile) === undefined) {
     overrides[tokenFile] ??= ''
   }
   return overrides

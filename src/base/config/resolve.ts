@@ -33,15 +33,15 @@ export const configTypeIds = {
   password: 9,
 } as const
 
-export type ConfigTexts = ReadonlyMap<string, string>
+export type RawConfigValues = ReadonlyMap<string, string>
 
 /** The configs set at each level of precedence, as maps from name to validated text. */
 export interface ConfigLayers {
-  readonly topic?: ConfigTexts
-  readonly group?: ConfigTexts
-  readonly dynamicBroker?: ConfigTexts
-  readonly dynamicDefaultBroker?: ConfigTexts
-  readonly staticBroker: ConfigTexts
+  readonly topic?: RawConfigValues
+  readonly group?: RawConfigValues
+  readonly dynamicBroker?: RawConfigValues
+  readonly dynamicDefaultBroker?: RawConfigValues
+  readonly staticBroker: RawConfigValues
 }
 
 interface SourcedConfig {
@@ -69,7 +69,7 @@ export function resolveTopicConfigs(layers: ConfigLayers): TopicConfigs {
 }
 
 /** Like `resolveTopicConfigs`, but starts from the resolved defaults, so the cost depends only on the number of overrides. */
-export function overrideTopicConfigs(inherited: TopicConfigs, topic: ConfigTexts): TopicConfigs {
+export function overrideTopicConfigs(inherited: TopicConfigs, topic: RawConfigValues): TopicConfigs {
   if (topic.size === 0) return inherited
   const own = Object.fromEntries(selected(topicConfigs, [...topic.keys()]))
   const layers = { staticBroker: new Map<string, string>(), topic }
@@ -175,7 +175,7 @@ function brokerChain(name: string, definition: AnyConfigDefinition, layers: Conf
 
 function brokerLayers({ name, scale }: ConfigSynonym, layers: ConfigLayers): ChainEntry[] {
   const chain: ChainEntry[] = []
-  const add = (texts: ConfigTexts | undefined, source: ConfigSourceId): void => {
+  const add = (texts: RawConfigValues | undefined, source: ConfigSourceId): void => {
     const value = texts?.get(name)
     if (value !== undefined) chain.push({ name, value, source, scale })
   }

@@ -2,7 +2,7 @@
 
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
-import { groupDefaultConfigs, type GroupDefaultName, groupDefaultsProblem } from './group-default-configs.ts'
+import { groupDefaultConfigs, type GroupDefaultConfigName, groupDefaultsProblem } from './group-default-configs.ts'
 import { findKafkaOnlyConfig } from './kafka-configs.ts'
 import { staticConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
@@ -39,7 +39,7 @@ export function compactionLagProblem(texts: ReadonlyMap<string, string | null>):
  */
 export function validateBrokerConfigs(
   texts: Iterable<readonly [name: string, text: string | null]>,
-  inherited?: Readonly<Record<GroupDefaultName, number>>,
+  inherited?: Readonly<Record<GroupDefaultConfigName, number>>,
 ): string | undefined {
   const all = [...texts]
   const given = new Map(all)

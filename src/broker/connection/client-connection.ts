@@ -12,7 +12,7 @@ import { Backpressure } from './backpressure.ts'
 import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-connection-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
-import { MisroutedClient } from './misrouted-client.ts'
+import { MisroutedClientDetector } from './misrouted-client.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 import type { RequestBudget } from './request-budget.ts'
 import { RequestQueue } from './request-queue.ts'
@@ -32,7 +32,7 @@ export class ClientConnection {
   readonly #responses: ResponseQueue
   readonly #backpressure: Backpressure
   readonly #coalescer: ProduceCoalescer
-  readonly #misrouted = new MisroutedClient()
+  readonly #misrouted = new MisroutedClientDetector()
   /** Throttles a client that has exceeded its quota. */
   readonly #mute: ConnectionMute | undefined
   /** `closing`: buffered responses are being flushed, and nothing else happens. */

@@ -3,21 +3,21 @@
 import { Bag } from '../../base/bag.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
-import type { Login } from '../login/login.ts'
+import type { SaslLogin } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 
-export interface SessionHooks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted' | 'onKeyedProduce'> {
+export interface ClientSessionCallbacks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted' | 'onKeyedProduce'> {
   readonly onAuthenticationFailed: () => void
 }
 
 export class ClientSession {
   readonly #options: ClientConnectionOptions
-  readonly #login: Login | undefined
+  readonly #login: SaslLogin | undefined
   readonly #origin: { -readonly [K in keyof RequestOrigin]: RequestOrigin[K] }
   readonly #closeListeners = new Bag<() => void>()
   #dispatcher: RequestDispatcher
 
-  constructor(options: ClientConnectionOptions, hooks: SessionHooks) {
+  constructor(options: ClientConnectionOptions, hooks: ClientSessionCallbacks) {
     const { listener, principal } = options
     const clientHost = options.connection.remote.host
     const sasl = options.beginLogin?.({

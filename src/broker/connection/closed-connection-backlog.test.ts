@@ -9,7 +9,7 @@ import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
 import { BACKLOG_BYTES_MAX, ClosedConnectionBacklog } from './closed-connection-backlog.ts'
-import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
+import { batchOf, fetchRequest, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 import type { RigOptions } from '../testing/rig.ts'
 
 const HEADER = { correlationId: 1, clientId: 'c' }
@@ -29,7 +29,7 @@ async function until(isSo: () => boolean, what: () => string): Promise<void> {
 
 /** A broker that commits nothing until `stored` is called, so that requests pile up. */
 async function stalled(t: TestContext, options: RigOptions, ca?: Uint8Array) {
-  const rig = await rigFor(t, options)
+  const rig = await openBrokerRigForTest(t, options)
   await rig.createTopic('t')
   const log = rig.host.get(rig.broker.partitions.get('t', 0)!.log.id)!
   log.autoCommit = false

@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
+import { batchOf, fetchRequest, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 
 test('a node that is not the leader redirects the client to the leader', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   const topicId = await rig.createTopic('moved')
   const other = rig.controller.image.brokers.get('1')!
@@ -30,7 +30,7 @@ test('a node that is not the leader redirects the client to the leader', async (
 })
 
 test('a leader that rejects writes during a leadership transfer does not redirect clients to itself', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('moving')
   rig.host.get(rig.broker.partitions.get('moving', 0)!.log.id)!.refuseWith = 'not-leader'
@@ -42,7 +42,7 @@ test('a leader that rejects writes during a leadership transfer does not redirec
 })
 
 test('a client that keeps sending requests meant for another node is disconnected', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('moved')
   const log = rig.host.get(rig.broker.partitions.get('moved', 0)!.log.id)!
@@ -70,7 +70,7 @@ test('a client that keeps sending requests meant for another node is disconnecte
 })
 
 test('a consumer that keeps fetching from a follower gets the leader as its preferred read replica', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   await rig.createTopic('moved')
   const log = rig.host.get(rig.broker.partitions.get('moved', 0)!.log.id)!

@@ -9,11 +9,11 @@ const DISCONNECT_MS = 5_000
 /** A client that is not redirected for this long has found the right node. */
 const RECOVERED_MS = 2_000
 
-export const isRedirect = (code: number): boolean =>
+export const isWrongBrokerError = (code: number): boolean =>
   code === ErrorCode.NOT_LEADER_OR_FOLLOWER || code === ErrorCode.NOT_COORDINATOR
 
 /** All times are monotonic. */
-export class MisroutedClient {
+export class MisroutedClientDetector {
   #sinceMs = -Infinity
   #lastMs = -Infinity
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../../protocol/apis.ts'
-import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
+import { batchOf, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 
@@ -101,7 +101,7 @@ test('another kind of request, or a large one, ends the wait', async () => {
 })
 
 test('held requests get their responses in order, whether or not more follow', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()
   for (const topic of ['a', 'b']) await rig.createTopic(topic)
   const send = async (): Promise<number | undefined> => {

@@ -2,7 +2,7 @@
 
 import type { BagHandle } from '../../base/bag.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
-import type { Partition, ProgressListener } from '../../partition/partition.ts'
+import type { Partition, PartitionDataListener } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 
 /** Identifies a topic by id from Fetch v13 on (the name is then empty), and by name in earlier versions (the id is then zero). */
@@ -24,7 +24,7 @@ interface EntryOwner {
   markChanged(entry: FetchEntry): void
 }
 
-export class FetchEntry implements ProgressListener {
+export class FetchEntry implements PartitionDataListener {
   readonly topic: string
   readonly topicId: string
   readonly index: number
@@ -33,7 +33,7 @@ export class FetchEntry implements ProgressListener {
   currentLeaderEpoch = -1
   lastFetchedEpoch = -1
 
-  // `FetchSet` writes the following fields.
+  // `FetchPartitionSet` writes the following fields.
   /** Entries are read in ascending order of rank. */
   rank = 0
   /** True while this entry is in the set's pending list. */
@@ -51,7 +51,7 @@ export class FetchEntry implements ProgressListener {
 
   readonly #owner: EntryOwner
   #partition: Partition | undefined
-  #subscription: BagHandle<ProgressListener> | undefined
+  #subscription: BagHandle<PartitionDataListener> | undefined
   /** -1 makes the next response include the partition. */
   #sentHighWatermark = -1
   #sentLastStableOffset = -1
@@ -111,7 +111,7 @@ export class FetchEntry implements ProgressListener {
   /** Whether an incremental response must include the partition. */
   mustBeSent(answer: PartitionFetchResult): boolean {
     return (
-      recordBytesOf(answer) > 0 ||
+      fetchedRecordByteCount(answer) > 0 ||
       needsImmediateResponse(answer) ||
       answer.highWatermark !== this.#sentHighWatermark ||
       answer.lastStableOffset !== this.#sentLastStableOffset ||
@@ -136,7 +136,7 @@ export function needsImmediateResponse({ error, diverging, preferredReplica }: P
   return error !== ErrorCode.NONE || diverging !== undefined || preferredReplica !== undefined
 }
 
-export function recordBytesOf(answer: PartitionFetchResult | undefined): number {
+export function fetchedRecordByteCount(answer: PartitionFetchResult | undefined): number {
   return answer?.records?.bytes ?? 0
 }
 

@@ -4,49 +4,49 @@ import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { expectAccepted } from '../../partition/testing/partition-requests.ts'
-import { batchOf, fixture } from '../../partition/testing/fixture.ts'
+import { batchOf, createPartitionFixture } from '../../partition/testing/fixture.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import type { ReadRequest, StoredBytes } from '../../storage/store.ts'
-import { createTestFetch } from '../testing/fetch-of.ts'
+import type { ReadRequest, LogReadResult } from '../../storage/store.ts'
+import { createSessionlessTestFetch } from '../testing/fetch-of.ts'
 
 /** A log whose reads block until the test releases them. */
 class SlowLog extends ReplicatedLogDouble {
   disk: Promise<void> | undefined
-  override read(request: ReadRequest): StoredBytes {
+  override read(request: ReadRequest): LogReadResult {
     const read = super.read(request)
     if (this.disk === undefined) return read
-    return this.disk.then(() => read) as unknown as StoredBytes
+    return this.disk.then(() => read) as unknown as LogReadResult
   }
 }
 
 test('a fetch that reaches its partition byte limit responds at once, because no more batches would fit', async (t) => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   const batch = batchOf(['x'.repeat(300)])
   for (let i = 0; i < 10; i++) await expectAccepted(partition, batch.slice()).completed
   // Two batches fit, a third does not; there is a backlog of ten.
   const limit = Math.floor(2.5 * batch.length)
-  const { fetch } = createTestFetch(t, [partition], { minBytes: limit, partitionMaxBytes: limit })
+  const { fetch } = createSessionlessTestFetch(t, [partition], { minBytes: limit, partitionMaxBytes: limit })
   const found = fetch.run()
   assert.ok(!(found instanceof Promise), 'it waits, with a backlog of ten batches')
   assert.equal(found[0]!.records?.bytes, 2 * batch.length)
 })
 
 test('a fetch that reaches its total byte limit also responds at once', async (t) => {
-  const [one, other] = [fixture().partition, fixture().partition]
+  const [one, other] = [createPartitionFixture().partition, createPartitionFixture().partition]
   const batch = batchOf(['x'.repeat(300)])
   for (const partition of [one, other]) await expectAccepted(partition, batch.slice()).completed
   const limit = Math.floor(1.5 * batch.length)
-  const { fetch } = createTestFetch(t, [one, other], { minBytes: limit, maxBytes: limit })
+  const { fetch } = createSessionlessTestFetch(t, [one, other], { minBytes: limit, maxBytes: limit })
   assert.ok(!(fetch.run() instanceof Promise), 'it waits, though no more than this can ever fit')
 })
 
 test('a fetch whose client left while it read from disk does not begin to wait', async (t) => {
   const log = new SlowLog()
-  const { partition } = fixture({ log })
+  const { partition } = createPartitionFixture({ log })
   await expectAccepted(partition, batchOf(['a'])).completed
   const disk = Promise.withResolvers<void>()
   log.disk = disk.promise
-  const { fetch, longPolls } = createTestFetch(t, [partition], { minBytes: 10_000 })
+  const { fetch, longPolls } = createSessionlessTestFetch(t, [partition], { minBytes: 10_000 })
   void fetch.run()
   fetch.abort()
   disk.resolve()
@@ -56,12 +56,12 @@ test('a fetch whose client left while it read from disk does not begin to wait',
 
 test('a leadership that is lost while another partition is read from disk ends the fetch', async (t) => {
   const log = new SlowLog()
-  const slow = fixture({ log }).partition
-  const other = fixture()
+  const slow = createPartitionFixture({ log }).partition
+  const other = createPartitionFixture()
   await expectAccepted(slow, batchOf(['a'])).completed
   const disk = Promise.withResolvers<void>()
   log.disk = disk.promise
-  const { fetch } = createTestFetch(t, [other.partition, slow], { minBytes: 10_000 })
+  const { fetch } = createSessionlessTestFetch(t, [other.partition, slow], { minBytes: 10_000 })
   const running = fetch.run()
   other.log.loseLeadership()
   disk.resolve()
@@ -76,16 +76,16 @@ test('a leadership that is lost while another partition is read from disk ends t
 test('a waiting fetch releases all buffers that it has read, except those in its response', async (t) => {
   const lent = new Set<object>()
   class LendingLog extends ReplicatedLogDouble {
-    override read(request: ReadRequest): StoredBytes {
+    override read(request: ReadRequest): LogReadResult {
       const read = { ...super.read(request), release: () => void lent.delete(read.chunks) }
       lent.add(read.chunks)
       return read
     }
   }
-  const { partition } = fixture({ log: new LendingLog() })
+  const { partition } = createPartitionFixture({ log: new LendingLog() })
   const batch = batchOf(['a'])
   await expectAccepted(partition, batch.slice()).completed
-  const found = createTestFetch(t, [partition], { minBytes: 2 * batch.length }).fetch.run()
+  const found = createSessionlessTestFetch(t, [partition], { minBytes: 2 * batch.length }).fetch.run()
   assert.equal(lent.size, 0)
   await expectAccepted(partition, batch.slice()).completed
   const [answered] = await found
@@ -96,7 +96,7 @@ test('a waiting fetch releases all buffers that it has read, except those in its
 async function backlogs(t: TestContext, count: number) {
   const batch = batchOf(['a'])
   const logs = Array.from({ length: count }, () => new SlowLog())
-  const partitions = logs.map((log) => fixture({ log }).partition)
+  const partitions = logs.map((log) => createPartitionFixture({ log }).partition)
   for (const partition of partitions) await expectAccepted(partition, batch.slice()).completed
   for (const log of logs) log.disk = Promise.resolve()
   return { logs, partitions, bytes: batch.length, reads: t.mock.method(SlowLog.prototype, 'read').mock }
@@ -106,7 +106,7 @@ test('no partition is read from disk once the response is full, or has its targe
   const { partitions, bytes, reads } = await backlogs(t, 10)
   for (const limits of [{ maxBytes: 3 * bytes + 1 }, { targetBytes: 2 * bytes + 1 }]) {
     reads.resetCalls()
-    const answers = await createTestFetch(t, partitions, { ...limits, partitionMaxBytes: bytes }).fetch.run()
+    const answers = await createSessionlessTestFetch(t, partitions, { ...limits, partitionMaxBytes: bytes }).fetch.run()
     assert.equal(answers.map(({ records }) => (records?.bytes ?? 0) / bytes).join(''), '1110000000')
     assert.ok(reads.callCount() <= 4, `${reads.callCount()} reads`)
   }
@@ -116,7 +116,7 @@ test('after the first records, up to four disk reads run concurrently', async (t
   const { logs, partitions, bytes, reads } = await backlogs(t, 10)
   const disk = Promise.withResolvers<void>()
   logs[1]!.disk = disk.promise
-  const running = createTestFetch(t, partitions, { partitionMaxBytes: bytes }).fetch.run()
+  const running = createSessionlessTestFetch(t, partitions, { partitionMaxBytes: bytes }).fetch.run()
   await new Promise(setImmediate)
   assert.equal(reads.callCount(), 5)
   disk.resolve()
@@ -124,8 +124,8 @@ test('after the first records, up to four disk reads run concurrently', async (t
 })
 
 test('a session misses no record that arrived while it was suspended, or whose response was withheld', async (t) => {
-  const { partition } = fixture()
-  const { set, begin } = createTestFetch(t, [partition], { maxWaitMs: 0 })
+  const { partition } = createPartitionFixture()
+  const { set, begin } = createSessionlessTestFetch(t, [partition], { maxWaitMs: 0 })
   const poll = async (end: 'commit' | 'abort') => {
     const operation = begin()
     await operation.run()

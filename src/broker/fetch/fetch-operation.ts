@@ -8,16 +8,16 @@
 
 import type { Env, Timer } from '../../env/env.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
-import type { PendingDeadline, Deadlines } from '../deadlines.ts'
-import { type FetchEntry, needsImmediateResponse, recordBytesOf, releaseRecords } from './fetch-entry.ts'
+import type { PendingDeadline, RequestDeadlineTimer } from '../deadlines.ts'
+import { type FetchEntry, needsImmediateResponse, fetchedRecordByteCount, releaseRecords } from './fetch-entry.ts'
 import {
   FetchReader,
   type FetchSource,
-  type EntryPartitionFinder,
+  type FetchPartitionResolver,
   type ReadLimits,
-  type ReadStep,
+  type PendingFetchRead,
 } from './fetch-reader.ts'
-import type { ActiveFetch, FetchSet } from './fetch-set.ts'
+import type { ActiveFetch, FetchPartitionSet } from './fetch-set.ts'
 
 export interface FetchLimits extends ReadLimits {
   readonly maxWaitMs: number
@@ -27,15 +27,15 @@ export interface FetchLimits extends ReadLimits {
 }
 
 export interface FetchOperationOptions {
-  readonly services: { readonly env: Pick<Env, 'timers'>; readonly longPolls: Deadlines }
-  readonly set: FetchSet
+  readonly services: { readonly env: Pick<Env, 'timers'>; readonly longPolls: RequestDeadlineTimer }
+  readonly set: FetchPartitionSet
   readonly limits: FetchLimits
   readonly source: FetchSource
 }
 
 export class FetchOperation implements ActiveFetch {
   readonly #services: FetchOperationOptions['services']
-  readonly #set: FetchSet
+  readonly #set: FetchPartitionSet
   readonly #limits: FetchLimits
   readonly #source: FetchSource
   readonly #reader: FetchReader
@@ -56,13 +56,13 @@ export class FetchOperation implements ActiveFetch {
     this.#reader = new FetchReader(set, limits, source, this.#finish)
   }
 
-  /** The operation may use its `FetchSet` only while the state is `running`. */
+  /** The operation may use its `FetchPartitionSet` only while the state is `running`. */
   get state(): 'running' | 'ended' | 'superseded' {
     return this.#state
   }
 
   /** Leaves the results in the set's pending entries. The caller must then call `commit` or `abort`. */
-  run(): ReadStep {
+  run(): PendingFetchRead {
     this.#set.attach(this)
     const reading = this.#reader.readPending()
     if (reading === undefined && this.#reader.remote === undefined) return this.#waitUnlessEnough()
@@ -97,7 +97,7 @@ export class FetchOperation implements ActiveFetch {
     this.#probeTimer ??= this.#services.env.timers.soon(() => this.#probe())
   }
 
-  async #afterSlowRead(reading: ReadStep): Promise<void> {
+  async #afterSlowRead(reading: PendingFetchRead): Promise<void> {
     this.#set.subscribe()
     await reading
     const remote = this.#reader.remote
@@ -111,7 +111,7 @@ export class FetchOperation implements ActiveFetch {
     await this.#waitUnlessEnough()
   }
 
-  #waitUnlessEnough(): ReadStep {
+  #waitUnlessEnough(): PendingFetchRead {
     const limits = this.#limits
     let bytesLeft = limits.maxBytes
     let sum = 0
@@ -121,7 +121,7 @@ export class FetchOperation implements ActiveFetch {
       if (needsImmediateResponse(answer)) return undefined
       entry.readableBytes = this.#countReadable(entry, answer, Math.min(entry.maxBytes, bytesLeft))
       sum += entry.readableBytes
-      bytesLeft -= recordBytesOf(answer)
+      bytesLeft -= fetchedRecordByteCount(answer)
     }
     const awaitsRemote = this.#reader.remote?.isWaiting === true
     const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
@@ -163,7 +163,7 @@ export class FetchOperation implements ActiveFetch {
     }
   }
 
-  #endsWait(entry: FetchEntry, finder: EntryPartitionFinder): boolean {
+  #endsWait(entry: FetchEntry, finder: FetchPartitionResolver): boolean {
     if (this.#reader.remote?.answerOf(entry) !== undefined) return false
     const { minBytes, readCommitted } = this.#limits
     // With the default `minBytes` any new record ends the wait, so skip the read that would measure the available bytes.
@@ -204,7 +204,7 @@ export class FetchOperation implements ActiveFetch {
    */
   #countReadable(entry: FetchEntry, answer: PartitionFetchResult, maxBytes: number): number {
     if (answer.readRemote !== undefined) return 0
-    const bytes = recordBytesOf(answer)
+    const bytes = fetchedRecordByteCount(answer)
     return entry.hasMoreAfter(answer, this.#limits.readCommitted) ? Math.max(bytes, maxBytes) : bytes
   }
 }

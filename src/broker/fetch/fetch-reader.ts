@@ -4,8 +4,8 @@ import { asOffset } from '../../base/brand.ts'
 import { failedFetch, type PartitionFetchResult, type FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
-import { type FetchEntry, recordBytesOf, releaseRecords } from './fetch-entry.ts'
-import type { FetchSet } from './fetch-set.ts'
+import { type FetchEntry, fetchedRecordByteCount, releaseRecords } from './fetch-entry.ts'
+import type { FetchPartitionSet } from './fetch-set.ts'
 import { RemoteFetch } from './remote-fetch.ts'
 import type { ReplicaSelector } from './replica-selector.ts'
 import { ResponseBudget } from './response-budget.ts'
@@ -17,7 +17,7 @@ export interface ReadLimits {
   readonly readCommitted: boolean
 }
 
-export interface EntryPartitionFinder {
+export interface FetchPartitionResolver {
   find(entry: FetchEntry): Partition | ErrorCode
 }
 
@@ -28,21 +28,21 @@ export interface FetchSource {
   /** Marks all entries for rereading if something changed that partitions do not signal, such as the metadata or the consumer's rack. */
   revalidate(): void
   /** Returns an object that looks up and authorizes partitions. It is valid until the caller yields. */
-  finder(): EntryPartitionFinder
+  finder(): FetchPartitionResolver
 }
 
 /** Undefined if the step completed synchronously. */
-export type ReadStep = Promise<void> | undefined
+export type PendingFetchRead = Promise<void> | undefined
 
 export class FetchReader {
-  readonly #set: FetchSet
+  readonly #set: FetchPartitionSet
   readonly #limits: ReadLimits
   readonly #source: FetchSource
   readonly #onRemoteArrived: () => void
   #remote: RemoteFetch | undefined
   #isCancelled = false
 
-  constructor(set: FetchSet, limits: ReadLimits, source: FetchSource, onRemoteArrived: () => void) {
+  constructor(set: FetchPartitionSet, limits: ReadLimits, source: FetchSource, onRemoteArrived: () => void) {
     this.#set = set
     this.#limits = limits
     this.#source = source
@@ -54,7 +54,7 @@ export class FetchReader {
     return this.#remote
   }
 
-  readPending(): ReadStep {
+  readPending(): PendingFetchRead {
     this.#source.revalidate()
     this.#set.sortPending()
     return this.#readFrom(0, new ResponseBudget(this.#limits))
@@ -91,7 +91,7 @@ export class FetchReader {
   }
 
   /** Reads synchronously until it has to wait for a disk read. */
-  #readFrom(first: number, budget: ResponseBudget): ReadStep {
+  #readFrom(first: number, budget: ResponseBudget): PendingFetchRead {
     const { pending } = this.#set
     const finder = this.#source.finder()
     const inFlight: Promise<void>[] = []
@@ -117,7 +117,12 @@ export class FetchReader {
     if (!this.#isCancelled) await this.#readFrom(next, budget)
   }
 
-  #readEntry(entry: FetchEntry, partition: Partition | ErrorCode, limit: number, budget: ResponseBudget): ReadStep {
+  #readEntry(
+    entry: FetchEntry,
+    partition: Partition | ErrorCode,
+    limit: number,
+    budget: ResponseBudget,
+  ): PendingFetchRead {
     const isFound = typeof partition !== 'number'
     this.#set.beginRead(entry, isFound ? partition : undefined)
     entry.readableBytes = 0
@@ -134,7 +139,7 @@ export class FetchReader {
   #accept(entry: FetchEntry, limit: number, budget: ResponseBudget, answer: PartitionFetchResult): void {
     if (this.#isCancelled) return releaseRecords(answer)
     entry.answer = answer
-    budget.endRead(limit, recordBytesOf(answer))
+    budget.endRead(limit, fetchedRecordByteCount(answer))
     if (answer.readRemote !== undefined) {
       this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#onRemoteArrived)
       this.#remote.begin(entry, answer)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
-import { type FetchConsumer, FetchScope, REPLICA_RESELECT_INTERVAL_MS } from './fetch-scope.ts'
+import { type FetchConsumer, FetchReadDependencies, REPLICA_RESELECT_INTERVAL_MS } from './fetch-scope.ts'
 
 const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }
 
@@ -18,7 +18,7 @@ test('a change of principal, host, listener, rack or isolation level invalidates
     { readCommitted: true },
   ]
   for (const change of changes) {
-    const scope = new FetchScope()
+    const scope = new FetchReadDependencies()
     scope.update(CONSUMER, 0, clock)
     assert.equal(scope.update({ ...CONSUMER }, 0, clock), false)
     assert.equal(scope.update({ ...CONSUMER, ...change }, 0, clock), true)
@@ -27,7 +27,7 @@ test('a change of principal, host, listener, rack or isolation level invalidates
 
 test('only reads for a consumer with a rack expire', () => {
   for (const rack of ['', 'east']) {
-    const [scope, clock] = [new FetchScope(), new FakeClock()]
+    const [scope, clock] = [new FetchReadDependencies(), new FakeClock()]
     const isVoidAfter = (ms: number): boolean => {
       clock.stall(ms)
       return scope.update({ ...CONSUMER, rack }, 0, clock)

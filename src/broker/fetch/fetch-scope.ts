@@ -15,7 +15,7 @@ export interface FetchConsumer extends Requester {
   readonly readCommitted: boolean
 }
 
-export class FetchScope {
+export class FetchReadDependencies {
   #consumer: FetchConsumer | undefined
   #metadataVersion = 0
   #sinceMs = 0

@@ -5,8 +5,8 @@ import type { Clock, Random, Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
-import { FetchScope } from './fetch-scope.ts'
-import { FetchSet } from './fetch-set.ts'
+import { FetchReadDependencies } from './fetch-scope.ts'
+import { FetchPartitionSet } from './fetch-set.ts'
 
 /** A session unused for this long gives way to a new one (Kafka's `min.incremental.fetch.session.eviction.ms`). */
 const EVICTION_MS = 120_000
@@ -29,8 +29,8 @@ export interface FetchContext {
   epoch: number
   lastUsedMs: number
   readonly usesTopicIds: boolean
-  readonly set: FetchSet
-  readonly scope: FetchScope
+  readonly set: FetchPartitionSet
+  readonly scope: FetchReadDependencies
 }
 
 export interface FetchSessionsOptions {
@@ -133,13 +133,13 @@ export class FetchSessions {
   }
 
   /** Evicts stale sessions until the set fits. Returns false if it cannot be cached now. */
-  #makeSpaceFor(set: FetchSet): boolean {
+  #makeSpaceFor(set: FetchPartitionSet): boolean {
     if (this.#isClosed || set.isEmpty || set.size > this.#options.partitionsMax) return false
     while (!this.#fits(set)) if (!this.#evictOldest()) return false
     return true
   }
 
-  #fits(set: FetchSet): boolean {
+  #fits(set: FetchPartitionSet): boolean {
     const { slotsMax, partitionsMax } = this.#options
     return this.#sessions.size < slotsMax && this.#partitionCount + set.size <= partitionsMax
   }
@@ -187,11 +187,11 @@ function uncached(
   usesTopicIds: boolean,
   topics: RequestOf<typeof fetch>['topics'],
 ): FetchContext {
-  const set = new FetchSet()
+  const set = new FetchPartitionSet()
   for (const topic of topics) {
     if (state === 'new') set.update(topic, topic.partitions)
     else for (const position of topic.partitions) set.add(topic, position)
   }
-  const scope = new FetchScope()
+  const scope = new FetchReadDependencies()
   return { state, id: NO_SESSION, epoch: INITIAL_EPOCH + 1, lastUsedMs: 0, usesTopicIds, set, scope }
 }

@@ -12,7 +12,7 @@ import type { ResponseOf } from '../../protocol/message.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
-import { batchOf, fetchRequest, rigFor, valuesIn } from '../testing/requests.ts'
+import { batchOf, fetchRequest, openBrokerRigForTest, decodeRecordValues } from '../testing/requests.ts'
 
 type Response = ResponseOf<typeof APIS.Fetch>
 
@@ -45,7 +45,7 @@ async function clusterOf(t: TestContext, partitions: number) {
     return !denied.has(name)
   }
   const configs = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
-  const rig = await rigFor(t, { configs, authorizer: { allows, allowsAny: () => true } })
+  const rig = await openBrokerRigForTest(t, { configs, authorizer: { allows, allowsAny: () => true } })
   // Freeze the clock, because a connection that is redirected for five seconds would be closed.
   rig.env.clock.monotonicMs = () => 0
   for (const topic of TOPICS) await rig.createTopic(topic, { partitions })
@@ -149,7 +149,7 @@ test('one new record costs one read and one authorization, and no subscription',
   const polling = poll(1)
   await untilWaiting()
   logOf('a', 17)!.append(batchOf(['x']))
-  const rows = rowsOf(await polling).map((row) => [row.partitionIndex, valuesIn(row.records)])
+  const rows = rowsOf(await polling).map((row) => [row.partitionIndex, decodeRecordValues(row.records)])
   assert.deepEqual(rows, [[17, ['0:x']]])
   assert.deepEqual([read.mock.callCount(), authorized.length, subscribe.mock.callCount()], [1, 1, 0])
 })
@@ -167,11 +167,11 @@ test("a session's next request supersedes the one that is waiting", async (t) =>
   const [first, second] = [poll(1), poll(2)]
   assert.equal((await first).errorCode, ErrorCode.INVALID_FETCH_SESSION_EPOCH)
   logOf('a', 0)!.append(batchOf(['x']))
-  assert.deepEqual(valuesIn(rowsOf(await second)[0]!.records), ['0:x'])
+  assert.deepEqual(decodeRecordValues(rowsOf(await second)[0]!.records), ['0:x'])
 })
 
 test('a consumer that gets no session is not held to the target size, which would starve its last partitions', async (t) => {
-  const rig = await rigFor(t, { configs: { 'max.incremental.fetch.session.cache.slots': '1' } })
+  const rig = await openBrokerRigForTest(t, { configs: { 'max.incremental.fetch.session.cache.slots': '1' } })
   const partitions = Array.from({ length: 10 }, (_, i) => i)
   await rig.createTopic('a', { partitions: partitions.length })
   const batch = batchOf(['x'.repeat(990_000)])

@@ -6,7 +6,7 @@
 
 import type { Partition } from '../../partition/partition.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { FetchEntry, type FetchPosition, recordBytesOf, type TopicRef } from './fetch-entry.ts'
+import { FetchEntry, type FetchPosition, fetchedRecordByteCount, type TopicRef } from './fetch-entry.ts'
 
 const INSERTION_SORT_MAX = 32
 
@@ -18,7 +18,7 @@ export interface ActiveFetch {
   supersede(): void
 }
 
-export class FetchSet {
+export class FetchPartitionSet {
   /** Includes the forgotten entries. */
   #entries: FetchEntry[] = []
   #forgottenCount = 0
@@ -186,7 +186,7 @@ export class FetchSet {
       entry.markSent(answer)
       entry.isPending = !entry.isCaughtUp(readCommitted)
       entry.answer = undefined
-      if (recordBytesOf(answer) === 0) continue
+      if (fetchedRecordByteCount(answer) === 0) continue
       entry.rank = this.#nextRank++
       this.#isSorted = false
     }

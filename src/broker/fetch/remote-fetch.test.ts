@@ -5,11 +5,11 @@ import { test } from 'node:test'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
 import { expectAccepted } from '../../partition/testing/partition-requests.ts'
-import { batchOf, fixture } from '../../partition/testing/fixture.ts'
+import { batchOf, createPartitionFixture } from '../../partition/testing/fixture.ts'
 import { FakeRemoteLog } from '../../partition/testing/fake-remote-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { createTestFetch } from '../testing/fetch-of.ts'
+import { createSessionlessTestFetch } from '../testing/fetch-of.ts'
 
 const VALUE_BYTES = 500
 const BATCH_BYTES = batchOf(['x'.repeat(VALUE_BYTES)]).length
@@ -17,18 +17,19 @@ const BATCH_BYTES = batchOf(['x'.repeat(VALUE_BYTES)]).length
 /** A partition of ten batches. With `older`, the first eight are only in tiered storage. */
 async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
   const log = new ReplicatedLogDouble()
-  const writer = fixture({ log }).partition
+  const writer = createPartitionFixture({ log }).partition
   for (let i = 0; i < 10; i++) {
     await expectAccepted(writer, batchOf(['x'.repeat(valueBytes)])).completed
   }
   if (where === 'here') return { log, older: undefined, partition: writer }
   const older = new FakeRemoteLog(log, log.highWatermark)
   assert.ok(await log.release(older.end))
-  const { partition } = fixture({ log, older })
+  const { partition } = createPartitionFixture({ log, older })
   return { log, older, partition }
 }
 
-const fetched = (...given: Parameters<typeof createTestFetch>) => createTestFetch(...given).fetch.run()
+const fetched = (...given: Parameters<typeof createSessionlessTestFetch>) =>
+  createSessionlessTestFetch(...given).fetch.run()
 
 const batches = (answers: readonly PartitionFetchResult[]): number[] =>
   answers.map(({ records }) => Math.round((records?.bytes ?? 0) / BATCH_BYTES))
@@ -59,7 +60,7 @@ test('a fetch with no other data waits for remote records, up to its time limit'
 test('a write to another partition ends the wait for remote records', async (t) => {
   const { older, partition } = await partitionOf('older')
   older!.bucket = new Promise(() => {})
-  const tailed = fixture().partition
+  const tailed = createPartitionFixture().partition
   const waiting = fetched(t, [partition, tailed])
   await new Promise(setImmediate)
   await expectAccepted(tailed, batchOf(['x'.repeat(VALUE_BYTES)])).completed

@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { RACK_AWARE_SELECTOR } from '../../base/config/replica-selector-configs.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { levelOf } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import type { PartitionFetchResult, FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -33,7 +33,7 @@ export class ReplicaSelector {
       return undefined
     }
     // Followers that run an earlier version reject every fetch.
-    if (levelOf(cluster.metadata.image) < FeatureLevel.MEMBERSHIP) return undefined
+    if (activeFeatureLevelOf(cluster.metadata.image) < FeatureLevel.MEMBERSHIP) return undefined
     const nearby = cluster
       .nodes(consumer.listener)
       .filter(({ rack }) => rack === consumer.rack)

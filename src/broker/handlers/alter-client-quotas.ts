@@ -8,14 +8,14 @@ import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { auditRequestItems } from './log-change.ts'
-import { QUOTA_NOTES } from './describe-client-quotas.ts'
+import { QUOTA_API_DOC_NOTES } from './describe-client-quotas.ts'
 
 type Request = RequestOf<typeof alterClientQuotas>
 type Response = ResponseInputOf<typeof alterClientQuotas>
 type Entry = Request['entries'][number]
 
 export class AlterClientQuotasHandler implements ApiHandler<Request, Response> {
-  readonly notes = QUOTA_NOTES
+  readonly notes = QUOTA_API_DOC_NOTES
   readonly #services: Pick<Services, 'controller' | 'env'>
 
   constructor(services: Pick<Services, 'controller' | 'env'>) {

@@ -1,7 +1,7 @@
 // AlterUserScramCredentials: sets and deletes SCRAM credentials (KIP-554) in the cluster metadata, so that every node has them.
 
 import { FeatureLevel } from '../../base/format-level.ts'
-import { credentialText, type UserChange } from '../../controller/alter-users.ts'
+import { encodeCredentialText, type ScramCredentialChange } from '../../controller/alter-users.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
@@ -47,15 +47,15 @@ export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Res
 }
 
 /** Derives the keys here, so that the salted password is never sent to the controller. */
-function changeOf(upsertion: Request['upsertions'][number]): UserChange {
+function changeOf(upsertion: Request['upsertions'][number]): ScramCredentialChange {
   const { name: user, mechanism: number, iterations, salt, saltedPassword, keys } = upsertion
   if (keys !== null) {
-    return { user, mechanism: number, credential: credentialText({ iterations, salt, ...keys }) }
+    return { user, mechanism: number, credential: encodeCredentialText({ iterations, salt, ...keys }) }
   }
   const mechanism = scramMechanismOf(number)
   // No keys can be derived for an unknown mechanism, so send empty ones and let the controller reject the change.
   const unknown = { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
   const credential =
     mechanism === undefined ? unknown : deriveScramCredential(mechanism, saltedPassword, { salt, iterations })
-  return { user, mechanism: number, credential: credentialText(credential) }
+  return { user, mechanism: number, credential: encodeCredentialText(credential) }
 }

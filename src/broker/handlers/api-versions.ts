@@ -2,7 +2,7 @@
 
 import { CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import { kafkaFeaturesAt } from '../../base/kafka-features.ts'
-import { levelOf } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { API_VERSIONS_KEY } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -58,7 +58,7 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
     if (clusterId !== null && (clusterId !== image.clusterId || nodeId !== this.#services.cluster.nodeId)) {
       return this.#refused(ErrorCode.REBOOTSTRAP_REQUIRED, [])
     }
-    const level = levelOf(image)
+    const level = activeFeatureLevelOf(image)
     const stored = [...image.features]
       .filter(([name, version]) => version > 0 && name !== CHRONIK_FEATURE_NAME)
       .map(([name, version]) => ({ name, version }))

@@ -8,7 +8,7 @@ export interface PerItemAuthorization<Item, Result> {
 }
 
 /** Authorizes each item and acts on the allowed ones. Denied items come last in the result, as in Kafka. */
-export async function actOnAuthorized<Item, Result>(
+export async function handleAuthorizedItems<Item, Result>(
   items: readonly Item[],
   { refusalOf, act }: PerItemAuthorization<Item, Result>,
 ): Promise<readonly Result[]> {

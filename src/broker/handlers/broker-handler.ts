@@ -2,7 +2,7 @@
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ApiHandler } from '../dispatcher.ts'
-import type { HandlerReturn, RequestContext } from '../handler.ts'
+import type { SyncOrAsyncHandlerOutcome, RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 
 export abstract class BrokerHandler<Request, Response> implements ApiHandler<Request, Response> {
@@ -13,6 +13,6 @@ export abstract class BrokerHandler<Request, Response> implements ApiHandler<Req
     this.services = services
   }
 
-  abstract handle(context: RequestContext, request: Request): HandlerReturn<Response>
+  abstract handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response>
   abstract failed(request: Request, error: ErrorCode, context: RequestContext): Response
 }

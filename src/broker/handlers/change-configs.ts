@@ -5,7 +5,7 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { alterConfigsAuthorizationError } from './config-authorization.ts'
 import { auditConfigChange } from './log-change.ts'
 
@@ -20,7 +20,7 @@ export async function changeConfigs<Changed extends Resource>(
   { resources, validateOnly }: { readonly resources: readonly Changed[]; readonly validateOnly: boolean },
   change: (allowed: readonly Changed[], options: { readonly validateOnly: boolean }) => Promise<readonly Result[]>,
 ): Promise<Response> {
-  const results = await actOnAuthorized(resources, {
+  const results = await handleAuthorizedItems(resources, {
     refusalOf: (resource) => {
       const error = alterConfigsAuthorizationError(services.authorizer, context, resource)
       return error === undefined ? undefined : refused(resource, error)

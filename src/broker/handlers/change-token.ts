@@ -1,6 +1,6 @@
 // Shared by RenewDelegationToken and ExpireDelegationToken: a token's owner or renewer changes its expiry time.
 
-import type { ChangeToken } from '../../controller/token-commands.ts'
+import type { RenewOrExpireTokenArgs } from '../../controller/token-commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
 import {
@@ -8,27 +8,27 @@ import {
   NO_TOKEN_TIMESTAMP,
   plainPrincipal,
   tokenRequestError,
-  type TokenServices,
+  type DelegationTokenServices,
 } from './delegation-tokens.ts'
 
-export interface TokenChangeResponse {
+export interface RenewOrExpireTokenResponse {
   readonly errorCode: ErrorCode
   readonly expiryTimestampMs: number
   readonly throttleTimeMs: number
 }
 
-export const tokenErrorResponse = (errorCode: ErrorCode): TokenChangeResponse => ({
+export const tokenErrorResponse = (errorCode: ErrorCode): RenewOrExpireTokenResponse => ({
   errorCode,
   expiryTimestampMs: NO_TOKEN_TIMESTAMP,
   throttleTimeMs: 0,
 })
 
 /** Renews or expires the token whose HMAC is `secret`. */
-export async function changeToken(
-  services: TokenServices,
+export async function renewOrExpireToken(
+  services: DelegationTokenServices,
   context: RequestContext,
-  { secret, ...asked }: Omit<ChangeToken, 'id' | 'by'> & { readonly secret: Uint8Array },
-): Promise<TokenChangeResponse> {
+  { secret, ...asked }: Omit<RenewOrExpireTokenArgs, 'id' | 'by'> & { readonly secret: Uint8Array },
+): Promise<RenewOrExpireTokenResponse> {
   const { controller, tokenSecrets } = services
   const refusal = tokenRequestError(context)
   if (refusal !== undefined) return tokenErrorResponse(refusal)

@@ -2,7 +2,7 @@
 // the rest.
 
 import { type ConsumerGroupDescription, consumerGroupDescribeError } from '../../groups/consumer/describe.ts'
-import { consumerHeartbeat, type ConsumerHeartbeatResponse } from '../../groups/consumer/heartbeat.ts'
+import { handleConsumerGroupHeartbeat, type ConsumerHeartbeatResponse } from '../../groups/consumer/heartbeat.ts'
 import type { ConsumerHeartbeatRequest } from '../../groups/consumer/heartbeat-request.ts'
 import { PatternMatcher } from '../../groups/consumer/pattern-matcher.ts'
 import { GroupError } from '../../groups/group-write-batch.ts'
@@ -55,7 +55,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<ConsumerHeartbe
     }
     const { coordinatorPartition: shard, errorCode } = groups.route(request.groupId)
     if (shard === undefined) return { errorCode }
-    return consumerHeartbeat(shard.host, request, {
+    return handleConsumerGroupHeartbeat(shard.host, request, {
       ...groupRequestContext(context),
       matcher: this.#matcher,
       mayDescribe: (topic) => withoutDenialLogging(authorizer).allows(context, describe, AclResource.topic, topic),

@@ -14,7 +14,7 @@ import {
   NO_TOKEN_TIMESTAMP,
   plainPrincipal,
   tokenRequestError,
-  type TokenServices,
+  type DelegationTokenServices,
 } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof createDelegationToken>
@@ -24,9 +24,9 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
   readonly notes =
     `Creating a delegation token requires \`delegation.token.secret.key\` and feature level ${FeatureLevel.DELEGATION_TOKENS} ` +
     '(`chronik cluster upgrade`). When the node rejects a CreateDelegationToken request, it logs the reason.'
-  readonly #services: TokenServices
+  readonly #services: DelegationTokenServices
 
-  constructor(services: TokenServices) {
+  constructor(services: DelegationTokenServices) {
     this.#services = services
   }
 

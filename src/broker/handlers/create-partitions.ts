@@ -8,7 +8,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof createPartitions>
@@ -25,7 +25,7 @@ export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
     const { authorizer, controller } = this.services
     const { topics, timeoutMs, validateOnly } = request
     const { alter } = AclOperation
-    const results = await actOnAuthorized(topics, {
+    const results = await handleAuthorizedItems(topics, {
       refusalOf: ({ name, count }) => {
         if (!authorizer.allows(context, alter, AclResource.topic, name)) {
           return refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED)

@@ -12,7 +12,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { waitForPartitionsOpen } from './wait-for-partitions.ts'
 
 type Request = RequestOf<typeof createTopics>
@@ -36,7 +36,7 @@ export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
     const { topics, timeoutMs, validateOnly } = request
     const { create } = AclOperation
     const anyName = allowsOnCluster(withoutDenialLogging(authorizer), context, create)
-    const results = await actOnAuthorized(topics, {
+    const results = await handleAuthorizedItems(topics, {
       refusalOf: (topic) => {
         const { name } = topic
         if (!anyName && !authorizer.allows(context, create, AclResource.topic, name)) {

@@ -8,7 +8,7 @@ import { ANONYMOUS, type Principal, principalText } from '../../security/princip
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 
-export type TokenServices = Pick<Services, 'controller' | 'tokenSecrets' | 'env' | 'authorizer'>
+export type DelegationTokenServices = Pick<Services, 'controller' | 'tokenSecrets' | 'env' | 'authorizer'>
 
 export const NO_TOKEN_TIMESTAMP = -1
 

@@ -11,7 +11,7 @@ import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 
 type Request = RequestOf<typeof deleteTopics>
 type Response = ResponseInputOf<typeof deleteTopics>
@@ -43,7 +43,7 @@ export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
       const { errorCode } = await controller.catchUp()
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
     }
-    const results = await actOnAuthorized(keys, {
+    const results = await handleAuthorizedItems(keys, {
       refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
       act: (allowed) => controller.deleteTopics(allowed),
     })

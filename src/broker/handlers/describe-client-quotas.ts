@@ -12,7 +12,7 @@ import type { Services } from '../services.ts'
 type Request = RequestOf<typeof describeClientQuotas>
 type Response = ResponseInputOf<typeof describeClientQuotas>
 
-export const QUOTA_NOTES =
+export const QUOTA_API_DOC_NOTES =
   `Quotas require feature level ${FeatureLevel.QUOTAS} (\`chronik cluster upgrade\`). Each node enforces quotas ` +
   'independently, as in Kafka. A client that exceeds its quota is throttled to a steady rate, not in bursts and ' +
   'pauses. IP quotas take IP addresses; host names are not resolved. A client without a client id gets the default ' +
@@ -23,7 +23,7 @@ export const QUOTA_NOTES =
 const Match = { exact: 0, default: 1, specified: 2 } as const
 
 export class DescribeClientQuotasHandler implements ApiHandler<Request, Response> {
-  readonly notes = QUOTA_NOTES
+  readonly notes = QUOTA_API_DOC_NOTES
   readonly #services: Pick<Services, 'controller'>
 
   constructor(services: Pick<Services, 'controller'>) {

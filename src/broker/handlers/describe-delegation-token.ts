@@ -9,7 +9,7 @@ import { type Principal, principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { tokenRequestError, type TokenServices } from './delegation-tokens.ts'
+import { tokenRequestError, type DelegationTokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof describeDelegationToken>
 type Response = ResponseInputOf<typeof describeDelegationToken>
@@ -21,9 +21,9 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
     "A request with an empty list of owners returns all delegation tokens that the caller may describe. Kafka's own tool " +
     'expects all tokens for an empty list of owners, although a Kafka broker returns none. ' +
     'Unlike in Kafka, a principal that requested a token for another owner needs an ACL to describe it.'
-  readonly #services: TokenServices
+  readonly #services: DelegationTokenServices
 
-  constructor(services: TokenServices) {
+  constructor(services: DelegationTokenServices) {
     this.#services = services
   }
 

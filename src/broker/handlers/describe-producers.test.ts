@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, produce, rigFor } from '../testing/requests.ts'
+import { batchOf, produce, openBrokerRigForTest } from '../testing/requests.ts'
 
 test('DescribeProducers lists idempotent producers with their last sequence and timestamp', async (t) => {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   await rig.createTopic('topic', { partitions: 2 })
   const client = await rig.connect()
   const ask = async (name: string, partitionIndexes: number[]) => {

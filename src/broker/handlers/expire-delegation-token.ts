@@ -5,22 +5,22 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { expireDelegationToken } from '../../protocol/messages/expire-delegation-token.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { changeToken, tokenErrorResponse } from './change-token.ts'
-import type { TokenServices } from './delegation-tokens.ts'
+import { renewOrExpireToken, tokenErrorResponse } from './change-token.ts'
+import type { DelegationTokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof expireDelegationToken>
 type Response = ResponseInputOf<typeof expireDelegationToken>
 
 export class ExpireDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes = 'Deleting a user also deletes the delegation tokens of that user.'
-  readonly #services: TokenServices
+  readonly #services: DelegationTokenServices
 
-  constructor(services: TokenServices) {
+  constructor(services: DelegationTokenServices) {
     this.#services = services
   }
 
   handle(context: RequestContext, { hmac: secret, expiryTimePeriodMs: afterMs }: Request): Promise<Response> {
-    return changeToken(this.#services, context, { secret, change: 'expire', afterMs })
+    return renewOrExpireToken(this.#services, context, { secret, change: 'expire', afterMs })
   }
 
   failed(_request: Request, errorCode: ErrorCode): Response {

@@ -4,14 +4,20 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
-import { recordBytesOf } from '../fetch/fetch-entry.ts'
+import { fetchedRecordByteCount } from '../fetch/fetch-entry.ts'
 import { FetchOperation } from '../fetch/fetch-operation.ts'
 import type { FetchSource } from '../fetch/fetch-reader.ts'
 import { type FetchResponse, FetchResponseBuilder } from '../fetch/fetch-response.ts'
 import type { FetchConsumer } from '../fetch/fetch-scope.ts'
 import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
-import { AcceptedRequest, type HandlerReturn, NO_REPLY, type HandlerOutcome, type RequestContext } from '../handler.ts'
+import {
+  AcceptedRequest,
+  type SyncOrAsyncHandlerOutcome,
+  NO_REPLY,
+  type HandlerOutcome,
+  type RequestContext,
+} from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { PartitionFinder } from './find-partition.ts'
@@ -36,7 +42,7 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session. A response in a ' +
     'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`.'
 
-  handle(context: RequestContext, request: Request): HandlerReturn<FetchResponse> {
+  handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<FetchResponse> {
     if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) {
       return this.failed(request, ErrorCode.INVALID_REQUEST)
     }
@@ -98,7 +104,7 @@ class FetchCall implements FetchSource {
     return new PartitionFinder(this.#services, this.#context, AclOperation.read)
   }
 
-  start(): HandlerReturn<FetchResponse> {
+  start(): SyncOrAsyncHandlerOutcome<FetchResponse> {
     try {
       const running = this.#operation.run()
       if (running === undefined) return this.#respond()
@@ -128,7 +134,7 @@ class FetchCall implements FetchSource {
     const session = this.#session
     const { pending } = session.set
     const isWithinQuota = this.#context.charge?.mayFetch(
-      pending.reduce((sum, { answer }) => sum + recordBytesOf(answer), 0),
+      pending.reduce((sum, { answer }) => sum + fetchedRecordByteCount(answer), 0),
     )
     if (isWithinQuota === false) {
       this.#operation.abort()

@@ -1,7 +1,7 @@
 // FindCoordinator: the node that leads the partition of an internal topic which holds a group or a transactional id.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
-import { levelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage as messageOf } from '../../protocol/error-codes.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -89,7 +89,7 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   /** Returns an error result unless the active feature level supports transactions. */
   async #checkFeatureLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
     const { controller } = this.services
-    const hasLevel = (): boolean => levelOf(controller.image) >= FeatureLevel.TRANSACTIONS
+    const hasLevel = (): boolean => activeFeatureLevelOf(controller.image) >= FeatureLevel.TRANSACTIONS
     if (hasLevel()) return undefined
     // Catch up on metadata before rejecting, because the error is fatal for the client and the feature level may just have been raised.
     const { errorCode } = await controller.catchUp()

@@ -20,7 +20,7 @@ import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { auditRequestItems } from './log-change.ts'
 import { offsetFetchErrorResponse, GroupOffsetHandlers, type GroupServices } from './group-offsets.ts'
 
@@ -86,7 +86,7 @@ async function describeGroups(
   asCoordinator: GroupRequestContext,
 ): Promise<DescribeGroupsResponse> {
   const { group: resource } = AclResource
-  const described = await actOnAuthorized(request.groups, {
+  const described = await handleAuthorizedItems(request.groups, {
     refusalOf: (groupId) =>
       authorizer.allows(context, AclOperation.describe, resource, groupId)
         ? undefined
@@ -112,7 +112,7 @@ async function deleteGroups(
   context: RequestContext,
   asCoordinator: GroupRequestContext,
 ): Promise<DeleteGroupsResponse> {
-  const results = await actOnAuthorized(request.groupsNames, {
+  const results = await handleAuthorizedItems(request.groupsNames, {
     refusalOf: (groupId) =>
       authorizer.allows(context, AclOperation.delete, AclResource.group, groupId)
         ? undefined

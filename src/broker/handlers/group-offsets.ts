@@ -17,8 +17,8 @@ import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './authorized-items.ts'
-import { isAudited, auditRequestItems } from './log-change.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
+import { shouldAuditErrorCode, auditRequestItems } from './log-change.ts'
 import { NonMemberCommitTracker } from './non-member-commits.ts'
 
 export type GroupServices = Pick<Services, 'authorizer' | 'controller' | 'groups' | 'env'>
@@ -54,7 +54,7 @@ export class GroupOffsetHandlers {
       this.#services.authorizer.allows(context, read, AclResource.topic, name)
     const isOfRestore = this.#isFromRestore(context, request)
     const as = { ...asCoordinator, isOfRestore, ...(known ? {} : { mayCommit }) }
-    const topics = await actOnAuthorized(request.topics, {
+    const topics = await handleAuthorizedItems(request.topics, {
       refusalOf: ({ name, topicId, partitions }) =>
         this.#mayUse(context, read, { name, topicId })
           ? undefined
@@ -86,7 +86,7 @@ export class GroupOffsetHandlers {
     const asked = topics.flatMap((topic) =>
       topic.partitions.map(({ partitionIndex, committedOffset }) => {
         const key = keyOf(topic, partitionIndex)
-        if (isAudited(errors.get(key))) committed.set(key, committedOffset)
+        if (shouldAuditErrorCode(errors.get(key))) committed.set(key, committedOffset)
         return [`${key}=${committedOffset}`, errors.get(key)] as const
       }),
     )
@@ -104,7 +104,7 @@ export class GroupOffsetHandlers {
   ): Promise<OffsetDeleteResponse> => {
     let outcome: number = ErrorCode.NONE
     const refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    const topics = await actOnAuthorized(request.topics, {
+    const topics = await handleAuthorizedItems(request.topics, {
       refusalOf: ({ name, partitions }) =>
         this.#mayUse(context, AclOperation.read, { name, topicId: ZERO_UUID })
           ? undefined
@@ -153,7 +153,7 @@ export class GroupOffsetHandlers {
     asCoordinator: GroupRequestContext,
   ): Promise<readonly FetchedGroup[]> {
     const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED
-    return actOnAuthorized<GroupAsked, FetchedGroup>(request.groups, {
+    return handleAuthorizedItems<GroupAsked, FetchedGroup>(request.groups, {
       refusalOf: ({ groupId }) =>
         this.#mayDescribeGroup(context, groupId) ? undefined : { groupId, topics: [], errorCode },
       act: async (allowed) => {

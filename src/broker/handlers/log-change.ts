@@ -60,7 +60,7 @@ const OUTCOMES = [
   ['unknown', ErrorCode.REQUEST_TIMED_OUT],
 ] as const
 
-export function isAudited(errorCode: number | undefined): boolean {
+export function shouldAuditErrorCode(errorCode: number | undefined): boolean {
   return OUTCOMES.some(([, code]) => code === errorCode)
 }
 

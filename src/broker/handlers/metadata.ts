@@ -9,7 +9,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import { AcceptedRequest, type HandlerReturn, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
@@ -29,7 +29,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
     'those that the client is not authorized to describe.'
 
-  handle(context: RequestContext, request: Request): HandlerReturn<Response> {
+  handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { topics } = request
     const all = topics === null || (context.version === 0 && topics.length === 0)
     if (all) {
@@ -52,7 +52,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   }
 
   /** Waits briefly for leader elections before responding, without blocking the connection's next requests. */
-  #respondAfterElections(answer: () => Response): HandlerReturn<Response> {
+  #respondAfterElections(answer: () => Response): SyncOrAsyncHandlerOutcome<Response> {
     const led = this.#awaitElections(answer)
     if (!(led instanceof Promise)) return led
     return new AcceptedRequest((complete, fail) => void led.then(complete, fail))

@@ -6,7 +6,7 @@ import { writeCommitMarkerAt } from '../../partition/testing/transactional.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AddPartitionToTxn, AddPartitionToTxnResult } from '../../replicated-log/transaction-ports.ts'
-import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
+import { batchOf, fetchRequest, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 
 const JOINED = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 1 } } as const
 
@@ -15,7 +15,7 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 async function opened(t: TestContext, answer: () => Promise<AddPartitionToTxnResult>) {
-  const rig = await rigFor(t)
+  const rig = await openBrokerRigForTest(t)
   await rig.createTopic('topic')
   const joins: AddPartitionToTxn[] = []
   t.mock.method(rig.broker.transactions, 'join', (join: AddPartitionToTxn) => {

@@ -10,13 +10,13 @@ import type { ApiHandler } from '../dispatcher.ts'
 import {
   AcceptedRequest,
   CLOSE_CONNECTION,
-  type HandlerReturn,
+  type SyncOrAsyncHandlerOutcome,
   type HandlerOutcome,
   type RequestContext,
 } from '../handler.ts'
 import { ProduceHoldQueues } from '../produce/holds.ts'
-import { isTransactional, mayWaitBeforeAppend, prepareProduce } from '../produce/prepare.ts'
-import { type ProducePreparation, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
+import { isTransactionalProduceEntry, mayWaitBeforeAppend, prepareProduce } from '../produce/prepare.ts'
+import { type PreAppendCheckResults, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
 import type { Services } from '../services.ts'
 
 type Request = RequestOf<typeof produce>
@@ -52,13 +52,13 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     this.#quietLog = new QuietLog({ ...services.env, intervalMs: LOG_INTERVAL_MS })
   }
 
-  handle(context: RequestContext, request: Request): HandlerReturn<Response> {
+  handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { acks, transactionalId } = request
     if (acks !== -1 && acks !== 0 && acks !== 1) {
       return this.failed(request, ErrorCode.INVALID_REQUIRED_ACKS)
     }
     const operation = new ProduceOperation(this.#shared, context, request)
-    if (operation.batches.some(isTransactional) && !this.#mayUse(context, transactionalId)) {
+    if (operation.batches.some(isTransactionalProduceEntry) && !this.#mayUse(context, transactionalId)) {
       const denied = ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
       return acks === 0 ? CLOSE_CONNECTION : this.failed(request, denied)
     }
@@ -91,7 +91,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
 
   #append(
     operation: ProduceOperation,
-    prepared?: ProducePreparation,
+    prepared?: PreAppendCheckResults,
   ): HandlerOutcome<Response> | AcceptedRequest<Response> {
     operation.append(prepared)
     const rejected = operation.firstRejected

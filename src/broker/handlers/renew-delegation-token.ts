@@ -5,22 +5,22 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { renewDelegationToken } from '../../protocol/messages/renew-delegation-token.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import { changeToken, tokenErrorResponse } from './change-token.ts'
-import type { TokenServices } from './delegation-tokens.ts'
+import { renewOrExpireToken, tokenErrorResponse } from './change-token.ts'
+import type { DelegationTokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof renewDelegationToken>
 type Response = ResponseInputOf<typeof renewDelegationToken>
 
 export class RenewDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes = 'Deleting a user also deletes the delegation tokens of that user.'
-  readonly #services: TokenServices
+  readonly #services: DelegationTokenServices
 
-  constructor(services: TokenServices) {
+  constructor(services: DelegationTokenServices) {
     this.#services = services
   }
 
   handle(context: RequestContext, { hmac: secret, renewPeriodMs: afterMs }: Request): Promise<Response> {
-    return changeToken(this.#services, context, { secret, change: 'renew', afterMs })
+    return renewOrExpireToken(this.#services, context, { secret, change: 'renew', afterMs })
   }
 
   failed(_request: Request, errorCode: ErrorCode): Response {

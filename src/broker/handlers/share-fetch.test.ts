@@ -11,7 +11,7 @@ import { asOffset } from '../../base/brand.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { SharePartition } from '../../share/delivery/share-partition.ts'
 import { accessRig } from '../testing/access-rig.ts'
-import { batchOf, produce, rigFor } from '../testing/requests.ts'
+import { batchOf, produce, openBrokerRigForTest } from '../testing/requests.ts'
 import { ShareMember } from '../testing/share-member.ts'
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
@@ -31,7 +31,9 @@ async function queue(
   broker: Record<string, string> = {},
   topic = 'jobs',
 ) {
-  const rig = await rigFor(t, { configs: { 'share.coordinator.state.topic.num.partitions': '1', ...broker } })
+  const rig = await openBrokerRigForTest(t, {
+    configs: { 'share.coordinator.state.topic.num.partitions': '1', ...broker },
+  })
   const topicId = await rig.createTopic(topic)
   const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', ...group }).map(([name, value]) => ({
     name,

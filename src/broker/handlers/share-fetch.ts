@@ -1,7 +1,7 @@
 // ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader and acknowledge them (KIP-932).
 
 import { FeatureLevel } from '../../base/format-level.ts'
-import { levelOf } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
@@ -12,9 +12,9 @@ import { principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { ShareClientConnection } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
-import { SHARE_SUCCESS, type ShareOutcome } from '../../share/ports.ts'
+import { SHARE_SUCCESS, type ShareErrorStatus } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
-import { AcceptedRequest, type HandlerReturn, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
 import { BrokerHandler } from './broker-handler.ts'
@@ -46,7 +46,7 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
     'acquired. A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again. A partition that the ' +
     'request names is in the response even if it has no records. See [queues](../guides/queues.md).'
 
-  handle(context: RequestContext, request: FetchRequest): HandlerReturn<FetchResponse> {
+  handle(context: RequestContext, request: FetchRequest): SyncOrAsyncHandlerOutcome<FetchResponse> {
     const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
     const result = this.services.share.requests.fetch(
@@ -95,7 +95,7 @@ export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, A
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
     '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
 
-  handle(context: RequestContext, request: AcknowledgeRequest): HandlerReturn<AcknowledgeResponse> {
+  handle(context: RequestContext, request: AcknowledgeRequest): SyncOrAsyncHandlerOutcome<AcknowledgeResponse> {
     const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
     const caller = callerOf(this.services, context, member)
@@ -129,8 +129,8 @@ function identify(
   { controller, authorizer }: Services,
   context: RequestContext,
   { groupId, memberId }: AcknowledgeRequest,
-): Member | ShareOutcome {
-  if (levelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
+): Member | ShareErrorStatus {
+  if (activeFeatureLevelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
     const errorMessage = `Share groups need feature level ${FeatureLevel.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage }
   }
@@ -172,7 +172,7 @@ function accepted<Response>(response: Promise<Response>): AcceptedRequest<Respon
   return new AcceptedRequest((complete, fail) => void response.then(complete, fail))
 }
 
-function refusedResponse({ errorCode, errorMessage }: ShareOutcome) {
+function refusedResponse({ errorCode, errorMessage }: ShareErrorStatus) {
   return { errorCode, errorMessage, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
 }
 
@@ -184,7 +184,7 @@ function byTopic<Data>({ partitions }: ShareRequestResult, dataOf: (one: SharePa
 function redirect(
   leaders: LeaderHints,
   { topicId, partition }: SharePartitionResult,
-  { errorCode }: ShareOutcome,
+  { errorCode }: ShareErrorStatus,
 ): KnownLeader {
   if (errorCode === ErrorCode.NONE) return NO_REDIRECT
   if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER) return { leaderId: -1, leaderEpoch: -1 }

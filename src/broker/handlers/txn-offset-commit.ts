@@ -15,7 +15,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { actOnAuthorized } from './authorized-items.ts'
+import { handleAuthorizedItems } from './authorized-items.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { groupRequestContext } from './group-apis.ts'
 
@@ -49,7 +49,7 @@ export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest
     const mayCommit = (name: string): boolean => authorizer.allows(context, read, AclResource.topic, name)
     const byId = context.version >= TXN_OFFSET_TOPIC_IDS_SINCE
     let hasUnknownIds = false
-    const topics = await actOnAuthorized(request.topics, {
+    const topics = await handleAuthorizedItems(request.topics, {
       refusalOf: (topic) => {
         const name = byId ? controller.image.topicsById.get(topic.topicId)?.name : topic.name
         hasUnknownIds ||= name === undefined

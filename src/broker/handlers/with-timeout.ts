@@ -1,10 +1,10 @@
 // Request timeouts. The operation itself continues after its timeout.
 
-import type { Deadlines } from '../deadlines.ts'
+import type { RequestDeadlineTimer } from '../deadlines.ts'
 
 /** Settles as `promise` does, or with `late()` after `timeoutMs`. */
 export function withTimeout<T, Late = T>(
-  deadlines: Deadlines,
+  deadlines: RequestDeadlineTimer,
   timeoutMs: number,
   promise: Promise<T>,
   late: () => Late,

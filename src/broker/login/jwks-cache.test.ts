@@ -10,7 +10,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { TokenSecrets } from '../token-secrets.ts'
-import { Login } from './login.ts'
+import { SaslLogin } from './login.ts'
 import { PasswordVerifier } from './password-verifier.ts'
 import { JwksCache } from './jwks-cache.ts'
 
@@ -43,8 +43,8 @@ function world(more: Readonly<Record<string, string>> = {}) {
   const keys = new JwksCache(env, () => configs)
   const image = { ...EMPTY_METADATA, users: new Map() }
   const users = () => image
-  const open = (): Login =>
-    new Login({
+  const open = (): SaslLogin =>
+    new SaslLogin({
       tokenSecrets: new TokenSecrets({ image, brokerConfigs: () => configs }),
       env,
       users,

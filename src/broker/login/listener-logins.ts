@@ -13,7 +13,7 @@ export interface ListenerSasl {
   readonly failedLogins: FailedLoginLog
 }
 
-export class ListenerLogins {
+export class ListenerSaslRegistry {
   readonly #env: JwksCacheEnv
   readonly #metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>
   readonly #listeners = new Map<string, ListenerSasl>()

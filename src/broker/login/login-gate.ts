@@ -5,7 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeApiKeyAndVersion, API_KEY_AND_VERSION_BYTES } from '../../protocol/headers.ts'
 import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult } from '../dispatcher.ts'
-import type { Login, SaslResponse } from './login.ts'
+import type { SaslLogin, SaslResponse } from './login.ts'
 
 const PRE_AUTHENTICATION_APIS: ReadonlySet<number> = new Set([
   API_KEYS.ApiVersions.key,
@@ -14,12 +14,16 @@ const PRE_AUTHENTICATION_APIS: ReadonlySet<number> = new Set([
 ])
 
 export class LoginGate implements RequestDispatcher {
-  readonly #login: Login
+  readonly #login: SaslLogin
   readonly #dispatcher: RequestDispatcher
   readonly #bytesMax: number
 
   /** `bytesMax` limits the size of a request before authentication. */
-  constructor(options: { readonly login: Login; readonly dispatcher: RequestDispatcher; readonly bytesMax: number }) {
+  constructor(options: {
+    readonly login: SaslLogin
+    readonly dispatcher: RequestDispatcher
+    readonly bytesMax: number
+  }) {
     this.#login = options.login
     this.#dispatcher = options.dispatcher
     this.#bytesMax = options.bytesMax

@@ -15,7 +15,7 @@ import { ScramClient } from '../../security/sasl/scram-client.ts'
 import type { RequestDispatcher } from '../dispatcher.ts'
 import { scramUserWithPassword } from '../testing/logins.ts'
 import { TokenSecrets } from '../token-secrets.ts'
-import { Login } from './login.ts'
+import { SaslLogin } from './login.ts'
 import { LoginGate } from './login-gate.ts'
 import { PasswordVerifier } from './password-verifier.ts'
 import { JwksCache } from './jwks-cache.ts'
@@ -46,7 +46,7 @@ function world() {
     },
   }
   const passwords = new PasswordVerifier(env, () => image)
-  const login = new Login({
+  const login = new SaslLogin({
     tokenSecrets: new TokenSecrets({ image, brokerConfigs: () => configs }),
     env,
     passwords,

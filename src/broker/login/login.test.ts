@@ -16,13 +16,13 @@ import { ScramClient } from '../../security/sasl/scram-client.ts'
 import { RecordingAuthorizer } from '../testing/access-rig.ts'
 import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
 import { setPasswordChanges, deleteUserChanges } from '../testing/logins.ts'
-import { rigFor } from '../testing/requests.ts'
+import { openBrokerRigForTest } from '../testing/requests.ts'
 
 const LISTENER = 'SASL_PLAINTEXT'
 
 async function loginRig(t: TestContext, configs: Readonly<Record<string, string>> = {}) {
   const authorizer = new RecordingAuthorizer()
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     authorizer,
     listeners: [LISTENER, 'PLAINTEXT'],
     configs: {

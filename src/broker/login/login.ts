@@ -29,7 +29,7 @@ import type { JwksCache } from './jwks-cache.ts'
 
 export type Mechanism = 'PLAIN' | 'OAUTHBEARER' | ScramMechanism
 
-export interface LoginServices {
+export interface SaslLoginServices {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random }
   /** The listener's configs, including the overrides for `mechanism` if given. */
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
@@ -42,7 +42,7 @@ export interface LoginServices {
   readonly failedLogins: Pick<FailedLoginLog, 'record'>
 }
 
-export interface LoginOptions extends LoginServices {
+export interface SaslLoginOptions extends SaslLoginServices {
   readonly listener: string
   readonly clientHost: string
   /** Called after each successful authentication or re-authentication. */
@@ -79,8 +79,8 @@ const MECHANISM_NAME = /^[A-Z0-9_-]{1,20}$/
 const NONCE_BYTES = 24
 const FAILED = 'Authentication failed: the user, the password or the token is wrong.'
 
-export class Login {
-  readonly #options: LoginOptions
+export class SaslLogin {
+  readonly #options: SaslLoginOptions
   #state: State = { kind: 'before' }
   #principal: Principal | undefined
   #mechanism: Mechanism | undefined
@@ -90,7 +90,7 @@ export class Login {
   /** Returns whether the credential that the client presented is still valid. */
   #isCredentialValid = (): boolean => true
 
-  constructor(options: LoginOptions) {
+  constructor(options: SaslLoginOptions) {
     this.#options = options
   }
 

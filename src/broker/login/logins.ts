@@ -1,22 +1,22 @@
 // Creates the SASL state for a listener's connections.
 
 import type { Dispatcher } from '../dispatcher.ts'
-import { Login, type LoginOptions, type LoginServices } from './login.ts'
+import { SaslLogin, type SaslLoginOptions, type SaslLoginServices } from './login.ts'
 import { LoginGate } from './login-gate.ts'
 
 export interface ConnectionLogin {
-  readonly login: Login
+  readonly login: SaslLogin
   readonly gate: LoginGate
 }
 
 /** Called for each new connection on a SASL listener. */
 export type LoginFactory = (
-  of: Pick<LoginOptions, 'listener' | 'clientHost' | 'onDone' | 'onRefused'>,
+  of: Pick<SaslLoginOptions, 'listener' | 'clientHost' | 'onDone' | 'onRefused'>,
 ) => ConnectionLogin
 
-export function createLoginFactory(services: LoginServices, dispatcher: Dispatcher): LoginFactory {
+export function createLoginFactory(services: SaslLoginServices, dispatcher: Dispatcher): LoginFactory {
   return (of) => {
-    const login = new Login({ ...services, ...of })
+    const login = new SaslLogin({ ...services, ...of })
     const bytesMax = services.configs()['sasl.server.max.receive.size']
     return { login, gate: new LoginGate({ login, dispatcher, bytesMax }) }
   }

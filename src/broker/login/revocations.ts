@@ -4,7 +4,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import { principalText } from '../../security/principal.ts'
 import type { ClientConnection } from '../connection/client-connection.ts'
 import type { ClientListener } from '../connection/client-listener.ts'
-import type { Deadlines } from '../deadlines.ts'
+import type { RequestDeadlineTimer } from '../deadlines.ts'
 
 /** The delay before scanning the connections, so that a burst of changes costs one scan. */
 const SCAN_DELAY_MS = 100
@@ -15,11 +15,11 @@ const NAMES_LOGGED_MAX = 10
 export class RevokedSessionCloser {
   readonly #env: Pick<Env, 'timers' | 'log'>
   readonly #listeners: readonly ClientListener[]
-  readonly #longPolls: Deadlines
+  readonly #longPolls: RequestDeadlineTimer
   #scanTimer: Timer | undefined
   #closed = false
 
-  constructor(env: Pick<Env, 'timers' | 'log'>, listeners: readonly ClientListener[], longPolls: Deadlines) {
+  constructor(env: Pick<Env, 'timers' | 'log'>, listeners: readonly ClientListener[], longPolls: RequestDeadlineTimer) {
     this.#env = env
     this.#listeners = listeners
     this.#longPolls = longPolls

@@ -7,17 +7,17 @@ import { localCommitTimeoutMs, withTimeout } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import { isTransactionalBatch, ProduceTransactionVerifier } from './joins.ts'
 import type { ProduceEntry } from './produce-entry.ts'
-import type { ProducePreparation, ProduceOperation } from './produce-operation.ts'
+import type { PreAppendCheckResults, ProduceOperation } from './produce-operation.ts'
 import { SchemaIdChecks, validatesSchemaIds } from './schema-ids.ts'
 
 /** Whether the batch is part of a live transaction. Batches written by a restore never are. */
-export const isTransactional = ({ isRestore, records }: ProduceEntry): boolean =>
+export const isTransactionalProduceEntry = ({ isRestore, records }: ProduceEntry): boolean =>
   !isRestore && isTransactionalBatch(records)
 
 export function mayWaitBeforeAppend(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
-  return !target.producers.isLoaded || validatesSchemaIds(target.config) || isTransactional(batch)
+  return !target.producers.isLoaded || validatesSchemaIds(target.config) || isTransactionalProduceEntry(batch)
 }
 
 /** Calls `append` with freshly resolved targets; synchronously if there is nothing to wait for. */
@@ -25,7 +25,7 @@ export function prepareProduce<Result>(
   services: Services,
   operation: ProduceOperation,
   transactionalId: string,
-  append: (prepared: ProducePreparation) => Result,
+  append: (prepared: PreAppendCheckResults) => Result,
 ): Result | Promise<Result> {
   type Next = () => Result | Promise<Result>
   const { batches, timeoutMs, context } = operation

@@ -3,10 +3,10 @@
 
 import { effectiveMinIsr } from '../../base/config/topic-configs.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { levelOf } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../controller/metadata/metadata-image.ts'
 import { commitErrorCode } from '../../partition/errors.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { onceAcknowledgeable, type ProduceResult } from '../../partition/produce.ts'
+import { onProduceCommitOutcome, type ProduceResult } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { produce } from '../../protocol/messages/produce.ts'
@@ -34,7 +34,7 @@ export interface ProduceServices {
 }
 
 /** The results of the transaction coordinator calls and schema id checks that precede the append. */
-export interface ProducePreparation {
+export interface PreAppendCheckResults {
   readonly joins?: ProduceTransactionVerifier | undefined
   readonly checks?: SchemaIdChecks | undefined
 }
@@ -52,7 +52,7 @@ export class ProduceOperation {
   readonly batches: readonly ProduceEntry[]
   readonly #topics: readonly ProduceTopic[]
   readonly #shared: ProduceServices
-  #prepared: ProducePreparation | undefined
+  #prepared: PreAppendCheckResults | undefined
   #wideTimestampsAllowed = false
   /** Batches that are held or not yet committed. */
   #pendingCount = 0
@@ -87,10 +87,10 @@ export class ProduceOperation {
   }
 
   /** Appends the batches. Call this synchronously after `resolve`, so that the partitions it looked up are still current. */
-  append(prepared?: ProducePreparation): void {
+  append(prepared?: PreAppendCheckResults): void {
     const { services, holds } = this.#shared
     this.#prepared = prepared
-    this.#wideTimestampsAllowed = levelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
+    this.#wideTimestampsAllowed = activeFeatureLevelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
     for (let i = 0; i < this.batches.length; i++) {
       const batch = this.batches[i]!
       const { target, records } = batch
@@ -180,7 +180,7 @@ export class ProduceOperation {
     batch.logStartOffset = log.logStart
     this.#awaitsFollowers ||= this.acks === -1 && log.voters.length > 1
     this.#pendingCount++
-    onceAcknowledgeable(log, result, this.#settle, i)
+    onProduceCommitOutcome(log, result, this.#settle, i)
   }
 
   /** A leader is in sync with itself, so the ISR is only counted if more replicas are required. */

@@ -20,7 +20,7 @@ import type { ThrottleMetrics } from './throttle-metrics.ts'
 import type { BurstSeconds } from './token-bucket.ts'
 
 /** A client's usage trackers by quota name. A missing entry means unlimited. */
-export type ClientLimits = { readonly [Name in ClientQuotaName]?: QuotaUsage }
+export type ClientQuotaUsages = { readonly [Name in ClientQuotaName]?: QuotaUsage }
 
 export interface ClientQuotasOptions {
   readonly clock: Clock
@@ -74,13 +74,13 @@ export class ClientQuotas {
     return new ConnectionQuotas(this, name)
   }
 
-  find(user: string, clientId: string): ClientLimits | undefined {
+  find(user: string, clientId: string): ClientQuotaUsages | undefined {
     const activeQuotas = effectiveQuotas(this.#options.image().clientQuotas, user, clientId)
     if (activeQuotas.length === 0) return undefined
     return Object.fromEntries(activeQuotas.map((quota) => [quota.name, this.#usageOf(quota)]))
   }
 
-  charge(limits: ClientLimits, producedBytes: number): RequestQuotaCharge {
+  charge(limits: ClientQuotaUsages, producedBytes: number): RequestQuotaCharge {
     const { clock, counts } = this.#options
     const timeWaitMsMax = this.#timeWaitMsMax
     return new RequestQuotaCharge({ limits, clock, counts, producedBytes, timeWaitMsMax })
@@ -147,7 +147,7 @@ export class ConnectionQuotas {
   readonly #user: string
   #version = -1
   #clientId = ''
-  #limits: ClientLimits | undefined
+  #limits: ClientQuotaUsages | undefined
 
   constructor(quotas: ClientQuotas, user: string) {
     this.#quotas = quotas

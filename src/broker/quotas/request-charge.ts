@@ -5,12 +5,12 @@
 // Waiting for disks or other nodes does not count, because it delays no other client.
 
 import { type Clock, TIMER_MS_MAX } from '../../env/env.ts'
-import type { ClientLimits } from './client-quotas.ts'
+import type { ClientQuotaUsages } from './client-quotas.ts'
 import type { QuotaUsage } from './quota-usage.ts'
 import type { ThrottleMetrics } from './throttle-metrics.ts'
 
 export interface RequestQuotaChargeOptions {
-  readonly limits: ClientLimits
+  readonly limits: ClientQuotaUsages
   readonly clock: Clock
   readonly counts: ThrottleMetrics
   /** The size of a Produce request; 0 for other APIs. */

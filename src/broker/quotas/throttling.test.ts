@@ -6,7 +6,7 @@ import type { ClientQuotaImage } from '../../controller/metadata/metadata-image.
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { quotaEntityKey } from '../../security/client-quota.ts'
 import { APIS } from '../../protocol/apis.ts'
-import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
+import { batchOf, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 
 test('quotas that arrive while a node opens its partitions apply from the first request', async (t) => {
   const quota: ClientQuotaImage = { entity: { 'client-id': null }, values: new Map([['producer_byte_rate', 1]]) }
@@ -22,7 +22,7 @@ test('quotas that arrive while a node opens its partitions apply from the first 
         return typeof value === 'function' ? (value.bind(target) as unknown) : value
       },
     })
-  const rig = await rigFor(t, { wrapController })
+  const rig = await openBrokerRigForTest(t, { wrapController })
   await rig.createTopic('t')
   const client = await rig.connect()
   const { throttleTimeMs } = await client.send(APIS.Produce, 9, produceRequest('t', batchOf(['a'])))

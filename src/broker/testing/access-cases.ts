@@ -13,7 +13,7 @@ const {
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: TRANSACTIONAL_ID,
 } = ErrorCode
 
-export interface AccessCase {
+export interface ApiAclTestCase {
   /** Defaults to the highest version. */
   readonly versions?: readonly number[]
   readonly request: object
@@ -56,7 +56,7 @@ const acknowledging = (acknowledgementBatches: readonly object[]) => (topicId: s
 const AS_USER = { asUser: true }
 const byName = (name: string) => ({ ...fetchRequest(name, 0).topics[0]! })
 
-export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] } = {
+export const apiAclTestCases: { readonly [Name in KnownApi]: readonly ApiAclTestCase[] } = {
   Produce: [
     { versions: [12], request: produceRequest('there', records), refused: [TOPIC] },
     { versions: [12], request: produceRequest('nowhere', records), refused: [TOPIC] },

@@ -5,8 +5,8 @@ import type { TestContext } from 'node:test'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { authenticatePlain, setPasswordChanges } from './logins.ts'
-import { rigFor } from './requests.ts'
-import { groupsDouble } from './rig.ts'
+import { openBrokerRigForTest } from './requests.ts'
+import { stubGroupCoordinator } from './rig.ts'
 
 export type AuthorizerRule = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
@@ -34,7 +34,7 @@ const nameOf = (names: Readonly<Record<string, number>>, code: number): string =
 export const aclCheckText = (operation: AclOperation, resource: AclResource): string =>
   `${nameOf(AclOperation, operation)} ${nameOf(AclResource, resource)}`
 
-export const succeedingGroupCoordinator = groupsDouble({
+export const succeedingGroupCoordinator = stubGroupCoordinator({
   joinGroup: () =>
     Promise.resolve({ errorCode: 0, protocolName: '', leader: '', memberId: '', members: [], generationId: 1 }),
   syncGroup: () => Promise.resolve({ errorCode: 0, assignment: new Uint8Array() }),
@@ -83,7 +83,7 @@ export const succeedingGroupCoordinator = groupsDouble({
 
 export async function accessRig(t: TestContext) {
   const authorizer = new RecordingAuthorizer()
-  const rig = await rigFor(t, {
+  const rig = await openBrokerRigForTest(t, {
     authorizer,
     groups: succeedingGroupCoordinator,
     listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'],

@@ -3,9 +3,9 @@
 import type { TestContext } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { Deadlines } from '../deadlines.ts'
+import { RequestDeadlineTimer } from '../deadlines.ts'
 import { type FetchLimits, FetchOperation } from '../fetch/fetch-operation.ts'
-import { FetchSet } from '../fetch/fetch-set.ts'
+import { FetchPartitionSet } from '../fetch/fetch-set.ts'
 
 const LIMITS: FetchLimits = {
   maxWaitMs: 60_000,
@@ -16,17 +16,17 @@ const LIMITS: FetchLimits = {
   readCommitted: false,
 }
 
-export function createTestFetch(
+export function createSessionlessTestFetch(
   t: TestContext,
   partitions: readonly Partition[],
   options: Partial<FetchLimits> & { readonly partitionMaxBytes?: number } = {},
 ) {
   const env = nodeEnv()
-  const longPolls = new Deadlines(env)
+  const longPolls = new RequestDeadlineTimer(env)
   t.after(() => longPolls.close())
   const { partitionMaxBytes = 1 << 20, ...limits } = options
   const position = { fetchOffset: 0, partitionMaxBytes, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
-  const set = new FetchSet()
+  const set = new FetchPartitionSet()
   partitions.forEach((topic, partition) => set.add(topic, { ...position, partition }))
   const begin = () =>
     new FetchOperation({

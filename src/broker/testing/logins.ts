@@ -1,7 +1,7 @@
 // Test support: SCRAM users and authentication.
 
 import assert from 'node:assert/strict'
-import { credentialText, type UserChange } from '../../controller/alter-users.ts'
+import { encodeCredentialText, type ScramCredentialChange } from '../../controller/alter-users.ts'
 import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
@@ -17,17 +17,17 @@ import type { RawClient } from './raw-client.ts'
 export const MECHANISMS = Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]
 
 /** The changes that set the user's password for every SCRAM mechanism. */
-export function setPasswordChanges(user: string, password: string): UserChange[] {
+export function setPasswordChanges(user: string, password: string): ScramCredentialChange[] {
   const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
   return MECHANISMS.map((mechanism) => {
     const salted = saltPassword(mechanism, password, options)
-    const credential = credentialText(deriveScramCredential(mechanism, salted, options))
+    const credential = encodeCredentialText(deriveScramCredential(mechanism, salted, options))
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential }
   })
 }
 
 /** The changes that delete the user's credentials for every SCRAM mechanism. */
-export const deleteUserChanges = (user: string): UserChange[] =>
+export const deleteUserChanges = (user: string): ScramCredentialChange[] =>
   MECHANISMS.map((mechanism) => {
     return { user, mechanism: SCRAM_MECHANISMS[mechanism].number, credential: null }
   })

@@ -10,7 +10,7 @@ import { dataRecordsIn } from '../../records/read.ts'
 import type { RawClient } from './raw-client.ts'
 import { openRig, type RigOptions } from './rig.ts'
 
-export async function rigFor(t: TestContext, options: RigOptions = {}) {
+export async function openBrokerRigForTest(t: TestContext, options: RigOptions = {}) {
   const rig = await openRig(options)
   t.after(async () => {
     await rig.close()
@@ -90,7 +90,7 @@ export function fetchRequest(topic: string, fetchOffset: number, options: FetchO
   }
 }
 
-export function valuesIn(records: Uint8Array | null): string[] {
+export function decodeRecordValues(records: Uint8Array | null): string[] {
   if (records === null) return []
   return [...dataRecordsIn(records)].map(({ offset, value }) => `${offset}:${Buffer.from(value ?? [])}`)
 }
@@ -106,7 +106,7 @@ export async function fetchValues(
   return response.responses.flatMap(({ partitions }) =>
     partitions.flatMap(({ errorCode, records }) => {
       assert.equal(errorCode, ErrorCode.NONE)
-      return valuesIn(records)
+      return decodeRecordValues(records)
     }),
   )
 }

@@ -37,7 +37,7 @@ const CONSUMER_GROUP = {
 }
 
 /** A stub group coordinator. Requests fail unless the test overrides them, but every consumer group is described as reading `there`. */
-export function groupsDouble(
+export function stubGroupCoordinator(
   changes: Partial<GroupApi & GroupCoordinatorControl> = {},
 ): GroupApi & GroupCoordinatorControl {
   const unexpected = (): Promise<never> => Promise.reject(new Error('not expected here'))
@@ -105,7 +105,7 @@ export async function openRig(options: RigOptions = {}) {
     })),
     host,
     controller: options.wrapController?.(controller) ?? controller,
-    groups: groupsDouble(options.groups),
+    groups: stubGroupCoordinator(options.groups),
     authorizer: options.authorizer ?? ALLOWS_ALL,
   })
   await broker.open()

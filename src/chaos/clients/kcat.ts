@@ -3,7 +3,7 @@
 
 import { Limiter } from '../../env/limiter.ts'
 import { run } from '../processes/process.ts'
-import { LoadGenerator, parseLoadArguments, NotAcknowledged, type LoadRecord } from './load.ts'
+import { LoadGenerator, parseLoadArguments, NotAcknowledged, type GeneratedRecord } from './load.ts'
 
 const AT_ONCE_MAX = 64
 /** kcat waits for its queue to drain slightly longer than the message timeout. */
@@ -12,7 +12,7 @@ const END_GRACE_MS = 10_000
 const given = parseLoadArguments()
 const turns = new Limiter(AT_ONCE_MAX)
 
-async function produce({ partition, key, value }: LoadRecord): Promise<number> {
+async function produce({ partition, key, value }: GeneratedRecord): Promise<number> {
   const where = ['-P', '-b', given.bootstrap, '-t', given.topic, '-p', String(partition)]
   const settings = [
     `acks=${given.acks}`,
@@ -28,7 +28,7 @@ async function produce({ partition, key, value }: LoadRecord): Promise<number> {
   throw new NotAcknowledged('unknown', text === '' ? `ended with ${done.code}` : text)
 }
 
-async function inTurn(record: LoadRecord): Promise<number> {
+async function inTurn(record: GeneratedRecord): Promise<number> {
   await new Promise<void>((resolve) => turns.run(resolve))
   try {
     return await produce(record)

@@ -41,7 +41,7 @@ export function loadClientProgramPath(file: string): string {
 }
 
 /** The command that starts a driver written for Node.js. */
-export function nodeDriverCommand(name: string): readonly [string, string] {
+export function nodeJsLoadDriverCommand(name: string): readonly [string, string] {
   return [process.execPath, loadClientProgramPath(`${name}.${isBuilt ? 'js' : 'ts'}`)]
 }
 
@@ -64,7 +64,7 @@ export const idempotentClientTraits = {
 export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
   chronik: {
     ...idempotentClientTraits,
-    command: () => nodeDriverCommand('chronik'),
+    command: () => nodeJsLoadDriverCommand('chronik'),
     missing: () => Promise.resolve(undefined),
   },
   // kcat does not preserve order, because each record is sent by a separate process with its own producer id.
@@ -72,7 +72,7 @@ export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
     ...idempotentClientTraits,
     ordered: false,
     rate: 10,
-    command: () => nodeDriverCommand('kcat'),
+    command: () => nodeJsLoadDriverCommand('kcat'),
     missing: () =>
       unless(
         () => works('kcat', ['-V']),

@@ -24,7 +24,7 @@ export interface LoadArguments {
   readonly acks: 'all' | 1
 }
 
-export interface LoadRecord {
+export interface GeneratedRecord {
   readonly partition: number
   readonly key: string
   readonly value: string
@@ -56,7 +56,7 @@ export function nowMs(): number {
   return performance.timeOrigin + performance.now()
 }
 
-export function recordOf(given: LoadArguments, n: number): LoadRecord {
+export function generateNumberedRecord(given: LoadArguments, n: number): GeneratedRecord {
   const partition = n % given.partitions
   return { partition, key: `key-${partition}`, value: `${given.name}/${n}\n`.padEnd(given.recordBytes, 'x') }
 }
@@ -69,7 +69,7 @@ const TICK_MS = 4
  */
 export class LoadGenerator {
   readonly #given: LoadArguments
-  readonly #deliver: (record: LoadRecord) => Promise<number>
+  readonly #deliver: (record: GeneratedRecord) => Promise<number>
   #next = 0
   #left = 0
   #rate = 0
@@ -78,7 +78,7 @@ export class LoadGenerator {
   #unsettled = 0
   #timer: NodeJS.Timeout | undefined
 
-  constructor(given: LoadArguments, deliver: (record: LoadRecord) => Promise<number>) {
+  constructor(given: LoadArguments, deliver: (record: GeneratedRecord) => Promise<number>) {
     this.#given = given
     this.#deliver = deliver
   }
@@ -115,7 +115,7 @@ export class LoadGenerator {
   }
 
   #send(n: number): void {
-    const record = recordOf(this.#given, n)
+    const record = generateNumberedRecord(this.#given, n)
     this.#unsettled++
     say(`sent ${n} ${record.partition} ${nowMs()}`)
     this.#deliver(record).then(

@@ -6,7 +6,7 @@ import type { ClientEnv } from '../../client/client-env.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
 import type { NetAddress } from '../../env/network.ts'
-import { sleep, realTime } from '../processes/process.ts'
+import { sleep, realClockAndTimers } from '../processes/process.ts'
 import { poll, RetryLoop } from '../../env/retry.ts'
 import { nowMs } from './load.ts'
 
@@ -107,7 +107,7 @@ export class MetadataMonitor {
     readonly signal?: AbortSignal
   }): Promise<string[]> {
     const until = (missing: readonly string[]): boolean => missing.length === 0
-    return poll(realTime, { ...limits, delay: ASK_EVERY_MS, until }, () => this.#missing(partitions, nodes()))
+    return poll(realClockAndTimers, { ...limits, delay: ASK_EVERY_MS, until }, () => this.#missing(partitions, nodes()))
   }
 
   /** Returns the first change at or after `fromMs` that satisfies `wanted`, waiting for it if necessary. */
@@ -117,7 +117,7 @@ export class MetadataMonitor {
     timeoutMs: number,
     wanted: (seen: LeaderObservation) => boolean,
   ): Promise<LeaderObservation> {
-    const loop = new RetryLoop(realTime, { delay: ASK_EVERY_MS, timeoutMs })
+    const loop = new RetryLoop(realClockAndTimers, { delay: ASK_EVERY_MS, timeoutMs })
     let next = 0
     do {
       for (; next < this.#log.length; next++) {

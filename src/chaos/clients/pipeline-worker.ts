@@ -11,7 +11,7 @@ import { TransactionError } from '../../client/transactions/transaction-error.ts
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { recordIdOfValue } from '../history/tokens.ts'
-import type { OutputValue, WorkerArguments } from '../pipeline/worker-protocol.ts'
+import type { PipelineOutputRecordValue, WorkerArguments } from '../pipeline/worker-protocol.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { addressesOf } from './addresses.ts'
 
@@ -56,7 +56,7 @@ async function transact(records: readonly ConsumedRecord[], doomed: boolean): Pr
   await settled(() => producer.begin())
   try {
     for (const { partition, offset, value } of records) {
-      const output: OutputValue = { partition, offset, token: recordIdOfValue(value), doomed }
+      const output: PipelineOutputRecordValue = { partition, offset, token: recordIdOfValue(value), doomed }
       await producer.whenRoom()
       void producer.send({
         topic: given.output,

@@ -28,21 +28,21 @@ export interface RawFetchResult {
   readonly next: number
 }
 
-export interface FetchLocation {
+export interface RawFetchPosition {
   readonly topic: string
   readonly partition: number
   readonly offset: number
 }
 
 /** Sends one fetch to the leader. After a failure, the next call looks up the leader again. Throws `KafkaError` or `RequestError`. */
-export function fetchRaw(cluster: Cluster, at: FetchLocation, incarnation = at.topic): Promise<RawFetchResult> {
+export function fetchRaw(cluster: Cluster, at: RawFetchPosition, incarnation = at.topic): Promise<RawFetchResult> {
   return withLeaderConnection(cluster, at, (connection) => fetchFromNode(connection, at, incarnation))
 }
 
 /** Runs `ask` on a connection to the partition's cached leader. A transient failure refreshes the metadata. */
 export async function withLeaderConnection<T>(
   cluster: Cluster,
-  { topic, partition }: FetchLocation,
+  { topic, partition }: RawFetchPosition,
   ask: (connection: BrokerConnection) => Promise<T>,
 ): Promise<T> {
   if (cluster.leaderOf(topic, partition) === undefined) await cluster.refresh([topic])
@@ -60,7 +60,7 @@ export async function withLeaderConnection<T>(
 /** Like `fetchRaw`, but fetches from the given node whether or not it is the leader. */
 export async function fetchFromNode(
   connection: BrokerConnection,
-  at: FetchLocation,
+  at: RawFetchPosition,
   incarnation = at.topic,
 ): Promise<RawFetchResult> {
   const { bytes, ...ends } = await fetchBytes(connection, at)
@@ -70,7 +70,7 @@ export async function fetchFromNode(
 /** Fetches raw batch bytes. The last batch may be truncated. */
 export async function fetchBytes(
   connection: BrokerConnection,
-  { topic, partition, offset }: FetchLocation,
+  { topic, partition, offset }: RawFetchPosition,
 ): Promise<Pick<RawFetchResult, 'logStart' | 'highWatermark'> & { readonly bytes: Uint8Array }> {
   const answer = await connection.request(
     fetch,

@@ -5,7 +5,7 @@ import type { HistoryRecorder } from '../history/recorder.ts'
 import {
   readEntireTopic,
   readWithLibrdkafka,
-  type TopicLocation,
+  type TopicReadTarget,
   type PartitionContents,
   type RecordDigest,
 } from './whole-log.ts'
@@ -14,7 +14,7 @@ import {
 export async function recordConcurrentRead(
   env: ClientEnv,
   recorder: HistoryRecorder,
-  where: TopicLocation,
+  where: TopicReadTarget,
 ): Promise<void> {
   const { topic } = where
   const begun = recorder.begin('passing-reader')
@@ -30,7 +30,7 @@ export async function recordConcurrentRead(
 export async function recordFinalRead(
   env: ClientEnv,
   recorder: HistoryRecorder,
-  where: TopicLocation,
+  where: TopicReadTarget,
 ): Promise<PartitionContents[]> {
   const { topic } = where
   const begun = Array.from({ length: where.partitions }, () => recorder.begin('reader'))
@@ -53,7 +53,7 @@ export async function recordFinalRead(
 /** Reads the topic with librdkafka up to the end offsets of `whole`, and records the result in the history. */
 export async function recordLibrdkafkaRead(
   recorder: HistoryRecorder,
-  where: TopicLocation,
+  where: TopicReadTarget,
   whole: readonly PartitionContents[],
 ): Promise<RecordDigest[][]> {
   const { topic } = where

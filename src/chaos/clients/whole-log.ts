@@ -15,7 +15,7 @@ import { loadClientProgramPath, systemPython } from './load-clients.ts'
 
 const READ_MS_MAX = 30_000
 
-export interface TopicLocation {
+export interface TopicReadTarget {
   readonly bootstrap: string
   readonly topic: string
   readonly partitions: number
@@ -37,7 +37,7 @@ export interface PartitionContents {
 }
 
 /** Reads the whole topic, indexed by partition. Throws if a partition can't be read to its end. */
-export async function readEntireTopic(env: ClientEnv, where: TopicLocation): Promise<PartitionContents[]> {
+export async function readEntireTopic(env: ClientEnv, where: TopicReadTarget): Promise<PartitionContents[]> {
   const { topic } = where
   return withClusterAt(env, where.bootstrap, async (cluster) => {
     const partitions = Array.from({ length: where.partitions }, (_, partition) => partition)
@@ -106,7 +106,7 @@ function part(bytes: Uint8Array | null, before: number): number {
 
 /** Reads each partition with librdkafka up to its offset in `ends`. Throws if that fails. */
 export async function readWithLibrdkafka(
-  { bootstrap, topic }: TopicLocation,
+  { bootstrap, topic }: TopicReadTarget,
   ends: readonly number[],
 ): Promise<RecordDigest[][]> {
   const args = [loadClientProgramPath('reader.py'), bootstrap, topic, ...ends.map(String)]

@@ -2,7 +2,7 @@
 // what the checks need to know.
 
 import path from 'node:path'
-import { OpenBackup } from '../../backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Env } from '../../env/env.ts'
@@ -15,14 +15,14 @@ import type { HistoryRecorder } from '../history/recorder.ts'
 import type { InjectedFault } from '../journal.ts'
 import type { RunResources } from '../run-resources.ts'
 import type { ChaosOptions } from '../options.ts'
-import { CommandProcess } from '../processes/command-process.ts'
+import { BackgroundCliProcess } from '../processes/command-process.ts'
 import { waitUntilSettled } from '../processes/settled.ts'
 import { PORTS_PER_CLUSTER } from '../processes/nodes.ts'
 import { NotRecovered, type ScenarioContext, type ScenarioDependencies } from '../scenario-context.ts'
 import { kafkaAddresses } from '../chaos-cluster.ts'
 import type { BackupRecoveryPoint } from './permitted-loss.ts'
 import { objectStoreDirectory } from './store.ts'
-import { realTime } from '../processes/process.ts'
+import { realClockAndTimers } from '../processes/process.ts'
 import { Deadline } from '../../env/retry.ts'
 import { GroupReader } from './group-reader.ts'
 
@@ -61,8 +61,8 @@ const POLL_MS = 20
 export class DisasterRecoveryDrill {
   readonly losses: ClusterLoss[] = []
   readonly #options: DisasterRecoveryDrillOptions
-  #backup: CommandProcess | undefined
-  #restore: CommandProcess | undefined
+  #backup: BackgroundCliProcess | undefined
+  #restore: BackgroundCliProcess | undefined
   #reader: GroupReader
 
   constructor(options: DisasterRecoveryDrillOptions) {
@@ -91,7 +91,7 @@ export class DisasterRecoveryDrill {
     const http = [...parts.subject.http.values()].map(hostPort).join(',')
     const backup = this.#run('backup', ['--http', http])
     this.#backup = backup
-    const deadline = new Deadline(realTime.clock, COPY_MS_MAX)
+    const deadline = new Deadline(realClockAndTimers.clock, COPY_MS_MAX)
     while ((await this.#upToMs()) === undefined) {
       await checkRunning(backup)
       if (deadline.isExpired) throw new Error('the first backup is not complete after a minute')
@@ -143,7 +143,7 @@ export class DisasterRecoveryDrill {
   }
 
   /** Waits for the restore to complete. */
-  async #end(loss: ClusterLoss, restore: CommandProcess): Promise<void> {
+  async #end(loss: ClusterLoss, restore: BackgroundCliProcess): Promise<void> {
     const { stopping } = this.#options.parts
     const timer = setTimeout(() => void waitUntilSettled(restore.kill()), RESTORE_MS_MAX)
     try {
@@ -156,7 +156,7 @@ export class DisasterRecoveryDrill {
   }
 
   /** Starts reading and resumes the load as soon as all partitions have a leader. */
-  async #follow(loss: ClusterLoss, restore: CommandProcess): Promise<void> {
+  async #follow(loss: ClusterLoss, restore: BackgroundCliProcess): Promise<void> {
     const { parts, opening, recorder } = this.#options
     const isThere = (): boolean => parts.partitions.every((which) => parts.monitor.leader(which) > 0)
     while (!isThere()) {
@@ -172,7 +172,7 @@ export class DisasterRecoveryDrill {
   }
 
   /** Returns the time at which a record was first readable in any partition, or undefined if the restore failed first. */
-  async #firstRead(restore: CommandProcess): Promise<number | undefined> {
+  async #firstRead(restore: BackgroundCliProcess): Promise<number | undefined> {
     const { env, options, parts } = this.#options
     const { topic } = options
     return withClusterAt(env, kafkaAddresses(parts.subject), async (cluster) => {
@@ -198,18 +198,18 @@ export class DisasterRecoveryDrill {
     return new GroupReader(env, recorder, { bootstrap, topic, partitions })
   }
 
-  #run(command: 'backup' | 'restore', more: readonly string[], name = this.#name): CommandProcess {
+  #run(command: 'backup' | 'restore', more: readonly string[], name = this.#name): BackgroundCliProcess {
     const { options, parts } = this.#options
     const where = ['--store', this.#store, '--name', name]
     const args = [command, ...where, '--bootstrap', kafkaAddresses(parts.subject), ...more]
     const logFile = path.join(options.directory, `${command}.out`)
-    return new CommandProcess([...options.program, ...args], logFile)
+    return new BackgroundCliProcess([...options.program, ...args], logFile)
   }
 
   /** The time up to which the backup is complete, or undefined if it has no complete copy yet. */
   async #upToMs(): Promise<number | undefined> {
     const store = new DirectoryStore(this.#store, this.#options.env)
-    return (await OpenBackup.open(store, { backup: this.#name }))?.upToMs
+    return (await PointInTimeBackupView.open(store, { backup: this.#name }))?.upToMs
   }
 
   /** Throws if the consumer group failed while reading. */
@@ -221,7 +221,7 @@ export class DisasterRecoveryDrill {
   }
 }
 
-async function checkRunning(backup: CommandProcess): Promise<void> {
+async function checkRunning(backup: BackgroundCliProcess): Promise<void> {
   if (backup.isRunning) return
   throw new Error(`chronik backup ${(await backup.failure()) ?? 'exited unexpectedly'}`)
 }

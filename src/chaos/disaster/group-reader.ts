@@ -5,11 +5,11 @@ import type { ClientEnv } from '../../client/client-env.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { Consumer } from '../../client/consumer/consumer.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../client/consumer/group-offsets.ts'
 import type { RetryLimits } from '../../client/retrying.ts'
 import { addressesOf } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
-import type { TopicLocation } from '../clients/whole-log.ts'
+import type { TopicReadTarget } from '../clients/whole-log.ts'
 import type { HistoryRecorder } from '../history/recorder.ts'
 import { crcOf, recordIdOfValue } from '../history/tokens.ts'
 import { sleep } from '../processes/process.ts'
@@ -46,7 +46,7 @@ export class GroupReader {
   readonly #reading: Promise<void>
   #closed = false
 
-  constructor(env: ClientEnv, recorder: HistoryRecorder, where: TopicLocation) {
+  constructor(env: ClientEnv, recorder: HistoryRecorder, where: TopicReadTarget) {
     this.#cluster = new Cluster(env, { bootstrap: addressesOf(where.bootstrap), clientId: GROUP })
     this.#consumer = new Consumer(this.#cluster)
     this.#coordinator = new CountingCoordinator(this.#cluster, GROUP)
@@ -55,7 +55,7 @@ export class GroupReader {
     this.#reading.catch(() => undefined) // `close()` reports the error
   }
 
-  async #read({ topic, partitions }: TopicLocation): Promise<void> {
+  async #read({ topic, partitions }: TopicReadTarget): Promise<void> {
     const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
     const committed = await this.#committed(all)
     this.#consumer.assign(all.map((one, i) => ({ ...one, from: { offset: Math.max(0, committed[i] ?? 0) } })))
@@ -95,7 +95,7 @@ export class GroupReader {
     const begun = this.#recorder.begin(GROUP, unknown)
     const { requestTimeoutMs } = this.#cluster
     const before = this.#coordinator.requests
-    await commitOffsets(this.#coordinator, GROUP, positions, NO_MEMBER, requestTimeoutMs)
+    await commitOffsets(this.#coordinator, GROUP, positions, NON_MEMBER_COMMITTER, requestTimeoutMs)
     const retried = this.#coordinator.requests > before + 1
     this.#recorder.end(begun, { ...common, retried, outcome: 'ok' })
     this.commits.push({ invoked: begun.invoked, atMs: nowMs() })

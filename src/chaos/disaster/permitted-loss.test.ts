@@ -4,7 +4,7 @@ import type { ProduceAttempt } from '../clients/driver.ts'
 import type { PartitionContents } from '../clients/whole-log.ts'
 import { checkHistory } from '../history/check.ts'
 import { HistoryRecorder } from '../history/recorder.ts'
-import { adjustForLosses } from './permitted-loss.ts'
+import { adjustHistoryForLosses } from './permitted-loss.ts'
 
 const TOPIC = { topic: 'orders', partition: 0 }
 const GROUP = 'readers'
@@ -60,7 +60,7 @@ function judged({ isSilent = false, restored, upToMs, commits, committed }: Told
   recorder.note('reader', { kind: 'final', ...TOPIC, logStart: 0, highWatermark: next + 2, records })
   const loss = { upToMs, committedUpToMs: upToMs, driver: { name: 'old', deliveries } }
   const losses = [{ ...loss, commits: acknowledged }]
-  const owed = adjustForLosses(losses, recorder.history(), [whole])
+  const owed = adjustHistoryForLosses(losses, recorder.history(), [whole])
   const found = [...owed.anomalies, ...checkHistory(owed.history)]
   return [owed.forgone.size, ...new Set(found.map(({ name }) => name))]
 }

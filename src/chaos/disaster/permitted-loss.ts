@@ -26,7 +26,7 @@ export interface LossAdjustedHistory {
 }
 
 /** Adjusts `history` for what the disasters were allowed to lose. `whole` is the final log, indexed by partition. */
-export function adjustForLosses(
+export function adjustHistoryForLosses(
   losses: readonly BackupRecoveryPoint[],
   history: History,
   whole: readonly PartitionContents[],

@@ -5,7 +5,10 @@ import type { FailoverTiming, FailoverKind } from '../report-data.ts'
 import type { ClusterLoss } from './disaster.ts'
 
 /** Returns the timings of each cluster loss. `breaks` must be in the same order as the report's faults. */
-export function restoreTimings(losses: readonly ClusterLoss[], breaks: readonly InjectedFault[]): FailoverTiming[] {
+export function computeRestoreTimings(
+  losses: readonly ClusterLoss[],
+  breaks: readonly InjectedFault[],
+): FailoverTiming[] {
   return losses.flatMap((loss) => {
     const { struckMs, upToMs, firstReadMs, restoredMs } = loss
     const first = loss.nextDriver?.deliveries

@@ -24,7 +24,7 @@ export function prepareObjectStoreFlags(options: Pick<ChaosOptions, 'directory'>
 }
 
 /** The topic's configs. Half of all seeds enable tiered storage. */
-export function configsOfTopic({ seed }: Pick<ChaosOptions, 'seed'>): Record<string, string> {
+export function disasterTopicConfigs({ seed }: Pick<ChaosOptions, 'seed'>): Record<string, string> {
   if (new Prng(`tiered ${seed}`).chance(0.5)) return {}
   return {
     'remote.storage.enable': 'true',

@@ -5,7 +5,7 @@ import { operationText, type Anomaly } from './anomaly.ts'
 import type { IndexedHistory } from './indexed-history.ts'
 import { historyPartitionName, type BatchBytesRead, type History } from './history.ts'
 
-export function checkCluster(facts: IndexedHistory): Anomaly[] {
+export function checkClusterInvariants(facts: IndexedHistory): Anomaly[] {
   const { history } = facts
   return [
     ...groupSkips(facts),

@@ -6,7 +6,7 @@ import {
   historyPartitionName,
   type AssignOperation,
   type FinalRead,
-  type Poll,
+  type PollOperation,
   type ObservedRecord,
 } from './history.ts'
 
@@ -26,10 +26,10 @@ export function checkPolls(facts: IndexedHistory): Anomaly[] {
 /** A consumer's position: the next offset that it must receive, and the operation that set it. */
 interface Place {
   readonly next: number
-  readonly poll: Poll | AssignOperation
+  readonly poll: PollOperation | AssignOperation
 }
 
-function checkProcess(facts: IndexedHistory, ops: readonly (Poll | AssignOperation)[]): Anomaly[] {
+function checkProcess(facts: IndexedHistory, ops: readonly (PollOperation | AssignOperation)[]): Anomaly[] {
   const found: Anomaly[] = []
   let places = new Map<string, Place>()
   for (const op of ops.toSorted((a, b) => a.invoked - b.invoked)) {
@@ -57,7 +57,7 @@ function checkProcess(facts: IndexedHistory, ops: readonly (Poll | AssignOperati
 
 function inside(
   partition: IndexedPartitionHistory,
-  op: Poll | FinalRead,
+  op: PollOperation | FinalRead,
   records: readonly ObservedRecord[],
 ): Anomaly[] {
   const found: Anomaly[] = []
@@ -78,7 +78,7 @@ function inside(
   return found
 }
 
-function across(partition: IndexedPartitionHistory, op: Poll, first: number, place: Place): Anomaly[] {
+function across(partition: IndexedPartitionHistory, op: PollOperation, first: number, place: Place): Anomaly[] {
   const where = partition.name
   if (first < place.next) {
     const text =
@@ -97,7 +97,7 @@ function across(partition: IndexedPartitionHistory, op: Poll, first: number, pla
 /** Finds deleted records in the final read. Polls are exempt, because they may return records fetched before the deletion. */
 function untrimmed(
   partition: IndexedPartitionHistory,
-  op: Poll | FinalRead,
+  op: PollOperation | FinalRead,
   records: readonly ObservedRecord[],
 ): Anomaly[] {
   if (op.kind === 'poll') return []

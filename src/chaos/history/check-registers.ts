@@ -2,7 +2,7 @@
 // written and had not definitely been overwritten by a later acknowledged write.
 
 import type { Anomaly } from './anomaly.ts'
-import { type Commit, type History, type CallOutcome, historyPartitionName } from './history.ts'
+import { type OffsetCommitOperation, type History, type CallOutcome, historyPartitionName } from './history.ts'
 
 interface Write {
   readonly value: string
@@ -90,7 +90,7 @@ function register(registers: Map<string, Register>, name: string): Register {
 
 function addWrite(
   { writes }: Register,
-  op: Pick<Commit, 'invoked' | 'completed' | 'retried'> & { readonly outcome: CallOutcome },
+  op: Pick<OffsetCommitOperation, 'invoked' | 'completed' | 'retried'> & { readonly outcome: CallOutcome },
   value: string,
 ): void {
   if (op.outcome === 'fail') return

@@ -1,7 +1,7 @@
 // Checks write order: records that one process sent to one partition must appear in the log in the order they were sent.
 
 import { operationText, type Anomaly } from './anomaly.ts'
-import { historyPartitionName, type History, type Produce } from './history.ts'
+import { historyPartitionName, type History, type ProduceHistoryOperation } from './history.ts'
 
 export function checkSends(history: History): Anomaly[] {
   const produces = history.filter((op) => op.kind === 'produce')
@@ -16,7 +16,7 @@ interface Extent {
 }
 
 /** The acknowledged offsets of an operation, by partition, in the order sent. */
-function offsets(op: Produce): Map<string, number[]> {
+function offsets(op: ProduceHistoryOperation): Map<string, number[]> {
   const byPartition = new Map<string, number[]>()
   for (const record of op.records) {
     if (record.outcome !== 'ok' || record.offset < 0) continue
@@ -28,7 +28,7 @@ function offsets(op: Produce): Map<string, number[]> {
   return byPartition
 }
 
-function insideOne(op: Produce): Anomaly[] {
+function insideOne(op: ProduceHistoryOperation): Anomaly[] {
   const found: Anomaly[] = []
   for (const [where, list] of offsets(op)) {
     const at = list.findIndex((offset, i) => i > 0 && offset <= (list[i - 1] ?? -1))
@@ -43,9 +43,9 @@ function insideOne(op: Produce): Anomaly[] {
  * Checks that offsets increase across one process's produce operations. Two operations must be in order if the first completed before
  * the second began, or if the producer guarantees order for pipelined requests.
  */
-function between(ops: readonly Produce[]): Anomaly[] {
+function between(ops: readonly ProduceHistoryOperation[]): Anomaly[] {
   const found: Anomaly[] = []
-  const earlier = new Map<string, { readonly op: Produce; readonly last: number }[]>()
+  const earlier = new Map<string, { readonly op: ProduceHistoryOperation; readonly last: number }[]>()
   for (const op of ops.toSorted((a, b) => a.invoked - b.invoked)) {
     for (const [where, list] of offsets(op)) {
       const extent: Extent = { first: Math.min(...list), last: Math.max(...list) }
@@ -65,7 +65,10 @@ function between(ops: readonly Produce[]): Anomaly[] {
  * Appends `next` to the operations that later ones are compared with. Drops those that `next` makes redundant, because they completed
  * before `next` began and have no higher offset.
  */
-function kept<T extends { readonly op: Produce; readonly last: number }>(before: readonly T[], next: T): T[] {
+function kept<T extends { readonly op: ProduceHistoryOperation; readonly last: number }>(
+  before: readonly T[],
+  next: T,
+): T[] {
   const list = before.filter((e) => e.last > next.last || e.op.completed > next.op.invoked)
   return [...list.slice(-64), next]
 }

@@ -1,7 +1,12 @@
 // Checks writes against reads: each acknowledged record must be present exactly once, at one offset and unchanged.
 
 import { operationText, type Anomaly, type AnomalyRecord } from './anomaly.ts'
-import type { IndexedHistory, IndexedPartitionHistory, ReadEntry, ProducedEntry } from './indexed-history.ts'
+import type {
+  IndexedHistory,
+  IndexedPartitionHistory,
+  IndexedRecordRead,
+  IndexedRecordSend,
+} from './indexed-history.ts'
 
 export function checkWrites(facts: IndexedHistory): Anomaly[] {
   return [...facts.partitions.values()].flatMap((partition) => [
@@ -13,7 +18,7 @@ export function checkWrites(facts: IndexedHistory): Anomaly[] {
 }
 
 /** A write with acks=0 has no durability guarantee, so it does not count as acknowledged. */
-function isAcknowledged({ op, record }: ProducedEntry): boolean {
+function isAcknowledged({ op, record }: IndexedRecordSend): boolean {
   return record.outcome === 'ok' && op.acks !== 0
 }
 
@@ -103,7 +108,7 @@ function contents(partition: IndexedPartitionHistory): Anomaly[] {
   return found
 }
 
-function wrongContent(partition: IndexedPartitionHistory, { op, record }: ReadEntry): Anomaly | undefined {
+function wrongContent(partition: IndexedPartitionHistory, { op, record }: IndexedRecordRead): Anomaly | undefined {
   const where = partition.name
   const what = `${record.value} at offset ${record.offset} (${operationText(op)})`
   const sent = partition.sent.get(record.value)

@@ -2,7 +2,7 @@
 // workload/queue).
 
 import type { Anomaly } from './anomaly.ts'
-import { checkCluster } from './check-cluster.ts'
+import { checkClusterInvariants } from './check-cluster.ts'
 import { checkPolls } from './check-polls.ts'
 import { checkRegisters } from './check-registers.ts'
 import { checkSends } from './check-sends.ts'
@@ -18,6 +18,6 @@ export function checkHistory(history: History): Anomaly[] {
     ...checkSends(history),
     ...checkPolls(facts),
     ...checkRegisters(history),
-    ...checkCluster(facts),
+    ...checkClusterInvariants(facts),
   ]
 }

@@ -36,7 +36,7 @@ export interface ObservedRecord extends TopicPartition {
   readonly producerId?: number
 }
 
-export interface Produce extends OperationSpan {
+export interface ProduceHistoryOperation extends OperationSpan {
   readonly kind: 'produce'
   readonly acks: 'all' | 1 | 0
   /** True if a retry never writes a duplicate. */
@@ -46,7 +46,7 @@ export interface Produce extends OperationSpan {
   readonly records: readonly SentRecord[]
 }
 
-export interface Poll extends OperationSpan {
+export interface PollOperation extends OperationSpan {
   readonly kind: 'poll'
   /** The consumer's group, if any. A member's assignment may change between polls. */
   readonly group?: string
@@ -63,7 +63,7 @@ export interface AssignOperation extends OperationSpan {
 }
 
 /** A group's committed offsets were written. */
-export interface Commit extends OperationSpan {
+export interface OffsetCommitOperation extends OperationSpan {
   readonly kind: 'commit'
   readonly group: string
   /** True if the client may have sent the commit more than once, so an earlier attempt may still take effect later. */
@@ -89,7 +89,7 @@ export interface DeleteRecordsOperation extends OperationSpan, TopicPartition {
 }
 
 /** Marks the moment from which retention may delete the topic's records. */
-export interface RetentionEnabled extends OperationSpan {
+export interface RetentionEnabledEvent extends OperationSpan {
   readonly kind: 'expiring'
   readonly topic: string
 }
@@ -111,14 +111,14 @@ export interface RegisterRead extends OperationSpan {
 }
 
 /** A topic was or may have been deleted, so its records may be missing from then on. */
-export interface DeleteTopic extends OperationSpan {
+export interface DeleteTopicOperation extends OperationSpan {
   readonly kind: 'delete'
   readonly topic: string
   readonly outcome: CallOutcome
 }
 
 /** The result of listing the topics. */
-export interface ListTopics extends OperationSpan {
+export interface ListTopicsOperation extends OperationSpan {
   readonly kind: 'list'
   readonly topics: readonly string[]
   /** True if a possibly lagging replica served the listing. */
@@ -158,17 +158,17 @@ export interface FinalRead extends OperationSpan, TopicPartition {
 }
 
 export type HistoryOperation =
-  | Produce
-  | Poll
+  | ProduceHistoryOperation
+  | PollOperation
   | AssignOperation
-  | Commit
+  | OffsetCommitOperation
   | CommittedOffsetsRead
   | DeleteRecordsOperation
-  | RetentionEnabled
+  | RetentionEnabledEvent
   | RegisterWrite
   | RegisterRead
-  | DeleteTopic
-  | ListTopics
+  | DeleteTopicOperation
+  | ListTopicsOperation
   | HighWatermarkRead
   | BatchBytesRead
   | ProducerIdAssigned

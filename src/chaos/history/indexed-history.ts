@@ -1,26 +1,26 @@
 // Indexes a history by partition, once for all checks.
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import {
   type HighWatermarkRead,
   type FinalRead,
   type History,
-  type Poll,
-  type Produce,
+  type PollOperation,
+  type ProduceHistoryOperation,
   type ObservedRecord,
   type SentRecord,
   type DeleteRecordsOperation,
   historyPartitionName,
 } from './history.ts'
 
-export interface ProducedEntry {
-  readonly op: Produce
+export interface IndexedRecordSend {
+  readonly op: ProduceHistoryOperation
   readonly record: SentRecord
 }
 
-export interface ReadEntry {
-  readonly op: Poll | FinalRead
+export interface IndexedRecordRead {
+  readonly op: PollOperation | FinalRead
   readonly record: ObservedRecord
 }
 
@@ -29,8 +29,8 @@ export class IndexedPartitionHistory {
   readonly topic: string
   readonly partition: number
   /** The produced records, keyed by value. */
-  readonly sent = new Map<string, ProducedEntry>()
-  readonly reads: ReadEntry[] = []
+  readonly sent = new Map<string, IndexedRecordSend>()
+  readonly reads: IndexedRecordRead[] = []
   readonly trims: DeleteRecordsOperation[] = []
   readonly ends: HighWatermarkRead[] = []
   final: FinalRead | undefined
@@ -62,7 +62,7 @@ export class IndexedPartitionHistory {
   /** The first known offset in [from, below), if any. */
   knownWithin(from: number, below: number): number | undefined {
     const { known } = this
-    const found = known[partitionPoint(known.length, (i) => known[i]! < from)]
+    const found = known[binarySearchBoundary(known.length, (i) => known[i]! < from)]
     return found !== undefined && found < below ? found : undefined
   }
 

@@ -2,7 +2,7 @@
 
 import type { RunProgress } from '../report-data.ts'
 import { sparkline } from '../report/distribution.ts'
-import { truncateToWidth, printable, type TextStyler } from '../report/terminal-text.ts'
+import { truncateToWidth, escapeUnprintableText, type TextStyler } from '../report/terminal-text.ts'
 import { formatThousands } from '../report/words.ts'
 
 export interface LiveViewState {
@@ -18,7 +18,7 @@ type Part = readonly [text: string, style?: Parameters<TextStyler>[0]]
 
 const labelWidth = 14
 
-export function frameLines(shown: LiveViewState, columns: number, paint: TextStyler): string[] {
+export function renderLiveViewLines(shown: LiveViewState, columns: number, paint: TextStyler): string[] {
   // Leave the last column empty, because some terminals wrap a line that fills it.
   const width = Math.max(1, columns - 1)
   const { title, phase, now, rates } = shown
@@ -83,7 +83,7 @@ function painted(parts: readonly Part[], width: number, paint: TextStyler): stri
   let room = width
   return parts
     .map(([text, style]) => {
-      const seen = room <= 0 ? '' : truncateToWidth(printable(text), room)
+      const seen = room <= 0 ? '' : truncateToWidth(escapeUnprintableText(text), room)
       room -= seen.length
       return style === undefined || seen === '' ? seen : paint(style, seen)
     })

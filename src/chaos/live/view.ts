@@ -2,9 +2,9 @@
 // takes the time from the progress reports, so it needs no clock.
 
 import type { LiveView, RunProgress } from '../report-data.ts'
-import { printable, createTextStyler, type TextStyler } from '../report/terminal-text.ts'
+import { escapeUnprintableText, createTextStyler, type TextStyler } from '../report/terminal-text.ts'
 import { formatThousands, formatRoughDuration } from '../report/words.ts'
-import { frameLines, type LiveViewState } from './frame-lines.ts'
+import { renderLiveViewLines, type LiveViewState } from './frame-lines.ts'
 import { ScreenFrame, type Terminal } from './terminal.ts'
 
 const plainEveryMs = 10_000
@@ -52,7 +52,7 @@ class RedrawnView implements LiveView {
 
   note(text: string): void {
     const when = this.#paint('dim', moment(this.#elapsedMs))
-    this.#draw(`${when}  ${printable(text)}`)
+    this.#draw(`${when}  ${escapeUnprintableText(text)}`)
   }
 
   done(): void {
@@ -63,7 +63,7 @@ class RedrawnView implements LiveView {
   #draw(above?: string): void {
     if (this.#over) return
     const shown: LiveViewState = { title: this.#title, phase: this.#phase, now: this.#now, rates: this.#rates }
-    this.#frame.draw(frameLines(shown, this.#terminal.size().columns, this.#paint), above)
+    this.#frame.draw(renderLiveViewLines(shown, this.#terminal.size().columns, this.#paint), above)
   }
 }
 
@@ -74,7 +74,7 @@ class PlainView implements LiveView {
 
   constructor(terminal: Terminal, title: string) {
     this.#terminal = terminal
-    this.#terminal.write(`${printable(title)}\n`)
+    this.#terminal.write(`${escapeUnprintableText(title)}\n`)
   }
 
   phase(name: string): void {
@@ -105,7 +105,7 @@ class PlainView implements LiveView {
   }
 
   #say(text: string): void {
-    this.#terminal.write(`${moment(this.#elapsedMs)}  ${printable(text)}\n`)
+    this.#terminal.write(`${moment(this.#elapsedMs)}  ${escapeUnprintableText(text)}\n`)
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { checkOutput } from './check-output.ts'
+import { checkExactlyOnceOutput } from './check-output.ts'
 
 const input = [{ records: [0, 1].map((offset) => ({ offset, token: `t${offset}` })) }]
 const copy = (offset: number, more = {}): string =>
@@ -9,7 +9,7 @@ const copy = (offset: number, more = {}): string =>
 function namesFor(values: readonly string[], isComplete = true): string[] {
   const records = values.map((value, offset) => ({ partition: 0, offset, value }))
   const reading = { topic: 'out', reader: 'a consumer', records, isComplete }
-  return checkOutput(input, reading).map(({ name }) => name)
+  return checkExactlyOnceOutput(input, reading).map(({ name }) => name)
 }
 
 test('exactly one output per input passes, in any order', () => {

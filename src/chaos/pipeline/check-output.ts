@@ -2,8 +2,8 @@
 
 import { tryParseJson } from '../../base/try-parse.ts'
 import type { Anomaly, AnomalyName, AnomalyRecord } from '../history/anomaly.ts'
-import { count } from '../report/words.ts'
-import type { OutputValue } from './worker-protocol.ts'
+import { formatCountWithNoun } from '../report/words.ts'
+import type { PipelineOutputRecordValue } from './worker-protocol.ts'
 
 export interface OutputRecord {
   readonly partition: number
@@ -27,7 +27,7 @@ export type PipelineInput = readonly {
 
 const RECORDS_NAMED_MAX = 100
 
-export function checkOutput(input: PipelineInput, reading: PipelineOutputRead): Anomaly[] {
+export function checkExactlyOnceOutput(input: PipelineInput, reading: PipelineOutputRead): Anomaly[] {
   const sources = input.flatMap(({ records }, partition) =>
     records.map(({ offset, token }) => ({ partition, offset, token })),
   )
@@ -50,7 +50,7 @@ export function checkOutput(input: PipelineInput, reading: PipelineOutputRead): 
     .map(({ partition, offset, token }) => ({ partition, offset, value: token }))
   const anomaly = (name: AnomalyName, records: AnomalyRecord[], what: string): Anomaly[] => {
     if (records.length === 0) return []
-    const text = `${reading.reader} ${what.replace('#', count(records.length, 'record'))}`
+    const text = `${reading.reader} ${what.replace('#', formatCountWithNoun(records.length, 'record'))}`
     return [{ name, where: reading.topic, text, records: records.slice(0, RECORDS_NAMED_MAX) }]
   }
   return [
@@ -61,10 +61,10 @@ export function checkOutput(input: PipelineInput, reading: PipelineOutputRead): 
   ]
 }
 
-function keyOf({ partition, offset, token }: Omit<OutputValue, 'doomed'>): string {
+function keyOf({ partition, offset, token }: Omit<PipelineOutputRecordValue, 'doomed'>): string {
   return `${partition} ${offset} ${token}`
 }
 
-function parsed(text: string): OutputValue | undefined {
-  return (tryParseJson(text) as OutputValue | null) ?? undefined
+function parsed(text: string): PipelineOutputRecordValue | undefined {
+  return (tryParseJson(text) as PipelineOutputRecordValue | null) ?? undefined
 }

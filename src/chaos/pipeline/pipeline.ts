@@ -13,11 +13,11 @@ import { addressesOf } from '../clients/addresses.ts'
 import type { PartitionContents } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
 import type { ChaosOptions } from '../options.ts'
-import { sleep, realTime } from '../processes/process.ts'
+import { sleep, realClockAndTimers } from '../processes/process.ts'
 import type { LiveView, PipelineStats } from '../report-data.ts'
 import type { RunCancellation } from '../cancellation.ts'
 import { poll } from '../../env/retry.ts'
-import { checkOutput, type OutputRecord } from './check-output.ts'
+import { checkExactlyOnceOutput, type OutputRecord } from './check-output.ts'
 import { PipelineWorkers } from './workers.ts'
 
 /** The pipeline does not make progress although a majority of the nodes is up. */
@@ -145,7 +145,7 @@ export class Pipeline {
     } finally {
       last.close()
       const check = (reader: string, { records }: OutputReader): Anomaly[] =>
-        checkOutput(input, { topic: this.#output, reader, records, isComplete })
+        checkExactlyOnceOutput(input, { topic: this.#output, reader, records, isComplete })
       const atEnd = check('a consumer that read the output at the end', last)
       const meanwhile = check('the consumer that read the output during the run', follower)
       this.anomalies = [...atEnd, ...meanwhile.filter(({ name }) => !atEnd.some((other) => other.name === name))]
@@ -179,7 +179,7 @@ export class Pipeline {
   }
 
   async #until(otherwise: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    if (await poll(realTime, { delay: POLL_MS, timeoutMs: STALL_MS_MAX }, holds)) return
+    if (await poll(realClockAndTimers, { delay: POLL_MS, timeoutMs: STALL_MS_MAX }, holds)) return
     const said = this.#workers?.lastWords ?? ''
     const last = said === '' ? '' : ` The last error of a worker was: ${said}`
     throw new PipelineStalled(`After ${STALL_MS_MAX / 1000} s ${otherwise}.${last}`)

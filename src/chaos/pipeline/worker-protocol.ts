@@ -13,7 +13,7 @@ export interface WorkerArguments {
 }
 
 /** The value of an output record, which identifies the input record that it came from. */
-export interface OutputValue {
+export interface PipelineOutputRecordValue {
   readonly partition: number
   readonly offset: number
   readonly token: string

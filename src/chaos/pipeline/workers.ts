@@ -1,7 +1,7 @@
 // The worker processes of the exactly-once pipeline. A worker that exits is restarted, as a container platform would do.
 
 import { type Child, startChild } from '../../env/node/child-process.ts'
-import { nodeDriverCommand } from '../clients/load-clients.ts'
+import { nodeJsLoadDriverCommand } from '../clients/load-clients.ts'
 import type { WorkerArguments } from './worker-protocol.ts'
 
 export interface WorkerProcess {
@@ -53,7 +53,7 @@ export class PipelineWorkers {
 
   #start(index: number): void {
     const given = this.#all[index]!
-    const [program, script] = nodeDriverCommand('pipeline-worker')
+    const [program, script] = nodeJsLoadDriverCommand('pipeline-worker')
     const ended = Promise.withResolvers<void>()
     const child = startChild({
       program,

@@ -6,7 +6,7 @@ import { waitForProcessExit } from './process.ts'
 
 const SAID_LENGTH_MAX = 1_500
 
-export class CommandProcess {
+export class BackgroundCliProcess {
   readonly #child: ChildProcess
   readonly #logFile: string
   readonly #ended: Promise<void>

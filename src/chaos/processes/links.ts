@@ -5,7 +5,7 @@
 import { connect, createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
 
-export interface LinkPorts {
+export interface RaftLinkProxyPorts {
   raftPort(id: number): number
   linkPort(from: number, to: number): number
 }
@@ -20,13 +20,13 @@ interface Pair {
 
 export class RaftLinkProxies {
   readonly #ids: readonly number[]
-  readonly #ports: LinkPorts
+  readonly #ports: RaftLinkProxyPorts
   readonly #servers: Server[] = []
   readonly #pairs = new Set<Pair>()
   /** The blocked directions, as `<from> <to>`. */
   readonly #cut = new Set<string>()
 
-  constructor(ids: readonly number[], ports: LinkPorts) {
+  constructor(ids: readonly number[], ports: RaftLinkProxyPorts) {
     this.#ids = ids
     this.#ports = ports
   }

@@ -78,10 +78,10 @@ export function formatCommandLine(command: string, args: readonly string[]): str
   return line.length > 400 ? `${line.slice(0, 400)}…` : line
 }
 
-export const realTime: RetryEnv = { clock: new NodeClock(), timers: new NodeTimers() }
+export const realClockAndTimers: RetryEnv = { clock: new NodeClock(), timers: new NodeTimers() }
 
 export function sleep(ms: number): Promise<void> {
-  return sleepFor(realTime.timers, Math.max(0, ms))
+  return sleepFor(realClockAndTimers.timers, Math.max(0, ms))
 }
 
 /** Resolves when the process has exited, for any reason. */

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { packageRoot } from '../../env/node/package-files.ts'
 import { isFree } from '../../env/node/free-port.ts'
 import { RetryLoop } from '../../env/retry.ts'
-import { waitForProcessExit, realTime } from './process.ts'
+import { waitForProcessExit, realClockAndTimers } from './process.ts'
 
 export interface Server {
   readonly kind: 'chronik' | 'kafka'
@@ -187,7 +187,7 @@ const POLL_MS = 20
 /** Sends ApiVersions until the server responds. `watch` is called between attempts and may throw to give up. */
 export async function waitForKafkaPort(port: number, timeoutMs: number, watch: () => void): Promise<void> {
   // Pause between attempts, so that polling does not take CPU time from the starting server.
-  const loop = new RetryLoop(realTime, { delay: POLL_MS, timeoutMs })
+  const loop = new RetryLoop(realClockAndTimers, { delay: POLL_MS, timeoutMs })
   while (!(await answers(port))) {
     watch()
     if (!(await loop.again())) throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)

@@ -2,7 +2,7 @@
 
 import { css } from './markup.ts'
 
-export const charts = css`
+export const chartCss = css`
   svg {
     display: block;
     width: 100%;

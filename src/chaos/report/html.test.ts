@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ChaosFindings } from '../report-data.ts'
-import { longFindings } from '../testing/long-findings.ts'
+import { sampleLongRunFindings } from '../testing/long-findings.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
 import { renderHtml } from './html.ts'
 import { chaosVerdict } from './verdict.ts'
@@ -33,7 +33,9 @@ test('the page is self-contained and runs no scripts', () => {
 test('every element is properly closed', () => {
   const open: string[] = []
   const single = new Set(['meta', 'link', 'path'])
-  for (const [tag, close, name = ''] of page(longFindings({ anomalies })).matchAll(/<(\/?)([a-z]\w*)[^>]*>/g)) {
+  for (const [tag, close, name = ''] of page(sampleLongRunFindings({ anomalies })).matchAll(
+    /<(\/?)([a-z]\w*)[^>]*>/g,
+  )) {
     if (close === '/') assert.equal(open.pop(), name)
     else if (!single.has(name) || (name === 'path' && !tag.endsWith('/>'))) open.push(name)
   }
@@ -59,8 +61,8 @@ test('logged text is escaped wherever it appears', () => {
 })
 
 test('a run of twenty minutes with thousands of anomalies stays under 300 KB', () => {
-  assert.ok(page(longFindings()).length < 300_000)
-  assert.ok(Buffer.byteLength(page(longFindings({ anomalies }))) < 300_000)
+  assert.ok(page(sampleLongRunFindings()).length < 300_000)
+  assert.ok(Buffer.byteLength(page(sampleLongRunFindings({ anomalies }))) < 300_000)
 })
 
 test('the verdict comes first, and anomalies come before any figures', () => {
@@ -93,7 +95,7 @@ test('a run that ended before anything happened still gets a page', () => {
 })
 
 test('no value is missing from a chart', () => {
-  for (const findings of [sampleFindings(), longFindings()]) {
+  for (const findings of [sampleFindings(), sampleLongRunFindings()]) {
     assert.ok(!/NaN|Infinity|undefined|null/.test(page(findings)))
   }
 })

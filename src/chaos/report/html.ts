@@ -2,15 +2,21 @@
 // the timeline and the figures.
 
 import type { AnomalyRecord } from '../history/anomaly.ts'
-import type { ChaosReport, ReadBack } from '../report-data.ts'
+import type { ChaosReport, LogReadBackResult } from '../report-data.ts'
 import { distributionOf } from './distribution.ts'
-import { describeRunLimits } from './limits.ts'
+import { describeVerdictCaveats } from './limits.ts'
 import { html, type Markup } from './markup.ts'
 import { failoversSection, faultList, metricsSection, phasesSection } from './page-figures.ts'
 import { pageStyle } from './page-style.ts'
 import { timelineSvg } from './timeline.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatOccurrences } from './words.ts'
+import {
+  formatCountWithNoun,
+  formatThousands,
+  formatPreciseDuration,
+  formatRoughDuration,
+  formatOccurrences,
+} from './words.ts'
 
 export function renderHtml(report: ChaosReport): string {
   const { verdict, scenario, startedMs, durationMs, what } = report
@@ -50,7 +56,7 @@ export function renderHtml(report: ChaosReport): string {
           <div class="limits">
             <h2>Limits of this result</h2>
             <ul>
-              ${describeRunLimits(report).map((sentence) => html`<li>${sentence}</li>`)}
+              ${describeVerdictCaveats(report).map((sentence) => html`<li>${sentence}</li>`)}
             </ul>
           </div>
         </header>
@@ -70,9 +76,9 @@ function setting(report: ChaosReport): string {
   const { nodes, partitions, replicas, client, acks, givenCluster } = report
   const cluster =
     givenCluster === null
-      ? `A cluster of ${count(nodes, 'real process', 'real processes')} was started for this run`
-      : `The run used the existing cluster at ${givenCluster}, with ${count(nodes, 'node')}`
-  const copies = `${count(partitions, 'partition')} with ${count(replicas, 'replica')} each`
+      ? `A cluster of ${formatCountWithNoun(nodes, 'real process', 'real processes')} was started for this run`
+      : `The run used the existing cluster at ${givenCluster}, with ${formatCountWithNoun(nodes, 'node')}`
+  const copies = `${formatCountWithNoun(partitions, 'partition')} with ${formatCountWithNoun(replicas, 'replica')} each`
   return `${cluster}. The client ${client} produced to ${copies}, using acks=${acks}.`
 }
 
@@ -85,7 +91,9 @@ function keyFigures({ totals, faults, failovers, phases, readBack }: ChaosReport
   return html`<dl class="figures">
     <div>
       <dt>Acknowledged</dt>
-      <dd>${formatThousands(totals.acknowledged)}<small>of ${count(totals.attempted, 'record')}</small></dd>
+      <dd>
+        ${formatThousands(totals.acknowledged)}<small>of ${formatCountWithNoun(totals.attempted, 'record')}</small>
+      </dd>
     </div>
     <div>
       <dt>Lost</dt>
@@ -154,7 +162,7 @@ function recordList(records: readonly AnomalyRecord[]): Markup {
   const more =
     records.length > recordsMax ? [`and ${formatThousands(records.length - recordsMax)} more in report.json`] : []
   return html`<details>
-    <summary>${count(records.length, 'record')} affected</summary>
+    <summary>${formatCountWithNoun(records.length, 'record')} affected</summary>
     <pre>${[...named, ...more].join('\n')}</pre>
   </details>`
 }
@@ -194,10 +202,10 @@ function proofSection({ readBack }: ChaosReport): Markup {
   </section>`
 }
 
-function readerLine(reader: ReadBack): string {
+function readerLine(reader: LogReadBackResult): string {
   const { client, text } = reader
   if (!('records' in reader)) return `${client} did not read the log: ${text}`
-  const read = `${client} read ${count(reader.records, 'record')} in ${formatPreciseDuration(reader.seconds * 1000)}`
+  const read = `${client} read ${formatCountWithNoun(reader.records, 'record')} in ${formatPreciseDuration(reader.seconds * 1000)}`
   return reader.result === 'equal' ? `${read}.` : `${read}, and they differ: ${text}`
 }
 
@@ -209,7 +217,7 @@ function runSection(report: ChaosReport): Markup {
     ['Seed', String(seed)],
     [
       'Machine',
-      `${count(machine.cores, 'core')}, ${formatThousands(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`,
+      `${formatCountWithNoun(machine.cores, 'core')}, ${formatThousands(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`,
     ],
     ['Load average before the run', machine.load.toFixed(1)],
     ['Report', id],

@@ -2,15 +2,16 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Fault, ChaosFindings } from '../report-data.ts'
 import { sampleFindings } from '../testing/sample-findings.ts'
-import { describeRunLimits, lossProbabilityBound } from './limits.ts'
+import { describeVerdictCaveats, lossProbabilityBound } from './limits.ts'
 
 const [kill] = sampleFindings().faults
 assert.ok(kill)
 const kills = (often: number): Fault[] => Array.from({ length: often }, () => kill)
-const first = (changes: Partial<ChaosFindings>): string | undefined => describeRunLimits(sampleFindings(changes))[0]
+const first = (changes: Partial<ChaosFindings>): string | undefined =>
+  describeVerdictCaveats(sampleFindings(changes))[0]
 
 test('the limits state what the kills prove, what the load was, and that no power was cut', () => {
-  const [shown, ...others] = describeRunLimits(sampleFindings())
+  const [shown, ...others] = describeVerdictCaveats(sampleFindings())
   assert.equal(
     shown,
     'After 3 kills without a loss, the probability that one kill loses data is at most 64%, ' +
@@ -43,8 +44,8 @@ test('faults other than kills are called faults, and an existing cluster may hav
   assert.match(first({ faults: [kill, pause] }) ?? '', /^After 2 faults .*; 299 faults /)
   const behind = { what: 'not in the backup', ms: 4_000, fault: 0 } as const
   assert.match(first({ faults: kills(3), failovers: [behind] }) ?? '', /^After 1 disaster /)
-  const all = describeRunLimits(sampleFindings({ faults: [pause] }))
+  const all = describeVerdictCaveats(sampleFindings({ faults: [pause] }))
   assert.ok(all.includes('No power was cut, so a missing fsync would go undetected.'))
-  const given = describeRunLimits(sampleFindings({ givenCluster: 'a:9092' }))
+  const given = describeVerdictCaveats(sampleFindings({ givenCluster: 'a:9092' }))
   assert.match(given.at(-1) ?? '', /^Unless power was cut, /)
 })

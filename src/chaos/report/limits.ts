@@ -2,13 +2,13 @@
 
 import type { ChaosFindings } from '../report-data.ts'
 import { isConclusive } from './verdict.ts'
-import { count, formatThousands } from './words.ts'
+import { formatCountWithNoun, formatThousands } from './words.ts'
 
 /** The significance level of the loss probability bound: 0.05 gives 95% confidence. */
 const CHANCE_UNSEEN = 0.05
 const RARE = 0.01
 
-export function describeRunLimits(findings: ChaosFindings): string[] {
+export function describeVerdictCaveats(findings: ChaosFindings): string[] {
   return [...ofFaults(findings), ...ofLoad(findings), ...ofMachine(findings)]
 }
 
@@ -32,7 +32,7 @@ function ofFaults(findings: ChaosFindings): string[] {
   const bound = percent(lossProbabilityBound(often))
   const needed = Math.ceil(Math.log(CHANCE_UNSEEN) / Math.log(1 - RARE))
   const more = often < needed ? `; ${needed} ${noun}s would lower this bound to ${percent(RARE)}` : ''
-  const passed = `After ${count(often, noun)} without a loss`
+  const passed = `After ${formatCountWithNoun(often, noun)} without a loss`
   return [`${passed}, the probability that one ${noun} loses data is at most ${bound}, with 95% confidence${more}.`]
 }
 
@@ -46,9 +46,9 @@ function ofLoad({ phases, partitions, totals }: ChaosFindings): string[] {
   const spans = phases.flatMap((phase) => phase.spans)
   const ms = spans.reduce((sum, { fromMs, toMs }) => sum + toMs - fromMs, 0)
   if (ms === 0 || totals.attempted === 0) return []
-  const rate = count(Math.round((totals.attempted * 1000) / ms), 'record')
+  const rate = formatCountWithNoun(Math.round((totals.attempted * 1000) / ms), 'record')
   return [
-    `The load was ${rate} per second on ${count(partitions, 'partition')}. A heavier load may reveal other problems.`,
+    `The load was ${rate} per second on ${formatCountWithNoun(partitions, 'partition')}. A heavier load may reveal other problems.`,
   ]
 }
 

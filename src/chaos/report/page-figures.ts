@@ -4,9 +4,9 @@ import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { histogramCounts, distributionOf, niceCeiling, type Distribution } from './distribution.ts'
 import { html, type Markup } from './markup.ts'
 import { metricRows } from './metrics.ts'
-import { smallTable, tableOf, type PageCell } from './page-table.ts'
+import { smallTable, tableOf, type HtmlTableCell } from './page-table.ts'
 import { rectanglesPath, formatElapsed, roundCoordinate, label, line } from './plot.ts'
-import { count, formatThousands, formatPreciseDuration } from './words.ts'
+import { formatCountWithNoun, formatThousands, formatPreciseDuration } from './words.ts'
 
 export function phasesSection({ phases }: ChaosReport): Markup | undefined {
   if (phases.length === 0) return undefined
@@ -22,10 +22,10 @@ export function phasesSection({ phases }: ChaosReport): Markup | undefined {
   </section>`
 }
 
-function phaseCells(phase: Phase): PageCell[] {
+function phaseCells(phase: Phase): HtmlTableCell[] {
   const { name, attempted, acknowledged, failed, indeterminate, latencyMs, unavailableMs } = phase
   const errors = Object.entries(phase.errors).map(([error, often]) => `${formatThousands(often)} × ${error}`)
-  const doubtful = (value: number): PageCell => ({
+  const doubtful = (value: number): HtmlTableCell => ({
     said: formatThousands(value),
     ...(value > 0 ? { className: 'some' } : {}),
   })
@@ -109,7 +109,7 @@ export function metricsSection(report: ChaosReport): Markup | undefined {
   const rows = metricRows(report)
   if (rows.length === 0) return undefined
   const columns = ['Metric', 'Before', 'During', 'After'].map((title) => ({ title }))
-  const cells = rows.map(({ metric, cells: found }): PageCell[] => [
+  const cells = rows.map(({ metric, cells: found }): HtmlTableCell[] => [
     { said: html`${metric.meaning}<small><code>${metric.name}</code></small>` },
     ...found.map((cell) => {
       if (cell === null) return { said: '–' }
@@ -144,7 +144,7 @@ export function faultList({ faults, failovers }: ChaosReport): Markup | undefine
   const more = rest > 0 && html`<p class="quiet">The other ${formatThousands(rest)} are in report.json.</p>`
   const titles = ['Fault', 'From', 'To', 'New leaders', 'Writes resumed']
   return html`<details>
-    <summary>${count(faults.length, 'fault')} in detail</summary>
+    <summary>${formatCountWithNoun(faults.length, 'fault')} in detail</summary>
     ${smallTable(titles, rows)}${more}
   </details>`
 }

@@ -1,6 +1,6 @@
 // The CSS of `report.html`. Colour is used only for data and status, and the palette is the console's.
 
-import { charts } from './chart-style.ts'
+import { chartCss } from './chart-style.ts'
 import { css, Markup } from './markup.ts'
 
 const theme = css`
@@ -370,4 +370,4 @@ const print = css`
   }
 `
 
-export const pageStyle = new Markup([theme, text, tables, charts, stacked, phone, print].join('\n'))
+export const pageStyle = new Markup([theme, text, tables, chartCss, stacked, phone, print].join('\n'))

@@ -3,13 +3,13 @@
 
 import { html, type Markup, type MarkupValue } from './markup.ts'
 
-export interface Column {
+export interface HtmlTableColumn {
   readonly title: string
   /** True for a column of text rather than numbers. */
   readonly words?: boolean
 }
 
-export interface PageCell {
+export interface HtmlTableCell {
   readonly said: MarkupValue
   /** A CSS class that highlights a noteworthy value. */
   readonly className?: string
@@ -36,7 +36,7 @@ export function smallTable(titles: readonly string[], rows: readonly (readonly s
 }
 
 /** A table that stacks on narrow screens. The first column is the row header. */
-export function tableOf(columns: readonly Column[], rows: readonly (readonly PageCell[])[]): Markup {
+export function tableOf(columns: readonly HtmlTableColumn[], rows: readonly (readonly HtmlTableCell[])[]): Markup {
   const titles = columns.map(({ title, words }) => {
     const className = words === true && html` class="words"`
     return html`<th role="columnheader" scope="col" ${className}>${title}</th>`
@@ -53,7 +53,7 @@ export function tableOf(columns: readonly Column[], rows: readonly (readonly Pag
   </table>`
 }
 
-function rowOf(columns: readonly Column[], cells: readonly PageCell[]): Markup {
+function rowOf(columns: readonly HtmlTableColumn[], cells: readonly HtmlTableCell[]): Markup {
   const drawn = cells.map(({ said, className }, i) => {
     if (i === 0) return html`<th role="rowheader" scope="row">${said}</th>`
     const { title = '', words } = columns[i] ?? {}

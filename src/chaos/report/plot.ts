@@ -11,7 +11,7 @@ export interface PlotArea {
 }
 
 /** The input of one timeline panel. `y` is the panel's top edge. */
-export interface PanelInput {
+export interface TimelinePanelContext {
   readonly report: ChaosReport
   readonly slices: Timeline
   readonly area: PlotArea
@@ -19,12 +19,12 @@ export interface PanelInput {
 }
 
 /** A rendered timeline panel. Its height is 0 if it has nothing to show. */
-export interface Panel {
+export interface RenderedTimelinePanel {
   readonly height: number
   readonly drawn: readonly Markup[]
 }
 
-export function xOf({ left, right, durationMs }: PlotArea, ms: number): number {
+export function timeToPlotX({ left, right, durationMs }: PlotArea, ms: number): number {
   const share = durationMs > 0 ? Math.min(1, Math.max(0, ms / durationMs)) : 0
   return left + (right - left) * share
 }

@@ -10,7 +10,7 @@ export function createTextStyler(colour: boolean): TextStyler {
 }
 
 /** Escapes control characters, for example as `\x1b`, so that the terminal does not interpret those in logged text. */
-export function printable(text: string): string {
+export function escapeUnprintableText(text: string): string {
   return text.replace(/\p{C}/gu, (character) => `\\x${(character.codePointAt(0) ?? 0).toString(16).padStart(2, '0')}`)
 }
 
@@ -18,7 +18,7 @@ export function printable(text: string): string {
 export function wrapToWidth(text: string, width: number, indent = ''): string[] {
   const lines: string[] = []
   let line = ''
-  for (const word of printable(text.replaceAll(/\s*\n\s*/g, ' ')).split(' ')) {
+  for (const word of escapeUnprintableText(text.replaceAll(/\s*\n\s*/g, ' ')).split(' ')) {
     if (line !== '' && indent.length + line.length + 1 + word.length > width) {
       lines.push(indent + line)
       line = word

@@ -6,12 +6,18 @@ import {
   alignTableRows,
   truncateToWidth,
   createTextStyler,
-  printable,
+  escapeUnprintableText,
   wrapToWidth,
   type TextStyler,
 } from './terminal-text.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
-import { count, formatThousands, formatPreciseDuration, formatRoughDuration, formatCompactNumber } from './words.ts'
+import {
+  formatCountWithNoun,
+  formatThousands,
+  formatPreciseDuration,
+  formatRoughDuration,
+  formatCompactNumber,
+} from './words.ts'
 
 export interface TextOptions {
   readonly colour: boolean
@@ -53,14 +59,14 @@ function ofVerdict({ verdict }: ChaosReport, width: number, paint: TextStyler): 
 function ofRun(report: ChaosReport, width: number, paint: TextStyler): string[] {
   const { scenario, what, nodes, partitions, replicas, acks, client, rounds, durationMs } = report
   const setting = [
-    count(nodes, 'node'),
-    `${count(partitions, 'partition')} × ${count(replicas, 'replica')}`,
+    formatCountWithNoun(nodes, 'node'),
+    `${formatCountWithNoun(partitions, 'partition')} × ${formatCountWithNoun(replicas, 'replica')}`,
     `acks=${acks}`,
     `client ${client}`,
-    `${count(rounds, 'round')} in ${formatRoughDuration(durationMs)}`,
+    `${formatCountWithNoun(rounds, 'round')} in ${formatRoughDuration(durationMs)}`,
   ]
   return [
-    paint('bold', printable(scenario)),
+    paint('bold', escapeUnprintableText(scenario)),
     ...wrapToWidth(what, width),
     ...wrapToWidth(setting.join(', '), width).map((line) => paint('dim', line)),
   ]
@@ -82,7 +88,7 @@ function phaseRow(phase: Phase, say: (value: number) => string): string[] {
   const { name, attempted, acknowledged, failed, indeterminate, latencyMs, unavailableMs } = phase
   const latencies = latencyMs === null ? [] : [latencyMs.p50, latencyMs.p99, latencyMs.max]
   return [
-    printable(name),
+    escapeUnprintableText(name),
     ...[attempted, acknowledged, failed, indeterminate].map(say),
     ...(latencyMs === null ? ['–', '–', '–'] : latencies.map(formatPreciseDuration)),
     formatPreciseDuration(unavailableMs),
@@ -154,7 +160,7 @@ function ofAnomaly(group: AnomalyGroup, width: number, paint: TextStyler): strin
   const more = (total: number, shown: number): string[] =>
     total > shown ? [`and ${formatThousands(total - shown)} more`] : []
   return [
-    paint(['bold', 'red'], truncateToWidth(printable(title), width)),
+    paint(['bold', 'red'], truncateToWidth(escapeUnprintableText(title), width)),
     ...wrapToWidth(meaning, width, '  '),
     ...all.slice(0, findingsMax).flatMap(({ text }) => wrapToWidth(`– ${text}`, width, '  ')),
     ...more(all.length, findingsMax).map((text) => `  ${text}`),
@@ -165,6 +171,6 @@ function ofAnomaly(group: AnomalyGroup, width: number, paint: TextStyler): strin
           width,
           '  ',
         )),
-    `  Reproduce: ${printable(first.reproduce)}`,
+    `  Reproduce: ${escapeUnprintableText(first.reproduce)}`,
   ]
 }

@@ -2,7 +2,7 @@
 
 import type { Fault } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
-import { rectanglesPath, formatElapsed, roundCoordinate, label, line, xOf, type PlotArea } from './plot.ts'
+import { rectanglesPath, formatElapsed, roundCoordinate, label, line, timeToPlotX, type PlotArea } from './plot.ts'
 
 /** These faults are instantaneous. The others last until they are repaired. */
 const momentary: ReadonlySet<Fault['kind']> = new Set(['corruption', 'command'])
@@ -27,8 +27,8 @@ export function faultBands(faults: readonly Fault[], area: PlotArea, extent: Ext
   const bottom = dense ? top : extent.bottom
   const from = dense ? top - stripHeight : top
   const bands = faults.map((fault) => {
-    const x = xOf(area, fault.fromMs)
-    const width = Math.max(1, xOf(area, faultEndMs(fault, area.durationMs)) - x)
+    const x = timeToPlotX(area, fault.fromMs)
+    const width = Math.max(1, timeToPlotX(area, faultEndMs(fault, area.durationMs)) - x)
     const until = fault.toMs === null ? '' : ` to ${formatElapsed(fault.toMs)}`
     const box = rectanglesPath([{ x, y: from, width, height: bottom - from }])
     const when = `${formatElapsed(fault.fromMs)}${until}`
@@ -37,7 +37,7 @@ export function faultBands(faults: readonly Fault[], area: PlotArea, extent: Ext
     </path>`
   })
   if (dense) return [label('faults', { x: area.left - 8, y: top, anchor: 'end' }), ...bands]
-  const edges = [...new Set(faults.map(({ fromMs }) => roundCoordinate(xOf(area, fromMs))))]
+  const edges = [...new Set(faults.map(({ fromMs }) => roundCoordinate(timeToPlotX(area, fromMs))))]
   return [...bands, ...edges.map((x) => line('fault-edge', x, top, x, bottom))]
 }
 
@@ -62,7 +62,7 @@ export function faultLabels(
   const endsAt = Array.from({ length: rowsMax }, () => -Infinity)
   const placed = faults.flatMap(({ text, fromMs }) => {
     const width = text.length * characterWidth
-    const begin = Math.max(area.left, Math.min(xOf(area, fromMs), area.right - width))
+    const begin = Math.max(area.left, Math.min(timeToPlotX(area, fromMs), area.right - width))
     const row = endsAt.findIndex((end) => end + 8 <= begin)
     if (row < 0) return []
     endsAt[row] = begin + width

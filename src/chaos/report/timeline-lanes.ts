@@ -2,7 +2,15 @@
 
 import type { ChaosReport, NodeDowntime } from '../report-data.ts'
 import { html, type Markup } from './markup.ts'
-import { rectanglesPath, roundCoordinate, label, xOf, type PlotArea, type Panel, type PanelInput } from './plot.ts'
+import {
+  rectanglesPath,
+  roundCoordinate,
+  label,
+  timeToPlotX,
+  type PlotArea,
+  type RenderedTimelinePanel,
+  type TimelinePanelContext,
+} from './plot.ts'
 
 const titleHeight = 22
 const laneHeight = 20
@@ -10,7 +18,7 @@ const laneGap = 4
 /** The horizontal resolution in pixels. Shorter changes are not drawn. */
 const pixel = 2
 
-export function nodeLanesPanel({ report, area, y }: PanelInput): Panel {
+export function nodeLanesPanel({ report, area, y }: TimelinePanelContext): RenderedTimelinePanel {
   const nodes = [...new Set([...report.leaders, ...report.nodesDown].map(({ node }) => node))]
   if (nodes.length === 0) return { height: 0, drawn: [] }
   const drawn = nodes
@@ -49,8 +57,8 @@ function lane(report: ChaosReport, node: number, area: PlotArea, y: number): Mar
 }
 
 function downBar({ fromMs, toMs, how }: NodeDowntime, area: PlotArea, y: number): Markup {
-  const x = xOf(area, fromMs)
-  const width = Math.max(pixel, xOf(area, toMs ?? area.durationMs) - x)
+  const x = timeToPlotX(area, fromMs)
+  const width = Math.max(pixel, timeToPlotX(area, toMs ?? area.durationMs) - x)
   const box = rectanglesPath([{ x, y, width, height: laneHeight }])
   const at = { x: x + width / 2, y: y + 14, anchor: 'middle' } as const
   const said = width > 10 + 7 * how.length && label(how, at, 'on-down')

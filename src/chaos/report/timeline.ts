@@ -11,10 +11,10 @@ import {
   line,
   polyline,
   timeTicks,
-  xOf,
+  timeToPlotX,
   type PlotArea,
-  type Panel,
-  type PanelInput,
+  type RenderedTimelinePanel,
+  type TimelinePanelContext,
 } from './plot.ts'
 import { faultBands, faultLabels } from './timeline-faults.ts'
 import { nodeLanesPanel } from './timeline-lanes.ts'
@@ -39,7 +39,7 @@ export function timelineSvg(report: ChaosReport, width: number, className: strin
   }
   const bottom = y - gap + 6
   const ticks = timeTicks(durationMs, width > 600 ? 12 : 5).map((ms) => {
-    const x = xOf(area, ms)
+    const x = timeToPlotX(area, ms)
     const anchor = x > area.right - 14 ? 'end' : 'middle'
     const text = label(formatElapsed(ms), { x, y: bottom + 18, anchor })
     return html`${line('grid', x, bottom, x, bottom + 5)}${text}`
@@ -93,7 +93,7 @@ export function mergeTimelineSlices(timeline: Timeline, most: number): Timeline 
   }
 }
 
-function throughput({ slices, area, y }: PanelInput): Panel {
+function throughput({ slices, area, y }: TimelinePanelContext): RenderedTimelinePanel {
   const { everyMs, acknowledged } = slices
   if (acknowledged.length === 0) return { height: 0, drawn: [] }
   // Drop a partial last slice, which would look like a drop in throughput.
@@ -101,7 +101,9 @@ function throughput({ slices, area, y }: PanelInput): Panel {
   const rates = whole.map((records) => (records * 1000) / everyMs)
   const top = niceCeiling(Math.max(...rates))
   const [from, to] = [y + titleHeight, y + titleHeight + 110]
-  const points = rates.map((rate, i) => [xOf(area, (i + 0.5) * everyMs), to - ((to - from) * rate) / top] as const)
+  const points = rates.map(
+    (rate, i) => [timeToPlotX(area, (i + 0.5) * everyMs), to - ((to - from) * rate) / top] as const,
+  )
   const [first = [0, 0], last = [0, 0]] = [points[0], points.at(-1)]
   const curve = polyline(points)
   return {
@@ -119,7 +121,7 @@ function throughput({ slices, area, y }: PanelInput): Panel {
 }
 
 /** The panel of failed records. It is omitted if every record was acknowledged. */
-function failures({ slices, area, y }: PanelInput): Panel {
+function failures({ slices, area, y }: TimelinePanelContext): RenderedTimelinePanel {
   const { everyMs, failed } = slices
   const most = Math.max(0, ...failed)
   if (most === 0) return { height: 0, drawn: [] }
@@ -127,8 +129,8 @@ function failures({ slices, area, y }: PanelInput): Panel {
   const bars = failed.flatMap((records, i) => {
     if (records === 0) return []
     const height = Math.max(2, ((to - from) * records) / most)
-    const x = xOf(area, i * everyMs)
-    const width = Math.max(2, xOf(area, (i + 1) * everyMs) - x - 0.5)
+    const x = timeToPlotX(area, i * everyMs)
+    const width = Math.max(2, timeToPlotX(area, (i + 1) * everyMs) - x - 0.5)
     return [{ x, y: to - height, width, height }]
   })
   return {
@@ -143,7 +145,7 @@ function failures({ slices, area, y }: PanelInput): Panel {
 }
 
 /** The latency panel. Its scale is logarithmic, because latency during a failover is a hundred times the usual. */
-function latency({ slices, area, y }: PanelInput): Panel {
+function latency({ slices, area, y }: TimelinePanelContext): RenderedTimelinePanel {
   const { everyMs, latencyP99Ms } = slices
   const known = latencyP99Ms.filter((ms) => ms !== null)
   if (known.length === 0) return { height: 0, drawn: [] }
@@ -160,7 +162,7 @@ function latency({ slices, area, y }: PanelInput): Panel {
       html`<path
         class="curve"
         d="${runs(latencyP99Ms)
-          .map((run) => polyline(run.map(([i, ms]) => [xOf(area, (i + 0.5) * everyMs), yOf(ms)])))
+          .map((run) => polyline(run.map(([i, ms]) => [timeToPlotX(area, (i + 0.5) * everyMs), yOf(ms)])))
           .join('')}"
       />`,
     ],

@@ -3,7 +3,7 @@
 import type { AnomalyName } from '../history/anomaly.ts'
 import type { ChaosFindings, ReportedAnomaly } from '../report-data.ts'
 import { anomalyMeanings } from './anomaly-meanings.ts'
-import { count, formatThousands, joinWithAnd, formatOccurrences } from './words.ts'
+import { formatCountWithNoun, formatThousands, joinWithAnd, formatOccurrences } from './words.ts'
 
 /** All anomalies with the same name, in the order in which they were found. */
 export interface AnomalyGroup {
@@ -38,7 +38,7 @@ function rank(name: AnomalyName): number {
 export function headlineOfAnomalies(findings: ChaosFindings, wasRead: boolean): string {
   const { anomalies, totals } = findings
   if (totals.lost > 0) {
-    return `${count(totals.lost, 'acknowledged record')} ${totals.lost === 1 ? 'was' : 'were'} lost.`
+    return `${formatCountWithNoun(totals.lost, 'acknowledged record')} ${totals.lost === 1 ? 'was' : 'were'} lost.`
   }
   if (anomalies.some(({ name }) => losses.includes(name))) return 'Records were lost.'
   if (anomalies.some(({ name }) => name.startsWith('output-'))) return 'The output is not exact.'

@@ -4,7 +4,7 @@
 import type { ChaosFindings, ChaosRecordTotals, ChaosVerdict } from '../report-data.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
 import { describeInjectedFaults } from './fault-words.ts'
-import { count, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
+import { formatCountWithNoun, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
 
 export function chaosVerdict(findings: ChaosFindings): ChaosVerdict {
   const failure = failureOf(findings)
@@ -53,7 +53,7 @@ function failureOf(findings: ChaosFindings): Reason | undefined {
   }
   const unmet = phases.flatMap((phase) => phase.unmet.map((text) => `In the phase “${phase.name}”: ${text}`))
   if (unmet.length === 0) return undefined
-  const more = unmet.length > 3 ? [`${count(unmet.length - 3, 'more expectation')} failed.`] : []
+  const more = unmet.length > 3 ? [`${formatCountWithNoun(unmet.length - 3, 'more expectation')} failed.`] : []
   return { headline: `${safe} cluster did not behave as expected.`, sentences: [...unmet.slice(0, 3), ...more] }
 }
 
@@ -78,7 +78,7 @@ function doubtOf(findings: ChaosFindings): Reason | undefined {
 }
 
 function interruption({ rounds, repeat }: ChaosFindings, text: string): string[] {
-  return [`${text} ${formatThousands(rounds)} of ${count(repeat, 'round')} ${be(rounds)} complete.`]
+  return [`${text} ${formatThousands(rounds)} of ${formatCountWithNoun(repeat, 'round')} ${be(rounds)} complete.`]
 }
 
 /** True if there is enough evidence to pass: some records were acknowledged, and the final read covered the entire log. */
@@ -96,13 +96,15 @@ function ofPipeline({ pipeline, anomalies }: ChaosFindings): string[] {
   if (pipeline === undefined) return []
   const { committed, aborted, workersKilled, zombies, checked } = pipeline
   const work =
-    `The pipeline committed ${count(committed, 'transaction')} and aborted ${formatThousands(aborted)}, while ` +
-    `${count(workersKilled, 'worker')} ${be(workersKilled)} killed and ${count(zombies, 'zombie')} ${be(zombies)} resumed.`
+    `The pipeline committed ${formatCountWithNoun(committed, 'transaction')} and aborted ${formatThousands(aborted)}, while ` +
+    `${formatCountWithNoun(workersKilled, 'worker')} ${be(workersKilled)} killed ` +
+    `and ${formatCountWithNoun(zombies, 'zombie')} ${be(zombies)} resumed.`
   if (checked === null) return [work]
   const exactly = anomalies.length === 0 ? ', exactly one for each' : ''
   return [
     work,
-    `It turned ${count(checked.inputs, 'input record')} into ${count(checked.outputs, 'output record')}${exactly}.`,
+    `It turned ${formatCountWithNoun(checked.inputs, 'input record')} into ` +
+      `${formatCountWithNoun(checked.outputs, 'output record')}${exactly}.`,
   ]
 }
 
@@ -112,13 +114,13 @@ function ofAcknowledged(findings: ChaosFindings): string {
   const during = describeInjectedFaults(faults)
   const acknowledged =
     (totals.acknowledged === 0
-      ? `None of ${count(totals.attempted, 'record')} was acknowledged`
-      : `${count(totals.acknowledged, 'record')} ${be(totals.acknowledged)} acknowledged`) +
+      ? `None of ${formatCountWithNoun(totals.attempted, 'record')} was acknowledged`
+      : `${formatCountWithNoun(totals.acknowledged, 'record')} ${be(totals.acknowledged)} acknowledged`) +
     (during === undefined ? ' without any fault' : ` while ${during}`)
   if (!isConclusive(findings) || anomalies.length > 0) return `${acknowledged}.`
   const { forgone } = totals
   if (forgone > 0) {
-    const others = `${count(forgone, 'record')} ${be(forgone)} newer than the recovery point of the backup`
+    const others = `${formatCountWithNoun(forgone, 'record')} ${be(forgone)} newer than the recovery point of the backup`
     return `${acknowledged}; ${others}, and all others were read back${howOften(totals)}.`
   }
   const all = totals.acknowledged === 1 ? 'it was' : 'all of them were'
@@ -129,7 +131,7 @@ function ofAcknowledged(findings: ChaosFindings): string {
 function howOften({ duplicated, reordered }: ChaosRecordTotals): string {
   if (duplicated + reordered === 0) return ', once and in order'
   const said = [
-    ...(duplicated > 0 ? [count(duplicated, 'duplicate')] : []),
+    ...(duplicated > 0 ? [formatCountWithNoun(duplicated, 'duplicate')] : []),
     ...(reordered > 0 ? [`${formatThousands(reordered)} out of order`] : []),
   ]
   return `, with ${joinWithAnd(said)} because the producer is not idempotent`
@@ -148,7 +150,7 @@ function ofOthers(findings: ChaosFindings): string[] {
   }
   if (failed > 0) {
     const kept = read && anomalies.length === 0 ? ', and none of them was written' : ''
-    sentences.push(`${count(failed, 'record')} ${be(failed)} rejected${kept}.`)
+    sentences.push(`${formatCountWithNoun(failed, 'record')} ${be(failed)} rejected${kept}.`)
   }
   return sentences
 }

@@ -6,7 +6,7 @@ export function formatThousands(value: number): string {
 }
 
 /** Formats a count with its noun: `1 record`, `18,000 records`. */
-export function count(value: number, one: string, many = `${one}s`): string {
+export function formatCountWithNoun(value: number, one: string, many = `${one}s`): string {
   return `${formatThousands(value)} ${value === 1 ? one : many}`
 }
 

@@ -9,8 +9,8 @@ import { withClusterAt } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'
 import type { ChaosOptions } from '../options.ts'
 import type { LocalChaosCluster } from '../local-cluster.ts'
-import { CommandProcess } from '../processes/command-process.ts'
-import { count } from '../report/words.ts'
+import { BackgroundCliProcess } from '../processes/command-process.ts'
+import { formatCountWithNoun } from '../report/words.ts'
 import { NotRecovered, type ScenarioDependencies } from '../scenario-context.ts'
 import { kafkaAddresses } from '../chaos-cluster.ts'
 
@@ -87,7 +87,7 @@ export class ClusterScaler {
   /** Prints the number of partitions that are being reassigned to the live view. */
   async noteMoves(): Promise<void> {
     const moving = (await this.#withClient(listReassignments)).get(this.options.topic) ?? []
-    this.#parts.view.note(`${count(moving.length, 'partition')} moving`)
+    this.#parts.view.note(`${formatCountWithNoun(moving.length, 'partition')} moving`)
   }
 
   finishMoves(): Promise<void> {
@@ -111,7 +111,7 @@ export class ClusterScaler {
 
   async #run(args: readonly string[]): Promise<void> {
     const { program, directory } = this.options
-    const command = new CommandProcess([...program, ...args], path.join(directory, 'commands.out'))
+    const command = new BackgroundCliProcess([...program, ...args], path.join(directory, 'commands.out'))
     const failure = await command.failure()
     if (failure !== undefined) throw new NotRecovered(`"chronik ${args.join(' ')}" ${failure}`)
   }

@@ -6,7 +6,7 @@ import path from 'node:path'
 import type { ChaosOptions } from '../options.ts'
 
 /** Returns the node flags. Also writes a cluster secret file, because a single node needs one before other nodes can join. */
-export function scalingSettings({ directory }: Pick<ChaosOptions, 'directory'>): string[] {
+export function prepareScalingNodeFlags({ directory }: Pick<ChaosOptions, 'directory'>): string[] {
   const secretFile = path.join(directory, 'cluster-secret')
   writeFileSync(secretFile, randomUUID(), { mode: 0o600 })
   // Move one partition at a time. Otherwise the reassignment would finish before a fault could be injected.

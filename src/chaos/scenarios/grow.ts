@@ -2,7 +2,7 @@
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killAndAwaitReassignment } from '../scaling/faults.ts'
-import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+import { SCALING_EXTRA_NODES_MAX, type Scenario } from '../scenario.ts'
 import type { ScenarioContext } from '../scenario-context.ts'
 
 export const growScenario: Scenario = {
@@ -21,8 +21,8 @@ export const growScenario: Scenario = {
       await operator.beginReplicationFactor(replicas)
       await killAndAwaitReassignment(stage)
     })
-    await stage.phase(`growing to ${nodes + EXTRA_NODES} nodes`, writesContinue, async () => {
-      await operator.growTo(nodes + EXTRA_NODES)
+    await stage.phase(`growing to ${nodes + SCALING_EXTRA_NODES_MAX} nodes`, writesContinue, async () => {
+      await operator.growTo(nodes + SCALING_EXTRA_NODES_MAX)
       await operator.beginBalance()
       await killAndAwaitReassignment(stage)
     })

@@ -2,13 +2,13 @@
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killAndAwaitReassignment } from '../scaling/faults.ts'
-import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+import { SCALING_EXTRA_NODES_MAX, type Scenario } from '../scenario.ts'
 import type { ScenarioContext } from '../scenario-context.ts'
 
 export const reassignScenario: Scenario = {
   name: 'reassign',
   what: 'Moves every partition to random nodes, changes the targets of running moves, and kills nodes meanwhile.',
-  founders: (nodes) => nodes + EXTRA_NODES,
+  founders: (nodes) => nodes + SCALING_EXTRA_NODES_MAX,
   roundMs: 9_000,
   async run(stage) {
     await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(1_000))

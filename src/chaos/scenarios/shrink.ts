@@ -3,17 +3,17 @@
 
 import { everythingAcknowledged, writesContinue } from '../expectations.ts'
 import { killDuringReassignment } from '../scaling/faults.ts'
-import { EXTRA_NODES, type Scenario } from '../scenario.ts'
+import { SCALING_EXTRA_NODES_MAX, type Scenario } from '../scenario.ts'
 
 export const shrinkScenario: Scenario = {
   name: 'shrink',
   what: 'Removes a running node while another one is killed, then removes a dead node.',
-  founders: (nodes) => nodes + EXTRA_NODES,
+  founders: (nodes) => nodes + SCALING_EXTRA_NODES_MAX,
   roundMs: 10_000,
   async run(stage) {
     const { operator } = stage
     await stage.phase('all nodes up', everythingAcknowledged, async () => {
-      await operator.growTo(operator.options.nodes + EXTRA_NODES)
+      await operator.growTo(operator.options.nodes + SCALING_EXTRA_NODES_MAX)
       await stage.rest(1_000)
     })
     await stage.phase('running node removed', writesContinue, async () => {

@@ -6,7 +6,7 @@ import { sampleFindings } from './sample-findings.ts'
 const durationMs = 1_200_000
 const kinds: readonly FaultKind[] = ['kill', 'pause', 'partition', 'stop', 'disk-full', 'corruption']
 
-export function longFindings(changes: Partial<ChaosFindings> = {}): ChaosFindings {
+export function sampleLongRunFindings(changes: Partial<ChaosFindings> = {}): ChaosFindings {
   const faults = Array.from({ length: 240 }, (_, i): Fault => {
     const kind = kinds[i % kinds.length] ?? 'kill'
     const node = (i % 5) + 1

@@ -1,6 +1,6 @@
 // Made-up findings for tests of the report renderers: a run in which a leader is killed three times.
 
-import type { NodeDowntime, FailoverTiming, Fault, ChaosFindings, LeaderSpan, Phase } from '../report-data.ts'
+import type { NodeDowntime, FailoverTiming, Fault, ChaosFindings, NodeLeaderCountSpan, Phase } from '../report-data.ts'
 
 const roundMs = 10_000
 const rounds = 3
@@ -136,7 +136,7 @@ function samplePhases(): Phase[] {
   ]
 }
 
-function sampleLeaders(round: number): LeaderSpan[] {
+function sampleLeaders(round: number): NodeLeaderCountSpan[] {
   const from = round * roundMs
   const killed = nodeOf(round)
   return [1, 2, 3].flatMap((node) => [

@@ -2,10 +2,10 @@
 
 import type { Command } from 'commander'
 import { backupBaseIdOf, listBackupBases } from '../../backup/bases.ts'
-import { MissingChunk } from '../../backup/chain.ts'
+import { MissingChunkError } from '../../backup/chain.ts'
 import { backupFolderOf } from '../../backup/names.ts'
-import { isBackupDamage } from '../../backup/object-footer.ts'
-import { OpenBackup } from '../../backup/open-backup.ts'
+import { isDamagedBackupError } from '../../backup/object-footer.ts'
+import { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { Failure } from '../../base/failure.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { SelfTestingObjectStore } from '../../objects/self-testing-store.ts'
@@ -36,14 +36,14 @@ export const formatTimeToSecond = (ms: number): string => formatLocalTime(Math.f
 export async function withBackupCopy(
   world: BackupCliContext,
   { store, given }: { readonly store: SelfTestingObjectStore; readonly given: BackupCopyOptions },
-  action: (backup: OpenBackup) => Promise<void>,
+  action: (backup: PointInTimeBackupView) => Promise<void>,
 ): Promise<void> {
   const { name, copy } = given
   const atMs = given.at === undefined ? undefined : parseTimeOptionMs(given.at, '--at', world)
   for (const warning of await store.checkReading(backupFolderOf(name))) world.say(`warning: ${warning}`)
-  let backup: OpenBackup | undefined
+  let backup: PointInTimeBackupView | undefined
   try {
-    backup = await OpenBackup.open(store, { backup: name, atMs, copy })
+    backup = await PointInTimeBackupView.open(store, { backup: name, atMs, copy })
     if (backup === undefined) {
       const which = copy === undefined ? '' : ` with the copy ${copy}`
       const then = atMs === undefined ? '' : ` as of ${formatLocalTime(atMs)}`
@@ -51,14 +51,14 @@ export async function withBackupCopy(
     }
     await action(backup)
   } catch (error) {
-    if (!isBackupDamage(error) && !(error instanceof DamagedCopy)) throw error
+    if (!isDamagedBackupError(error) && !(error instanceof DamagedCopy)) throw error
     const older = await olderCopy(store, { name, atMs, before: backup?.copy ?? copy })
     const advice = [
       older === undefined
         ? 'There is no older complete copy.'
         : `An older copy has everything up to ${formatTimeToSecond(older.upToMs)}: run the command again with --copy ${older.copy}`,
     ]
-    if (error instanceof MissingChunk) advice.push(...(await adviceBefore(error, store, given)))
+    if (error instanceof MissingChunkError) advice.push(...(await adviceBefore(error, store, given)))
     else if (older === undefined) {
       advice.push('Restoring single topics (--topic) or an earlier time (--at) may avoid the damage.')
     }
@@ -68,20 +68,20 @@ export async function withBackupCopy(
 
 /** Suggests the `--at` time, if any, that opens the backup as it was before the missing chunk was written. */
 async function adviceBefore(
-  { writtenMs }: MissingChunk,
+  { writtenMs }: MissingChunkError,
   store: ObjectStore,
   { name, copy }: BackupCopyOptions,
 ): Promise<readonly string[]> {
   if (writtenMs === undefined) return []
   const atMs = writtenMs - 1
   try {
-    const before = await OpenBackup.open(store, { backup: name, atMs, copy })
+    const before = await PointInTimeBackupView.open(store, { backup: name, atMs, copy })
     if (before === undefined) return []
     return [
       `With --at "${formatLocalTime(atMs)}", the backup has everything up to ${formatTimeToSecond(before.upToMs)}.`,
     ]
   } catch (error) {
-    if (!isBackupDamage(error)) throw error
+    if (!isDamagedBackupError(error)) throw error
     return []
   }
 }
@@ -90,15 +90,15 @@ async function adviceBefore(
 async function olderCopy(
   store: ObjectStore,
   which: { readonly name: string; readonly atMs: number | undefined; readonly before: string | undefined },
-): Promise<OpenBackup | undefined> {
+): Promise<PointInTimeBackupView | undefined> {
   const { name: backup, atMs, before } = which
   for (const copy of (await listBackupBases(store, backup)).map(backupBaseIdOf).toReversed()) {
     if (before !== undefined && copy >= before) continue
     try {
-      const opened = await OpenBackup.open(store, { backup, atMs, copy })
+      const opened = await PointInTimeBackupView.open(store, { backup, atMs, copy })
       if (opened !== undefined) return opened
     } catch (error) {
-      if (!isBackupDamage(error)) throw error
+      if (!isDamagedBackupError(error)) throw error
     }
   }
   return undefined

@@ -5,13 +5,13 @@ import { callHttp } from '../../env/node/http-client.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import type { SecretSealer } from '../../security/sealed.ts'
 import type { AdminCliContext } from '../connect/admin-client.ts'
-import type { BackupStoreOptions, StoreCliContext } from './backup-store.ts'
+import type { BackupStoreOptions, ObjectStoreCliContext } from './backup-store.ts'
 import type { CliContext } from '../cli-context.ts'
 import { absolutePath } from '../paths.ts'
 import { realCliContext } from '../real-cli-context.ts'
-import { BACKUP_KEY, readSecret } from '../options/secret.ts'
+import { BACKUP_KEY_SECRET_KIND, readSecret } from '../options/secret.ts'
 
-export type BackupCliContext = CliContext & AdminCliContext & StoreCliContext
+export type BackupCliContext = CliContext & AdminCliContext & ObjectStoreCliContext
 
 export interface NamedBackupOptions extends BackupStoreOptions {
   readonly name: string
@@ -39,7 +39,7 @@ export async function loadBackupEncryptionKey(
 ): Promise<SecretSealer | undefined> {
   if (keyFile === undefined) return undefined
   const secrets = { ...world, absolute: (path: string) => absolutePath(path, world) }
-  const text = await readSecret(keyFile, BACKUP_KEY, secrets)
+  const text = await readSecret(keyFile, BACKUP_KEY_SECRET_KIND, secrets)
   const { SecretSealer } = await import('../../security/sealed.ts')
   return new SecretSealer(text)
 }

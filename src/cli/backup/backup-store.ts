@@ -22,7 +22,7 @@ export interface BackupStoreOptions {
   readonly set?: readonly string[]
 }
 
-export interface StoreCliContext {
+export interface ObjectStoreCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   readonly storeEnv: Env
@@ -44,7 +44,7 @@ export function addStoreOptions(command: Command): Command {
 
 /** Opens the store and runs `action` with it. Object store errors become a `Failure`. */
 export async function withBackupStore<T>(
-  world: StoreCliContext,
+  world: ObjectStoreCliContext,
   given: BackupStoreOptions,
   action: (store: SelfTestingObjectStore) => Promise<T>,
   probePrefix?: string,
@@ -61,7 +61,7 @@ export async function withBackupStore<T>(
   }
 }
 
-async function configsOf(world: StoreCliContext, given: BackupStoreOptions) {
+async function configsOf(world: ObjectStoreCliContext, given: BackupStoreOptions) {
   const { storeEnv } = world
   const address = given.store === undefined ? undefined : addressOf(given.store, world)
   // A node's bucket configs do not apply when --store names a directory.
@@ -82,5 +82,5 @@ async function configsOf(world: StoreCliContext, given: BackupStoreOptions) {
   return resolveBrokerConfigs({ staticBroker: texts })
 }
 
-const addressOf = (store: string, world: StoreCliContext): string =>
+const addressOf = (store: string, world: ObjectStoreCliContext): string =>
   store.includes('://') ? store : `file://${absolutePath(store, world)}`

@@ -1,7 +1,7 @@
 // `chronik backup verify`: reads a backup back and reports whether it is intact.
 
 import { Command } from 'commander'
-import type { OpenBackup } from '../../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { type BackupVerification, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -52,7 +52,7 @@ export function backupVerifyCommand(world: () => BackupCliContext): Command {
     })
 }
 
-function textOf(verified: BackupVerification, { upToMs, clusterId, copy, hasSecrets }: OpenBackup): string {
+function textOf(verified: BackupVerification, { upToMs, clusterId, copy, hasSecrets }: PointInTimeBackupView): string {
   const { topics, partitions, recordBytes, chunks, groups, missed, problems } = verified
   const lines = [
     `cluster    ${clusterId}`,

@@ -3,9 +3,9 @@
 import { Command } from 'commander'
 import { usageError } from '../../base/failure.ts'
 import { AdminClient, type AdminCliContext, addAdminConnectionOptions } from '../connect/admin-client.ts'
-import { balanceText } from '../scaling/moves-text.ts'
+import { formatBalancePlan } from '../scaling/moves-text.ts'
 import {
-  ALL_OPTION_HELP,
+  LIST_ALL_PARTITIONS_HELP,
   listingLimitOf,
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
@@ -26,7 +26,7 @@ export function clusterBalanceCommand(world: () => AdminCliContext): Command {
     .description('Plans the moves that spread partitions evenly over the nodes, and executes them.')
     .option('--execute', 'carry out the plan')
     .option('--no-wait', 'do not wait for the moves to finish')
-    .option('--all', ALL_OPTION_HELP)
+    .option('--all', LIST_ALL_PARTITIONS_HELP)
     .addHelpText('after', helpEnd)
     .action(async (given: ReassignmentCommandOptions & { readonly execute?: boolean }) => {
       const here = world()
@@ -37,7 +37,7 @@ export function clusterBalanceCommand(world: () => AdminCliContext): Command {
       const limit = listingLimitOf(given)
       await moving.applyThrottle()
       const plan = await (execute ? client.change('balance', { limit }) : client.query('balance', { limit }))
-      await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : balanceText(plan))
+      await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : formatBalancePlan(plan))
       // Wait even if the plan is empty, because the moves of an interrupted run may still be in progress.
       if (execute && given.wait === true) await moving.waitForMoves()
       if (plan.partitions === 0) return

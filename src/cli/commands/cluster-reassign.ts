@@ -8,7 +8,7 @@ import { AdminClient, type AdminCliContext, addAdminConnectionOptions } from '..
 import { plural } from '../terminal/amounts.ts'
 import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
 import {
-  ALL_OPTION_HELP,
+  LIST_ALL_PARTITIONS_HELP,
   listingLimitOf,
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
@@ -75,7 +75,7 @@ export function clusterReassignmentsCommand(world: () => AdminCliContext): Comma
     .argument('[partition]')
     .option('--cancel', 'cancel the moves')
     .option('--wait', 'wait until the moves have ended')
-    .option('--all', ALL_OPTION_HELP)
+    .option('--all', LIST_ALL_PARTITIONS_HELP)
     .addHelpText('after', listHelpEnd)
     .action(async (topic: string | undefined, index: string | undefined, given: ListGiven) => {
       const here = world()

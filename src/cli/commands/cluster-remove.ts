@@ -14,9 +14,9 @@ import {
 } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
-import { progressText, removalText } from '../scaling/moves-text.ts'
+import { progressText, formatNodeRemovalReport } from '../scaling/moves-text.ts'
 import {
-  ALL_OPTION_HELP,
+  LIST_ALL_PARTITIONS_HELP,
   listingLimitOf,
   ReassignmentWatcher,
   type ReassignmentCommandOptions,
@@ -48,7 +48,7 @@ export function clusterRemoveCommand(world: () => AdminCliContext): Command {
     .option('--dry-run', 'only show what would move')
     .option('--undo', 'cancel a removal that has not finished')
     .option('--no-wait', 'do not wait for the removal to finish')
-    .option('--all', ALL_OPTION_HELP)
+    .option('--all', LIST_ALL_PARTITIONS_HELP)
     .addHelpText('after', helpEnd)
     .action(async (nodeText: string, given: RemoveGiven, command: Command) => {
       const here = world()
@@ -79,7 +79,8 @@ export function clusterRemoveCommand(world: () => AdminCliContext): Command {
       if (found.state === 'member' && found.obstacles.length > 0) {
         throw new Failure(found.obstacles.join('\n'))
       }
-      if (isText && found.state === 'member') await here.output.write(removalText(found, given.machine === true))
+      if (isText && found.state === 'member')
+        await here.output.write(formatNodeRemovalReport(found, given.machine === true))
       if (given.dryRun === true) {
         if (!isText) await print(found)
         if (found.state !== 'removed') moving.checkAuthorized(found)

@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { beforeEach, describe, test } from 'node:test'
-import { httpApi } from '../../admin/http-api.ts'
-import type { LossAdmin, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
+import { createHttpApiHandler } from '../../admin/http-api.ts'
+import type { DataLossAdmin, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
 import { testAuthenticator } from '../../admin/testing/test-authenticator.ts'
 import { FakeCluster } from '../../admin/testing/fake-cluster.ts'
 import { testApiContext } from '../../admin/testing/test-api-context.ts'
@@ -14,7 +14,7 @@ import { createLogger } from '../../env/node/logger.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { TOKEN_FILE_ENV_VAR } from '../connect/access-variables.ts'
-import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
+import type { AdminCliContext, HttpRequestSender } from '../connect/admin-client.ts'
 import { settingByKey } from '../options/options.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import { runOneCommand } from '../testing/run-one.ts'
@@ -40,7 +40,7 @@ beforeEach(() => {
 
 let lost: DataLossReport
 const accepted: AcceptDataLossRequest[] = []
-const losses: LossAdmin = {
+const losses: DataLossAdmin = {
   losses: () => Promise.resolve(lost),
   acceptLoss: (request) => {
     accepted.push(request)
@@ -52,7 +52,7 @@ const losses: LossAdmin = {
 /** The bearer token that the nodes require. */
 let token: string | undefined
 
-const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
+const callHttp: HttpRequestSender = async (address, { method, path, body, headers }) => {
   const at = hostPort(address)
   const node = nodes.get(at)
   asked.push(at)
@@ -63,7 +63,7 @@ const callHttp: CallHttp = async (address, { method, path, body, headers }) => {
     const error = { code: 'NOT_FOUND', message: `there is no ${path}` }
     return { status: 404, body: JSON.stringify({ error }) }
   }
-  const answer = httpApi({
+  const answer = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: false, reason: 'waiting' }),
     here: () => (node === 'starting' ? undefined : testApiContext(node, losses)),

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 let cluster: SimCluster
-let chronik: SimCommands
+let chronik: SimulatedCliRunner
 before(async () => {
   cluster = await SimCluster.start({})
-  chronik = new SimCommands(cluster)
+  chronik = new SimulatedCliRunner(cluster)
   for (const topic of ['orders', 'counts', 'copy', 'ids']) await cluster.create(topic, { assignments: [[1]] })
   const input = 'order-4711\t{"total":900}\norder-2\t{"total":5}\nnote\tplain\n'
   await chronik.out('produce orders -k \\t', { input })

@@ -20,7 +20,7 @@ import { PendingOffsetsMonitor } from '../consume/pending-offsets.ts'
 import { REJECT_EXIT_CODE, ShareWorker } from '../consume/share-worker.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import type { CliContext } from '../cli-context.ts'
-import { formatOption } from '../format-options.ts'
+import { createKeyValueFormatOption } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { optionAlias, addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
@@ -128,8 +128,8 @@ export function command(world: () => CliContext = realCliContext): Command {
     )
     .option('--decode', 'print Avro, Protobuf and JSON Schema records as JSON')
     .option('--raw-keys', 'with --decode: decode only the values')
-    .addOption(formatOption('key'))
-    .addOption(formatOption('value'))
+    .addOption(createKeyValueFormatOption('key'))
+    .addOption(createKeyValueFormatOption('value'))
     .option(
       '--where <condition>',
       "print only records whose value meets this, such as id=7 or 'total>890'; may be repeated",

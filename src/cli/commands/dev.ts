@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { quoteShellWord } from '../terminal/shell-words.ts'
 import { suggestedDevCommand } from '../terminal/suggestion.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
-import { callSupervisor, type SupervisorEndpoint, type ControlRequest } from '../dev/control.ts'
+import { callSupervisor, type SupervisorEndpoint, type SupervisorControlRequest } from '../dev/control.ts'
 import { DEFAULT_DEV_DIRECTORY, DEV_SEARCH_DIRECTORIES } from '../dev/dev-banner.ts'
 import { DEV_ACTIONS, type DevAction, type DevNodeReport } from '../dev/dev-cluster.ts'
 import type { DevCliContext } from '../dev/dev-context.ts'
@@ -193,7 +193,7 @@ function actionCommand(action: DevAction, world: World): Command {
 }
 
 /** Sends a request to the running supervisor. Options may precede the subcommand: `chronik dev --data-dir x status`. */
-async function control(world: DevCliContext, self: Command, request: ControlRequest) {
+async function control(world: DevCliContext, self: Command, request: SupervisorControlRequest) {
   const { dataDir, dir } = self.optsWithGlobals<ControlGiven>()
   const given = dataDir ?? dir
   const { disk } = await world.makeEnv()

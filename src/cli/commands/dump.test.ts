@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { buildMarker } from '../../records/markers.ts'
 import { Chronik } from '../../server/chronik.ts'
@@ -34,7 +34,7 @@ before(async () => {
   log.startEpoch(asLeaderEpoch(1))
   for (const text of ['hello', 'world']) {
     const batch = buildBatch([{ key: null, value: new TextEncoder().encode(text), timestampMs: 5 }])
-    stampBatches(batch, log.end.offset, asLeaderEpoch(1))
+    assignBatchOffsetsAndEpoch(batch, log.end.offset, asLeaderEpoch(1))
     log.append(batch, summarizeBatches(batch))
   }
   await store.flush()

@@ -19,7 +19,7 @@ import {
   dumpTimeIndex,
 } from '../../storage/dump.ts'
 import { readWholeFile } from '../../storage/files.ts'
-import type { Output } from '../cli-context.ts'
+import type { CliOutputStream } from '../cli-context.ts'
 import { Failure } from '../../base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import { jsonFromRecord } from '../record-text.ts'
@@ -28,7 +28,7 @@ import { jsonFromRecord } from '../record-text.ts'
 export interface DumpCliContext {
   readonly disk: Disk
   readonly workingDirectory: string
-  readonly output: Output
+  readonly output: CliOutputStream
 }
 
 /** Output is written in chunks of this size, for speed. */
@@ -167,7 +167,7 @@ async function readWhole(path: string, disk: Disk): Promise<Uint8Array> {
   }
 }
 
-async function writeLines(lines: Iterable<string>, output: Output): Promise<void> {
+async function writeLines(lines: Iterable<string>, output: CliOutputStream): Promise<void> {
   let chunk = ''
   for (const line of lines) {
     chunk += `${line}\n`

@@ -12,7 +12,7 @@ import {
   withCluster,
 } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
-import { groupConfigNotes } from '../notes/group-config-notes.ts'
+import { groupConfigChangeWarnings } from '../notes/group-config-notes.ts'
 import { addTopicOrGroupArgument } from '../kafka-option-aliases.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
@@ -46,7 +46,7 @@ export function alterGroupCommand(world: () => CliContext): Command {
       await withCluster(here, given, async (cluster) => {
         await alterConfig(cluster, { type: 'group', name }, Object.fromEntries(changes))
         here.say(`altered ${name}`)
-        const notes = await groupConfigNotes({
+        const notes = await groupConfigChangeWarnings({
           cluster,
           groupId: name,
           configs: new Map(configs),

@@ -8,7 +8,7 @@ import {
   describeGroup,
   type GroupPartitionLag,
   fetchGroupLag,
-  uncommittedPartitions,
+  fetchPartitionsWithoutCommit,
   emptyShareProgress,
 } from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -133,7 +133,7 @@ async function queueRows(cluster: Cluster, group: DescribedGroup): Promise<Queue
   const known = await findShareOffsets(cluster, group.groupId)
   const started = known.filter(({ startOffset }) => startOffset !== null)
   const rows = new Map(known.map((one) => [clientPartitionKey(one), queueRow(one)]))
-  for (const { topic, partition, retained } of await uncommittedPartitions(cluster, started, known)) {
+  for (const { topic, partition, retained } of await fetchPartitionsWithoutCommit(cluster, started, known)) {
     const at = { topic, partition }
     rows.set(clientPartitionKey(at), {
       ...(rows.get(clientPartitionKey(at)) ?? queueRow(emptyShareProgress(at))),

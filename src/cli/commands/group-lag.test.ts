@@ -4,12 +4,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 test('a group that has read everything has no lag, whichever node holds the partition', async () => {
   const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   const cluster = await SimCluster.start({ config })
-  const chronik = new SimCommands(cluster)
+  const chronik = new SimulatedCliRunner(cluster)
   const nodes = [1, 2, 3]
   const lagOf = async (topic: string): Promise<number> => {
     const all = nodes.map((id) => cluster.node(id).metrics)
@@ -36,7 +36,7 @@ test('deleted records do not count as lag of an idle share group, whichever node
     'offsets.topic.num.partitions': '1',
   }
   const cluster = await SimCluster.start({ config })
-  const chronik = new SimCommands(cluster)
+  const chronik = new SimulatedCliRunner(cluster)
   const all = [1, 2, 3].map((id) => cluster.node(id).metrics)
   for (const [topic, id, option] of [
     ['plain-1', 1, '--quiet'],
@@ -61,7 +61,7 @@ test('deleted records do not count as lag of an idle share group, whichever node
 test('partitions without a commit are listed and counted, not left out', async () => {
   const config = { 'share.coordinator.state.topic.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   const cluster = await SimCluster.start({ config })
-  const chronik = new SimCommands(cluster)
+  const chronik = new SimulatedCliRunner(cluster)
   await cluster.create('three', { assignments: [[1], [2], [3]] })
   await chronik.out('produce three -p 1', { input: 'a\nb\nc\n' })
   await chronik.out('topic trim three -p 1 --before 1 --yes')

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { addAcls, removeAcls } from '../../client/admin/acls.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 const LITERAL = 3
 const ALLOW = 3
@@ -14,7 +14,7 @@ test('a dry run of reset-offsets fails where the ACLs refuse the real run', asyn
     'allow.everyone.if.no.acl.found': 'true',
   }
   const cluster = await SimCluster.start({ nodes: 1, config })
-  const [shell, client] = [new SimCommands(cluster), cluster.client()]
+  const [shell, client] = [new SimulatedCliRunner(cluster), cluster.client()]
   await cluster.create('orders')
   for (const group of ['billing', 'workers --share']) {
     const reset = `group reset-offsets ${group} --topic orders --to-earliest`

@@ -8,7 +8,12 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { checkMayCommit } from '../../client/admin/commit-authorization.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, type CommittedOffset, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import {
+  commitOffsets,
+  type CommittedOffset,
+  fetchCommitted,
+  NON_MEMBER_COMMITTER,
+} from '../../client/consumer/group-offsets.ts'
 import { type PlannedOffsetReset, planOffsetReset, type OffsetResetTarget } from '../../client/admin/offset-reset.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
@@ -195,7 +200,7 @@ function storeOf(
   const timeoutMs = cluster.requestTimeoutMs
   return {
     read: () => fetchCommitted(coordinator, groupId, null, timeoutMs),
-    write: (offsets) => commitOffsets(coordinator, groupId, offsets, NO_MEMBER, timeoutMs),
+    write: (offsets) => commitOffsets(coordinator, groupId, offsets, NON_MEMBER_COMMITTER, timeoutMs),
   }
 }
 

@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 test('a timeout suggests checking for a majority, and other failures do not', async () => {
   const cluster = await SimCluster.start()
-  const chronik = new SimCommands(cluster)
+  const chronik = new SimulatedCliRunner(cluster)
   await cluster.create('orders')
   const tooLarge = await chronik.run('produce orders', { input: `${'x'.repeat(2_000_000)}\n` })
   assert.equal(tooLarge.code, 1)

@@ -16,9 +16,9 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
-import { MAJORITY_HINT } from '../connect/cluster-errors.ts'
+import { ELECTION_QUORUM_HINT } from '../connect/cluster-errors.ts'
 import type { CliContext } from '../cli-context.ts'
-import { formatOption, type FormatOptions, unescapeSeparator } from '../format-options.ts'
+import { createKeyValueFormatOption, type FormatOptions, unescapeSeparator } from '../format-options.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { realCliContext } from '../real-cli-context.ts'
@@ -31,7 +31,7 @@ import {
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { createEncodingMismatchWarner } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
-import { type InputFormat, acceptsAnyInput } from '../produce/record-input.ts'
+import { type InputFormat, formatNeedsNoValidation } from '../produce/record-input.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
 interface Given extends EncodingOptions, FormatOptions {
@@ -107,8 +107,8 @@ export function command(world: () => CliContext = realCliContext): Command {
     .option('--key-schema <subject>', "encode the keys with this subject's schema")
     .option('--key-schema-version <number>', 'with --key-schema: the version (default: latest)')
     .option('--key-message <name>', 'with --key-schema: the Protobuf message (default: the first)')
-    .addOption(formatOption('key').conflicts('keySchema'))
-    .addOption(formatOption('value').conflicts('schema'))
+    .addOption(createKeyValueFormatOption('key').conflicts('keySchema'))
+    .addOption(createKeyValueFormatOption('value').conflicts('schema'))
     .option('--trim', 'read lines as text: trim white space and skip blank lines')
     .option('--encoding <name>', 'encoding of input that is not UTF-8, such as windows-1252 (Latin-1)')
     .option('-p, --partition <number>', 'send to this partition (default: by key, or spread over all)')
@@ -139,7 +139,7 @@ export function command(world: () => CliContext = realCliContext): Command {
           : await (await import('../produce/encoding.ts')).ProduceSchemaEncoder.open(here, given, plain.kind)
       const format = encoder === undefined ? plain : { ...plain, encoder }
       try {
-        if (here.inputFile !== undefined && !acceptsAnyInput(format)) {
+        if (here.inputFile !== undefined && !formatNeedsNoValidation(format)) {
           await checkInputFile(here, format, given.quiet === true)
         }
         await withCluster(here, given, async (cluster) => {
@@ -254,7 +254,7 @@ async function produceLines(world: CliContext, cluster: Cluster, given: Given, f
   else if (sender.isStopped && !sender.hasEnded && !world.inputIsTerminal)
     reasons.push('stopped before the input ended')
   if (tally.first?.error === 'REQUEST_TIMED_OUT') {
-    reasons.push(`${MAJORITY_HINT} with ${suggestedCommand(world, given, 'cluster status')}`)
+    reasons.push(`${ELECTION_QUORUM_HINT} with ${suggestedCommand(world, given, 'cluster status')}`)
   }
   if (reasons.length > 0) {
     throw new Failure([...reasons, tally.fates].join('\n'), { cause: tally.first })

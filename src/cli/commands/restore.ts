@@ -1,11 +1,15 @@
 // `chronik restore`: restores a backup into a running cluster.
 
 import { Command } from 'commander'
-import type { OpenBackup } from '../../backup/open-backup.ts'
+import type { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
-import { RESTORED_FROM, RESTORING, type RestoreTopicSelection } from '../../restore/chosen-topics.ts'
+import {
+  RESTORED_FROM_CONFIG_NAME,
+  RESTORING_CONFIG_NAME,
+  type RestoreTopicSelection,
+} from '../../restore/chosen-topics.ts'
 import { isCorruptBackupData, type RestoreFailure } from '../../restore/restore-failures.ts'
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
@@ -86,13 +90,13 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   )
 }
 
-const introOf = ({ copy, clusterId, upToMs }: OpenBackup): string =>
+const introOf = ({ copy, clusterId, upToMs }: PointInTimeBackupView): string =>
   `the backup has everything up to ${formatTimeToSecond(upToMs)} (copy ${copy} of cluster ${clusterId})`
 
 function choiceOf(given: Given): RestoreTopicSelection {
   const { topic: topics, rename = [], topicConfig = [], replicationFactor: factor } = given
   const topicConfigs = Object.fromEntries(topicConfig.map((one) => parseNameValueOption(one, '--topic-config')))
-  const reserved = [RESTORING, RESTORED_FROM].find((name) => name in topicConfigs)
+  const reserved = [RESTORING_CONFIG_NAME, RESTORED_FROM_CONFIG_NAME].find((name) => name in topicConfigs)
   if (reserved !== undefined) throw usageError(`--topic-config: the restore sets ${reserved} itself`)
   const renames = new Map(rename.map((one) => parseNameValueOption(one, '--rename')))
   if (renames.size < rename.length) throw usageError('--rename: a topic can have only one new name')
@@ -155,7 +159,7 @@ function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error 
 }
 
 /** For each requested topic that the backup lacks, suggests an `--at` time at which it still existed. */
-async function deletedTopicHints(backup: OpenBackup, names: readonly string[]): Promise<string[]> {
+async function deletedTopicHints(backup: PointInTimeBackupView, names: readonly string[]): Promise<string[]> {
   const { topics } = await backup.metadata()
   const absent = [...new Set(names)].filter((name) => !topics.has(name))
   const times = await backup.lastTimesWith(absent)

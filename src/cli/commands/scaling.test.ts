@@ -18,9 +18,9 @@ import { AclOperation } from '../../security/acl-operations.ts'
 import { SimReassignments } from '../../server/testing/moves.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
-import type { AdminCliContext, CallHttp } from '../connect/admin-client.ts'
+import type { AdminCliContext, HttpRequestSender } from '../connect/admin-client.ts'
 import { parseThrottle } from '../scaling/reassignment-watcher.ts'
-import { SimCommands, type SimResult } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner, type SimResult } from '../testing/sim-commands.ts'
 import { command } from './cluster.ts'
 
 /** Skips long tests, except under `npm run verify -- exhaustive`. */
@@ -29,7 +29,7 @@ const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
 let cluster: SimCluster
 let observed: SimReassignments
 let env: Env
-let shell: SimCommands
+let shell: SimulatedCliRunner
 let hiddenTopic: string | undefined
 let deniedOperation: AclOperation | undefined
 const may = (operation: AclOperation, ...asked: unknown[]): boolean =>
@@ -40,12 +40,12 @@ before(async () => {
   observed = new SimReassignments(cluster)
   await cluster.boot(...cluster.ids)
   env = cluster.simulation.host('operator').boot()
-  shell = new SimCommands(cluster)
+  shell = new SimulatedCliRunner(cluster)
   await cluster.create('orders', { assignments: Array.from({ length: 5 }, () => [1, 2, 3]) })
 })
 
 /** Simulated nodes have no HTTP port, so this calls their handlers, and checks each response against its schema. */
-const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
+const callHttp: HttpRequestSender = async ({ host }, { method, path: url, body }) => {
   const id = Number(host.slice('node-'.length))
   if (!cluster.up.includes(id)) throw new NetError('ECONNREFUSED', 'connection refused')
   const [path, query = ''] = url.slice(API_PATH.length).split('?')
@@ -258,7 +258,11 @@ test('refusals name only the topics that the caller may describe', async (t) => 
     await fails('remove 4 --yes', named)
     hiddenTopic = 'payroll'
     await fails('remove 4 --yes', unnamed)
-    const request = { method: 'POST', path: `${API_PATH}/cluster/remove`, body: { node: 4 } } as Parameters<CallHttp>[1]
+    const request = {
+      method: 'POST',
+      path: `${API_PATH}/cluster/remove`,
+      body: { node: 4 },
+    } as Parameters<HttpRequestSender>[1]
     assert.match((await cluster.settle(callHttp({ host: 'node-1', port: 6092 }, request))).body, unnamed)
     hiddenTopic = undefined
   }

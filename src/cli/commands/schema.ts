@@ -16,7 +16,7 @@ import { importRegistry } from '../schema/import-registry.ts'
 import {
   type SourceRegistryOptions,
   RegistryClient,
-  RegistryRefusal,
+  RegistryResponseError,
   type SchemaJson,
   urlEncodeSubject,
   type VersionJson,
@@ -207,7 +207,7 @@ async function deletePermanently(registry: RegistryClient, path: string): Promis
   try {
     await registry.send('DELETE', path)
   } catch (error) {
-    const isDone = error instanceof RegistryRefusal && ALREADY_SOFT_DELETED.includes(error.errorCode)
+    const isDone = error instanceof RegistryResponseError && ALREADY_SOFT_DELETED.includes(error.errorCode)
     if (!isDone) throw error
   }
   return registry.send('DELETE', `${path}?permanent=true`)

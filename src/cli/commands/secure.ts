@@ -9,11 +9,11 @@ import { usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { plural } from '../terminal/amounts.ts'
 import { clusterOptionsProblem, weakSecretWarning } from '../../server/cluster-options.ts'
-import { addNode } from '../secure/added-node.ts'
+import { createAddedNodeFiles } from '../secure/added-node.ts'
 import { ADMIN_USER, CONFIG_FILE, nodeFiles, type SecureNodeConfig } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { absolutePath, displayPath } from '../paths.ts'
-import { CLUSTER_SECRET, readSecret, type SecretFileContext } from '../options/secret.ts'
+import { CLUSTER_SECRET_KIND, readSecret, type SecretFileContext } from '../options/secret.ts'
 
 const DAYS_DEFAULT = '365'
 const DAYS_MAX = 3_650
@@ -121,7 +121,7 @@ async function makeCluster(given: InitOptions, world: SecureCliContext): Promise
   const secret =
     given.secretFile === undefined
       ? randomText()
-      : await readSecret(given.secretFile, CLUSTER_SECRET, secretWorld(world))
+      : await readSecret(given.secretFile, CLUSTER_SECRET_KIND, secretWorld(world))
   const problem = clusterOptionsProblem(1, { raft: peers[0]!, peers, secret })
   if (problem !== undefined) throw usageError(problem.replace(/^peers: /, '--node: '))
   const weakness = weakSecretWarning(secret)
@@ -189,7 +189,7 @@ async function makeNode(text: string, given: NodeOptions, world: SecureCliContex
   const asked = { hosts: hostsIn(text, 'the node'), days: daysOf(given), raftPort }
   const path = absolutePath(given.dir, world)
   const directory = await SecureDirectory.existing(path)
-  const { number, target, changed } = await addNode(directory, asked, PORTS.raft)
+  const { number, target, changed } = await createAddedNodeFiles(directory, asked, PORTS.raft)
   const shown = (node: number): string => `${displayPath(path, world)}/node-${node}`
   const first =
     changed === undefined

@@ -5,23 +5,29 @@ import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
 import { formatStartupBanner, type BannerInfo } from '../start/banner.ts'
 import { usageError } from '../../base/failure.ts'
-import { clusterOptions } from '../options/cluster-secret.ts'
-import { HTTP_TOKEN, readSecret, readFirstUserFile, type SecretReader } from '../options/secret.ts'
+import { loadClusterOptionsWithSecret } from '../options/cluster-secret.ts'
+import { HTTP_TOKEN_SECRET_KIND, readSecret, readInitialUserCredentials, type SecretReader } from '../options/secret.ts'
 import { securityWarnings } from '../options/security-warnings.ts'
 import { type ConfigFile, readConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
-import { type NodeOptions, type StartOptions, startOptions } from '../options/start.ts'
+import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
 import { CONFIG_FILE_ENV_VAR, settings } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '../../server/unauthenticated-listeners.ts'
-import { isSecurityPath } from '../../server/security-problems.ts'
-import { holdsData, directoryEntryNames, refuseDevCluster, resetData, SHARD_DIRECTORY } from '../start/reset.ts'
+import { isSecurityFilePathConfig } from '../../server/security-problems.ts'
+import {
+  directoryHoldsNodeData,
+  directoryEntryNames,
+  throwIfDevClusterDirectory,
+  resetData,
+  SHARD_DIRECTORY,
+} from '../start/reset.ts'
 import type { Container } from '../start/container.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
-import { type ExitNow, runUntilStopped, type Signals } from '../start/stopping.ts'
+import { type ProcessExitFunction, runUntilStopped, type Signals } from '../start/stopping.ts'
 
 /** The part of a running node that `chronik start` uses. */
 export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddress'> {
@@ -49,7 +55,7 @@ export interface StartCliContext {
   readonly signals: Signals
   /** Delivers the end of standard input as if it were a signal. */
   readonly inputEnd: Signals
-  readonly exitNow: ExitNow
+  readonly exitNow: ProcessExitFunction
   readonly print: (text: string) => void
   /** Prints a message for the user at the terminal, separately from the log. */
   readonly say: (text: string) => void
@@ -162,9 +168,9 @@ async function startNodes(
 ): Promise<RunningNode> {
   const names = await directoryEntryNames(options.dataDir, env.disk)
   if ((options.shards ?? 1) !== 1 || names.some((name) => SHARD_DIRECTORY.test(name))) {
-    const { planShardStartup, startMachine } = await import('../shards/start-machine.ts')
+    const { planShardStartup, startShardSupervisor } = await import('../shards/start-machine.ts')
     const plan = await planShardStartup(options, env, world)
-    if (plan !== undefined) return startMachine(plan, env, signs)
+    if (plan !== undefined) return startShardSupervisor(plan, env, signs)
   }
   return world.startNode(options, env, signs)
 }
@@ -176,9 +182,9 @@ async function prepare(
   { disk }: Env,
   world: StartCliContext,
 ): Promise<boolean> {
-  await refuseDevCluster(dataDir, disk)
+  await throwIfDevClusterDirectory(dataDir, disk)
   if (given.reset === true) await resetData(dataDir, disk, { ...world, sure: given.yes === true })
-  return holdsData(dataDir, disk)
+  return directoryHoldsNodeData(dataDir, disk)
 }
 
 async function readFile(path: string, world: StartCliContext): Promise<ConfigFile> {
@@ -194,7 +200,7 @@ async function readOptions(given: Given, world: StartCliContext): Promise<NodeOp
   const path = given.config ?? world.environment[CONFIG_FILE_ENV_VAR]
   const file = path === undefined ? undefined : await readFile(absolutePath(path, world), world)
   for (const note of file?.notes ?? []) world.say(`${file?.name}: ignored ${note}`)
-  const { httpTokenFile, firstUserFile, ...options } = startOptions(
+  const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(
     mergeSettings({
       flags: Object.fromEntries(flags) as Record<string, readonly string[]>,
       sets: given.set ?? [],
@@ -210,9 +216,13 @@ async function readOptions(given: Given, world: StartCliContext): Promise<NodeOp
     dataDir: absolutePath(dataDir, world),
     config: withAbsolutePaths(options.config, world),
     chaosReportsDir: chaosReportsDir === undefined ? undefined : absolutePath(chaosReportsDir, world),
-    httpToken: httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN, secrets),
-    firstUser: firstUserFile === undefined ? undefined : await readFirstUserFile(firstUserFile, secrets),
-    cluster: cluster === undefined ? undefined : await clusterOptions(nodeId, cluster, secrets, isSecured(options)),
+    httpToken:
+      httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN_SECRET_KIND, secrets),
+    firstUser: firstUserFile === undefined ? undefined : await readInitialUserCredentials(firstUserFile, secrets),
+    cluster:
+      cluster === undefined
+        ? undefined
+        : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
   }
 }
 
@@ -225,7 +235,7 @@ function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'conf
 function withAbsolutePaths(config: NodeOptions['config'], world: StartCliContext): NodeOptions['config'] {
   return Object.fromEntries(
     Object.entries(config).map(([name, text]) => {
-      const isPath = text !== '' && isSecurityPath(name)
+      const isPath = text !== '' && isSecurityFilePathConfig(name)
       return [name, isPath ? absolutePath(text, world) : text]
     }),
   )

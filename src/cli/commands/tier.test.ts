@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { httpApi } from '../../admin/http-api.ts'
+import { createHttpApiHandler } from '../../admin/http-api.ts'
 import { testAuthenticator } from '../../admin/testing/test-authenticator.ts'
 import { FakeCluster } from '../../admin/testing/fake-cluster.ts'
 import { testApiContext } from '../../admin/testing/test-api-context.ts'
@@ -25,7 +25,7 @@ const claim = () => assert.fail('not asked for')
 async function run(line: string, cleaner: Cleaner | undefined) {
   const written: string[] = []
   const said: string[] = []
-  const answer = httpApi({
+  const answer = createHttpApiHandler({
     authorizer: ALLOWS_ALL,
     readiness: () => ({ ready: true }),
     here: () => testApiContext(new FakeCluster(), undefined, cleaner),

@@ -4,7 +4,7 @@ import { Command } from 'commander'
 import { parsePointInTime } from '../../base/point-in-time.ts'
 import { deleteRecordsBefore, describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { findOffsets, lagBehind, type TopicPartition } from '../../client/partition-offsets.ts'
+import { findOffsets, consumerLagAtPosition, type TopicPartition } from '../../client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
@@ -99,7 +99,7 @@ async function cutTransactions(cluster: Cluster, trimmed: readonly Trimmed[]): P
 async function hasSkippedOffsets(cluster: Cluster, trimmed: readonly Trimmed[]): Promise<boolean> {
   const wanted = trimmed.map((one) => ({ ...one, at: 'end' as const, lagFrom: one.from }))
   const ends = await findOffsets(cluster, wanted)
-  return trimmed.some(({ from }, i) => lagBehind(ends[i]!, from) < ends[i]!.offset - from)
+  return trimmed.some(({ from }, i) => consumerLagAtPosition(ends[i]!, from) < ends[i]!.offset - from)
 }
 
 function namesOf(partitions: readonly TopicPartition[]): string {

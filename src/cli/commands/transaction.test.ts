@@ -6,16 +6,16 @@ import { addAcls } from '../../client/admin/acls.ts'
 import { type AclBinding, PatternType, Permission } from '../../security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 let cluster: SimCluster
-let chronik: SimCommands
+let chronik: SimulatedCliRunner
 const logged: string[] = []
 
 before(async () => {
   const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   cluster = await SimCluster.start({ nodes: 1, config, log: (line) => logged.push(line) })
-  chronik = new SimCommands(cluster)
+  chronik = new SimulatedCliRunner(cluster)
 })
 
 const read = (topic: string): Promise<string> => chronik.out(`consume ${topic} --until-end`)
@@ -101,7 +101,7 @@ test('a principal without ACLs is not told that no transactions exist, and learn
     'allow.everyone.if.no.acl.found': 'true',
   }
   const secured = await SimCluster.start({ nodes: 1, config })
-  const shell = new SimCommands(secured)
+  const shell = new SimulatedCliRunner(secured)
   for (const id of ['hidden', 'visible']) {
     shell.start(`produce ${id} --transactional-id ${id}`, { input: 'x\n', open: true })
   }

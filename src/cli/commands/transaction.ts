@@ -11,14 +11,14 @@ import { clientPartitionKey, type TopicPartition } from '../../client/partition-
 import {
   findTransaction,
   findTransactions,
-  requestAbort,
+  requestTransactionAbort,
   type TransactionDescription,
   UNFINISHED_TRANSACTION_STATES,
 } from '../../client/transactions/admin-transactions.ts'
 import {
   findOpenTransactions,
   type OpenPartitionTransaction,
-  untilMarkersWritten,
+  waitForTransactionMarkers,
 } from '../../client/transactions/open-transactions.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -145,7 +145,7 @@ async function abortAndWait(
 ): Promise<void> {
   const id = found.transactionalId
   try {
-    await requestAbort(cluster, found, partition)
+    await requestTransactionAbort(cluster, found, partition)
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     if (error.error === 'CLUSTER_AUTHORIZATION_FAILED') {
@@ -163,7 +163,7 @@ async function abortAndWait(
     }
   }
   try {
-    await untilMarkersWritten(cluster, id)
+    await waitForTransactionMarkers(cluster, id)
   } catch (error) {
     if (!isTransient(error)) throw error
     world.say('warning: some partitions are unavailable; they get their markers when they return')

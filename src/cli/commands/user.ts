@@ -28,7 +28,7 @@ import {
   type AclResourceOptions,
 } from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
-import { readSecret, USER_PASSWORD } from '../options/secret.ts'
+import { readSecret, USER_PASSWORD_SECRET_KIND } from '../options/secret.ts'
 import { textTable } from '../terminal/text-table.ts'
 
 const helpEnd = `
@@ -149,7 +149,7 @@ async function passwordFor(
   world: CliContext,
 ): Promise<string> {
   if (passwordFile === '-') return checked(await textOf(world.input))
-  if (passwordFile !== undefined) return readSecret(passwordFile, USER_PASSWORD, world)
+  if (passwordFile !== undefined) return readSecret(passwordFile, USER_PASSWORD_SECRET_KIND, world)
   if (directory !== undefined) return Buffer.from(world.env.random.bytes(20)).toString('hex')
   const { askSecret } = world
   if (askSecret === undefined) {

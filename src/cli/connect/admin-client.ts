@@ -3,11 +3,11 @@
 
 import type { Command } from 'commander'
 import type { OperationResponse, BodyOf, QueryOf } from '../../admin/api/operation.ts'
-import type { OperationAt, PathOf } from '../../admin/api/operations.ts'
+import type { OperationForRoute, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
-import type { AcceptedLosses, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
+import type { AcceptDataLossResult, DataLossReport, AcceptDataLossRequest } from '../../admin/loss-admin.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { NetError } from '../../env/network.ts'
@@ -59,7 +59,7 @@ interface ChangeOptions extends AdminRequestOptions {
   readonly isRepeatable?: boolean
 }
 
-export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
+export type HttpRequestSender = (address: Address, call: HttpCall) => Promise<HttpAnswer>
 
 export interface AdminCliContext
   extends
@@ -67,7 +67,7 @@ export interface AdminCliContext
     Partial<Pick<CliContext, 'ask' | 'progress'>> {
   readonly workingDirectory: string
   readonly readSecret: SecretReader
-  readonly callHttp: CallHttp
+  readonly callHttp: HttpRequestSender
 }
 
 export interface AdminConnectionOptions {
@@ -108,8 +108,8 @@ interface ErrorBody {
 
 /** Extracts the operation name from a path: `/cluster/drain` gives `drain`. */
 type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
-type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
-type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
+type Get<Name extends string> = OperationForRoute<'GET', `/cluster/${Name}`>
+type Post<Name extends string> = OperationForRoute<'POST', `/cluster/${Name}`>
 
 export type MetadataBackupResponse = OperationResponse<Get<'metadata'>>
 
@@ -189,8 +189,8 @@ export class AdminClient {
   }
 
   /** Accepts the given data loss, without retries. Call `losses` first, so that a responsive node is already selected. */
-  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptedLosses> {
-    return this.#request<AcceptedLosses>('POST', '/accept-loss', request)
+  acceptLoss(request: AcceptDataLossRequest): Promise<AcceptDataLossResult> {
+    return this.#request<AcceptDataLossResult>('POST', '/accept-loss', request)
   }
 
   /** Sends a GET under `/cluster` with the full timeout, because the receiving node may have to query other nodes. */

@@ -10,9 +10,9 @@ import { COMMAND_CONFIG_ENV_VAR, CLUSTER_HTTP_ENV_VAR, TOKEN_FILE_ENV_VAR } from
 import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
 import { truststoreHint } from './cluster-errors.ts'
-import { type CommandConfig, HTTP_PROPERTY } from './command-config.ts'
+import { type CommandConfig, HTTP_ADDRESSES_PROPERTY } from './command-config.ts'
 import { absolutePath } from '../paths.ts'
-import { HTTP_TOKEN, readSecret } from '../options/secret.ts'
+import { HTTP_TOKEN_SECRET_KIND, readSecret } from '../options/secret.ts'
 
 /** The HTTP addresses of a default three-node development cluster. */
 export const DEFAULT_HTTP_ADDRESSES = '127.0.0.1:6092,127.0.0.1:6093,127.0.0.1:6094'
@@ -29,7 +29,7 @@ export async function resolveHttpTarget(world: AdminCliContext, access: AdminCon
   const timeoutMs = parsePositiveNumber(access.timeout ?? `${TIMEOUT_DEFAULT_S}`, '--timeout') * 1000
   const config = await commandConfigOf(world, access)
   const fromEnvironment = world.environment[CLUSTER_HTTP_ENV_VAR]
-  const elsewhere = fromEnvironment === undefined ? HTTP_PROPERTY : CLUSTER_HTTP_ENV_VAR
+  const elsewhere = fromEnvironment === undefined ? HTTP_ADDRESSES_PROPERTY : CLUSTER_HTTP_ENV_VAR
   const { addresses, scheme } = parseHttpAddresses(
     access.http ?? fromEnvironment ?? config?.http ?? DEFAULT_HTTP_ADDRESSES,
     access.http === undefined ? elsewhere : '--http',
@@ -93,7 +93,7 @@ export async function resolveHttpCredentials(
   const path = access.tokenFile ?? (isToldLogin ? '' : world.environment[TOKEN_FILE_ENV_VAR])
   if (path !== undefined && path !== '') {
     const absolute = (one: string): string => absolutePath(one, world)
-    const token = await readSecret(path, HTTP_TOKEN, { ...world, absolute })
+    const token = await readSecret(path, HTTP_TOKEN_SECRET_KIND, { ...world, absolute })
     return { ...open, headers: { authorization: `Bearer ${token}` } }
   }
   if (login === undefined) return { ...open, headers: {} }

@@ -13,7 +13,7 @@ const FLAGS = {
   noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
 }
 
-export const MAJORITY_HINT = 'electing a leader needs a majority of the replicas; check whether nodes are down'
+export const ELECTION_QUORUM_HINT = 'electing a leader needs a majority of the replicas; check whether nodes are down'
 
 export interface ClientErrorContext {
   /** The bootstrap addresses. */
@@ -99,7 +99,7 @@ function hintFor({ error, message }: KafkaError, { suggest }: ClientErrorContext
     case 'LEADER_NOT_AVAILABLE':
     case 'COORDINATOR_NOT_AVAILABLE':
     case 'NOT_CONTROLLER':
-      return MAJORITY_HINT
+      return ELECTION_QUORUM_HINT
     default:
       return undefined
   }

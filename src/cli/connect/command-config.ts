@@ -40,7 +40,7 @@ export interface CommandConfig {
   readonly names: readonly string[]
 }
 
-export const HTTP_PROPERTY = 'chronik.http'
+export const HTTP_ADDRESSES_PROPERTY = 'chronik.http'
 
 /** Maps librdkafka's property names to those of the Java client. */
 const LIBRDKAFKA_ALIASES: Readonly<Record<string, string>> = {
@@ -87,7 +87,7 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
     protocol,
     authorities: texts.get('ssl.truststore.location'),
     bootstrap: texts.get('bootstrap.servers'),
-    http: texts.get(HTTP_PROPERTY),
+    http: texts.get(HTTP_ADDRESSES_PROPERTY),
     text,
     names: [...texts.keys()],
   }

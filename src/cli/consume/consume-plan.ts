@@ -6,15 +6,15 @@ import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { offsetsOfLastRecords } from '../../client/consumer/last-records.ts'
-import { offsetsOfLastUncommitted } from '../../client/consumer/last-uncommitted.ts'
-import type { StartFrom, TopicPartition } from '../../client/partition-offsets.ts'
+import { tailOffsetsReadUncommitted } from '../../client/consumer/last-uncommitted.ts'
+import type { ConsumeStartPosition, TopicPartition } from '../../client/partition-offsets.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
 import { type KafkaConnectionOptions, parseTimeOptionMs, timeoutMsOf } from '../connect/cluster-access.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { ConsumeSchemaDecoder } from './decoding.ts'
 import { ConsumeFormatDecoder } from './formats.ts'
-import { WhereFilter, type WhereOptions } from './where.ts'
+import { WhereFilter, type WhereFilterOptions } from './where.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure, usageError } from '../../base/failure.ts'
 import { type FormatOptions, unescapeSeparator } from '../format-options.ts'
@@ -22,7 +22,8 @@ import { parseTemplate, renderRecordTemplate } from './record-template.ts'
 import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 
-export interface ConsumeOptions extends KafkaConnectionOptions, AdminConnectionOptions, WhereOptions, FormatOptions {
+export interface ConsumeOptions
+  extends KafkaConnectionOptions, AdminConnectionOptions, WhereFilterOptions, FormatOptions {
   readonly decode?: boolean
   readonly rawKeys?: boolean
   readonly regex?: boolean
@@ -44,7 +45,7 @@ export interface ConsumeOptions extends KafkaConnectionOptions, AdminConnectionO
 }
 
 /** A position that applies to every partition. `last` means that many records before the end. */
-export type ConsumePosition = StartFrom | { readonly last: number }
+export type ConsumePosition = ConsumeStartPosition | { readonly last: number }
 
 export interface ShareConsumeSettings {
   readonly groupId: string
@@ -231,11 +232,11 @@ export async function resolveStartPositions(
   partitions: readonly TopicPartition[],
   from: ConsumePosition,
   isolation?: Isolation,
-): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
+): Promise<(TopicPartition & { readonly from: ConsumeStartPosition })[]> {
   if (typeof from !== 'object' || !('last' in from)) return partitions.map((at) => ({ ...at, from }))
   const offsets =
     isolation === 'read_uncommitted'
-      ? await offsetsOfLastUncommitted(cluster, partitions, from.last)
+      ? await tailOffsetsReadUncommitted(cluster, partitions, from.last)
       : await offsetsOfLastRecords(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
   return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
 }

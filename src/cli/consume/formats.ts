@@ -3,7 +3,7 @@
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
-import { formatsOfSize } from '../../base/primitive-formats.ts'
+import { formatsWithByteLength } from '../../base/primitive-formats.ts'
 import { hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { type KeyValueFormats, decodePrimitiveKeyAndValue, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -66,7 +66,7 @@ export class ConsumeFormatDecoder {
       if (plainTextOf(bytes) !== undefined) continue
       const options = [
         ...(hasSchemaIdFraming(record, part) ? ['--decode'] : []),
-        ...formatsOfSize(bytes.length).map((format) => `--${part}-format ${format}`),
+        ...formatsWithByteLength(bytes.length).map((format) => `--${part}-format ${format}`),
       ]
       if (options.length === 0) continue
       this.#unhinted.delete(part)

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import { NON_MEMBER_COMMITTER } from '../../client/consumer/group-offsets.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 
 test('consume says that it waits for pending offsets, and --until-end respects --timeout', async () => {
   const config = {
@@ -14,13 +14,13 @@ test('consume says that it waits for pending offsets, and --until-end respects -
     'group.initial.rebalance.delay.ms': '0',
   }
   const cluster = await SimCluster.start({ nodes: 1, config })
-  const chronik = new SimCommands(cluster)
+  const chronik = new SimulatedCliRunner(cluster)
   await chronik.out('produce orders', { input: 'a\nb\n' })
   const producer = new TransactionalProducer(cluster.client(), { transactionalId: 'app' })
   await cluster.settle(producer.init())
   await cluster.settle(producer.begin())
   const offsets = [{ topic: 'orders', partition: 0, offset: 1 }]
-  await cluster.settle(producer.sendOffsets('billing', offsets, NO_MEMBER))
+  await cluster.settle(producer.sendOffsets('billing', offsets, NON_MEMBER_COMMITTER))
 
   const late = await chronik.run('consume orders --group billing --until-end --timeout 3 --quiet')
   assert.deepEqual([late.code, late.out], [1, ''])

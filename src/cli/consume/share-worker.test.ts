@@ -5,11 +5,11 @@ import { before, test } from 'node:test'
 import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import type { JobSpec } from '../../env/node/run-job.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { SimCommands } from '../testing/sim-commands.ts'
+import { SimulatedCliRunner } from '../testing/sim-commands.ts'
 import { sleepFor } from '../../env/retry.ts'
 
 let cluster: SimCluster
-let chronik: SimCommands
+let chronik: SimulatedCliRunner
 
 before(async () => {
   const config = {
@@ -18,7 +18,7 @@ before(async () => {
     'group.share.min.record.lock.duration.ms': '1000',
   }
   cluster = await SimCluster.start({ nodes: 1, config })
-  chronik = new SimCommands(cluster)
+  chronik = new SimulatedCliRunner(cluster)
   await chronik.out('produce jobs', { input: 'slow\nflaky\n$(bad)\n' })
 })
 

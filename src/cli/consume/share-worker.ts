@@ -6,7 +6,7 @@ import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
-import { ShareConsumer, type SharedRecord } from '../../client/share/share-consumer.ts'
+import { ShareConsumer, type ShareConsumerRecord } from '../../client/share/share-consumer.ts'
 import type { ChildExit } from '../../env/node/child-process.ts'
 import type { RunningJob } from '../../env/node/run-job.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
@@ -101,7 +101,7 @@ export class ShareWorker {
   }
 
   /** Keeps retrying during a cluster outage, except with --until-end, where a script is waiting for the worker to exit. */
-  async #poll(recordsMax: number): Promise<SharedRecord[]> {
+  async #poll(recordsMax: number): Promise<ShareConsumerRecord[]> {
     const { world, plan } = this.#options
     try {
       return await this.#consumer.poll(POLL_MS, recordsMax)
@@ -112,7 +112,7 @@ export class ShareWorker {
     }
   }
 
-  async #print(records: readonly SharedRecord[]): Promise<void> {
+  async #print(records: readonly ShareConsumerRecord[]): Promise<void> {
     const { world, plan } = this.#options
     const printed = await this.#decoded(records)
     await world.output.write(Buffer.concat(printed.map((record) => plan.print(record))))
@@ -120,7 +120,7 @@ export class ShareWorker {
     if (!world.output.isClosed) await this.#acknowledge(records, 'accept')
   }
 
-  async #decoded(records: readonly SharedRecord[]): Promise<readonly PrintedRecord[]> {
+  async #decoded(records: readonly ShareConsumerRecord[]): Promise<readonly PrintedRecord[]> {
     const { decoding, formats } = this.#options.plan
     const decoded = ((await decoding?.decode(records)) ?? records).map((one) => formats.decode(one))
     for (const record of decoded) {
@@ -130,7 +130,7 @@ export class ShareWorker {
     return decoded
   }
 
-  async #execute(command: NonNullable<ShareConsumeSettings['command']>, record: SharedRecord): Promise<void> {
+  async #execute(command: NonNullable<ShareConsumeSettings['command']>, record: ShareConsumerRecord): Promise<void> {
     const { world, plan } = this.#options
     const printed = (await this.#decoded([record]))[0]!
     const { key, value } = { ...printed.decoded, ...printed.primitives }
@@ -158,7 +158,7 @@ export class ShareWorker {
     world.say(`${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
   }
 
-  async #acknowledge(records: readonly SharedRecord[], verdict: Verdict): Promise<void> {
+  async #acknowledge(records: readonly ShareConsumerRecord[], verdict: Verdict): Promise<void> {
     const outcomes = await Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict)))
     const failed = outcomes.flatMap((outcome, i) =>
       outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
@@ -216,6 +216,6 @@ function verdictOf({ code }: ChildExit): Verdict {
   return code === 0 ? 'accept' : code === REJECT_EXIT_CODE ? 'reject' : 'release'
 }
 
-function placeOf({ topic, partition, offset }: SharedRecord): string {
+function placeOf({ topic, partition, offset }: ShareConsumerRecord): string {
   return `${topic}-${partition} at offset ${offset}`
 }

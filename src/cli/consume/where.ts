@@ -10,7 +10,7 @@ import { plural } from '../terminal/amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { quoteShellWord } from '../terminal/shell-words.ts'
 
-export interface WhereOptions {
+export interface WhereFilterOptions {
   readonly where?: readonly string[]
   readonly whereKey?: readonly string[]
 }
@@ -28,7 +28,7 @@ const OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--where-key', valu
 export class WhereFilter {
   readonly #conditions: readonly Condition[]
 
-  constructor(given: WhereOptions) {
+  constructor(given: WhereFilterOptions) {
     this.#conditions = [
       ...(given.whereKey ?? []).map((text) => conditionOf(text, 'key')),
       ...(given.where ?? []).map((text) => conditionOf(text, 'value')),

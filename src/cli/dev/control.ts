@@ -4,7 +4,7 @@
 import { tryParseJson } from '../../base/try-parse.ts'
 import type { Http, HttpRequest, HttpResponse } from '../../env/http.ts'
 import { NetError, type NetListener } from '../../env/network.ts'
-import type { CallHttp } from '../connect/admin-client.ts'
+import type { HttpRequestSender } from '../connect/admin-client.ts'
 import { Failure } from '../../base/failure.ts'
 import { DEV_ACTIONS, type DevAction, type DevCluster, type DevNodeReport } from './dev-cluster.ts'
 import type { DevNodeStatus } from './dev-node.ts'
@@ -26,7 +26,7 @@ export interface DevStatus {
 }
 
 /** A request to the supervisor. `nodes: 'all'` selects every node. */
-export type ControlRequest =
+export type SupervisorControlRequest =
   | { readonly action: 'status' }
   | { readonly action: DevAction; readonly nodes: readonly number[] | 'all' }
 
@@ -36,7 +36,7 @@ interface Answer {
   readonly error?: { readonly message: string; readonly exitCode: 1 | 2 }
 }
 
-export function listenForControl(
+export function startSupervisorControlServer(
   http: Http,
   options: { readonly cluster: DevCluster; readonly token: string; readonly supervisor: DevStatus['supervisor'] },
 ): Promise<NetListener> {
@@ -55,7 +55,7 @@ export function listenForControl(
   })
 }
 
-function requestOf(request: HttpRequest, token: string): ControlRequest | undefined {
+function requestOf(request: HttpRequest, token: string): SupervisorControlRequest | undefined {
   if (request.method !== 'POST' || request.path !== PATH) return undefined
   const body = tryParseJson(request.body)
   if (typeof body !== 'object' || body === null || !('token' in body)) return undefined
@@ -70,8 +70,8 @@ function requestOf(request: HttpRequest, token: string): ControlRequest | undefi
 }
 
 async function perform(
-  asked: ControlRequest,
-  { cluster, supervisor }: Parameters<typeof listenForControl>[1],
+  asked: SupervisorControlRequest,
+  { cluster, supervisor }: Parameters<typeof startSupervisorControlServer>[1],
 ): Promise<Answer> {
   if (asked.action === 'status') return { status: { supervisor, nodes: await cluster.report() } }
   const { action, nodes } = asked
@@ -85,9 +85,9 @@ function json(status: number, answer: Answer): HttpResponse {
 
 /** Returns undefined if no supervisor responds at the recorded port. Throws `Failure` if the supervisor rejects the request. */
 export async function callSupervisor(
-  callHttp: CallHttp,
+  callHttp: HttpRequestSender,
   { port, token }: SupervisorEndpoint,
-  request: ControlRequest,
+  request: SupervisorControlRequest,
 ): Promise<Answer | undefined> {
   try {
     const { status, body } = await callHttp(

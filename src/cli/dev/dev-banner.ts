@@ -4,7 +4,7 @@ import { REGISTRY_PATH } from '../../admin/api-path.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { quickstartLines } from '../start/banner.ts'
 import { QUICKSTART_TOPIC } from '../start/quickstart.ts'
-import { ADMIN_USER, FIRST_USER_FILE } from '../secure/node-config.ts'
+import { ADMIN_USER, INITIAL_USER_FILE_NAME } from '../secure/node-config.ts'
 import { displayPath } from '../paths.ts'
 import { quoteShellWord } from '../terminal/shell-words.ts'
 import { VERSION } from '../../base/version.ts'
@@ -75,7 +75,7 @@ function securedLines(self: string, directory: string, bootstrap: string): strin
   return [
     'TLS, SASL authentication and ACLs are enabled. Lines to paste into another terminal:',
     '',
-    `# The console accepts the same users; the password of ${ADMIN_USER} is in ${directory}/node-1/${FIRST_USER_FILE}`,
+    `# The console accepts the same users; the password of ${ADMIN_USER} is in ${directory}/node-1/${INITIAL_USER_FILE_NAME}`,
     '',
     '# As the administrator: create a topic, and a user with ACLs for it',
     `export CHRONIK_COMMAND_CONFIG=${directory}/${ADMIN_USER}.properties`,

@@ -3,10 +3,10 @@
 import type { Env } from '../../env/env.ts'
 import type { Http } from '../../env/http.ts'
 import type { ChildSpec } from '../../env/node/child-process.ts'
-import type { CallHttp } from '../connect/admin-client.ts'
-import type { ExitNow, Signals } from '../start/stopping.ts'
+import type { HttpRequestSender } from '../connect/admin-client.ts'
+import type { ProcessExitFunction, Signals } from '../start/stopping.ts'
 import type { DevNodeContext } from './dev-node.ts'
-import type { PrivateFiles } from './directory.ts'
+import type { OwnerOnlyFileAccess } from './directory.ts'
 
 export interface DevCliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
@@ -18,11 +18,11 @@ export interface DevCliContext {
   /** The command line with which the user runs this program from the working directory. */
   readonly selfText: string
   readonly startChild: DevNodeContext['startChild']
-  readonly callHttp: CallHttp
+  readonly callHttp: HttpRequestSender
   readonly http: Http
-  readonly files: PrivateFiles
+  readonly files: OwnerOnlyFileAccess
   readonly signals: Signals
-  readonly exitNow: ExitNow
+  readonly exitNow: ProcessExitFunction
   /** Prints the command's result, one or more lines, on standard output. */
   readonly print: (text: string) => void
   /** Prints a message for the user at the terminal. */

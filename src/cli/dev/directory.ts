@@ -7,7 +7,7 @@ import { Failure, usageError } from '../../base/failure.ts'
 import {
   DEV_NODE_DIRECTORY,
   isNodeDataEntry,
-  isStandaloneEntry,
+  isStandaloneNodeFileName,
   LOCK_FILE,
   type ResetPrompt,
   resetDirectories,
@@ -27,7 +27,7 @@ export interface DevStateFile {
   readonly control?: SupervisorEndpoint
 }
 
-export interface PrivateFiles {
+export interface OwnerOnlyFileAccess {
   /** Returns undefined if the file does not exist. */
   readonly read: (path: string) => Promise<string | undefined>
   readonly write: (path: string, text: string) => Promise<void>
@@ -36,11 +36,14 @@ export interface PrivateFiles {
 export class DevDirectory {
   readonly path: string
   readonly #disk: Disk
-  readonly #files: PrivateFiles
+  readonly #files: OwnerOnlyFileAccess
   readonly #self: string
 
   /** `self` is the command line with which the user runs this program. */
-  constructor(path: string, world: { readonly disk: Disk; readonly files: PrivateFiles; readonly self: string }) {
+  constructor(
+    path: string,
+    world: { readonly disk: Disk; readonly files: OwnerOnlyFileAccess; readonly self: string },
+  ) {
     this.path = path
     this.#self = world.self
     this.#disk = world.disk
@@ -97,7 +100,7 @@ export class DevDirectory {
     const word = quoteShellWord(path)
     const nodes = names.filter((name) => DEV_NODE_DIRECTORY.test(name)).toSorted()
     if (nodes.length > 0) {
-      const entries = names.filter(isStandaloneEntry).toSorted()
+      const entries = names.filter(isStandaloneNodeFileName).toSorted()
       const move = quoteShellCommand(['mv', ...entries.map((name) => `${path}/${name}`), `${path}-single`])
       return new Failure(
         `${path} holds both a development cluster (in ${nodes.join(', ')}) and the data of a standalone node. ` +

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
-import { startOptions } from '../options/start.ts'
+import { startOptionsFromSettings } from '../options/start.ts'
 import { type LayoutOptions, devClusterLayout, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>
@@ -19,7 +19,9 @@ test('every node gets the same peer list and its own id, ports and directory', (
   const { '--set': sets, ...settings } = flags
   assert.deepEqual(sets, ['a=1', 'b=2'])
   // Parse the arguments as the start command does.
-  const options = startOptions(mergeSettings({ flags: settings, sets: [], environment: {}, file: undefined }))
+  const options = startOptionsFromSettings(
+    mergeSettings({ flags: settings, sets: [], environment: {}, file: undefined }),
+  )
   assert.equal(options.nodeId, 2)
   assert.equal(options.dataDir, '/d/node-2')
   assert.deepEqual(options.listeners, [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9093 }])

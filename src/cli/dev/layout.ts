@@ -25,13 +25,13 @@ export interface NodeLayout {
   readonly http: Address
 }
 
-export const NODE_COUNTS: readonly number[] = [1, 3, 5, 7]
+export const SUPPORTED_DEV_NODE_COUNTS: readonly number[] = [1, 3, 5, 7]
 const HOST = '127.0.0.1'
 
 /** Throws a usage error (exit code 2) for an unsupported node count, or for ports that overlap or are out of range. */
 export function devClusterLayout(options: LayoutOptions): NodeLayout[] {
   const { nodes, directory, kafkaPort, raftPort, httpPort } = options
-  if (!NODE_COUNTS.includes(nodes)) {
+  if (!SUPPORTED_DEV_NODE_COUNTS.includes(nodes)) {
     throw usageError(
       `--nodes: ${nodes} is not supported; give 1, 3, 5 or 7 (an even number of nodes adds no fault tolerance)`,
     )

@@ -7,7 +7,7 @@ import { NodeHttp } from '../../env/node/node-http.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
 import { onSignal } from '../../env/node/signals.ts'
 import { thisProgram } from '../../env/node/this-program.ts'
-import { terminalAsk } from '../terminal/ask.ts'
+import { createYesNoPrompt } from '../terminal/ask.ts'
 import type { DevCliContext } from './dev-context.ts'
 
 export function realDevCliContext(): DevCliContext {
@@ -29,6 +29,6 @@ export function realDevCliContext(): DevCliContext {
     exitNow: (code) => process.exit(code),
     print: (line) => void process.stdout.write(`${line}\n`),
     say: (line) => void process.stderr.write(`chronik: ${line}\n`),
-    ask: terminalAsk(),
+    ask: createYesNoPrompt(),
   }
 }

@@ -6,7 +6,7 @@ import { NetError } from '../../env/network.ts'
 import { Failure } from '../../base/failure.ts'
 import { type Stoppable, runUntilStopped } from '../start/stopping.ts'
 import { Deadline, poll, sleepFor } from '../../env/retry.ts'
-import { listenForControl } from './control.ts'
+import { startSupervisorControlServer } from './control.ts'
 import { devBanner, type DevBannerInfo } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
 import type { DevCliContext } from './dev-context.ts'
@@ -93,7 +93,7 @@ async function startCluster(
   )
   const token = Buffer.from(env.random.bytes(16)).toString('hex')
   const supervisor = { pid: world.pid, directory: directory.path }
-  const controlServer = await listenForControl(world.http, { cluster, token, supervisor })
+  const controlServer = await startSupervisorControlServer(world.http, { cluster, token, supervisor })
   const count = nodes.length
   const control = { pid: world.pid, port: controlServer.address.port, token }
   await directory.writeNote({ nodes: count, control })

@@ -2,7 +2,13 @@
 
 import { hostPort } from '../../base/hosts.ts'
 import { randomText } from '../../env/node/random-text.ts'
-import { ADMIN_USER, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } from '../secure/node-config.ts'
+import {
+  ADMIN_USER,
+  CONFIG_FILE,
+  INITIAL_USER_FILE_NAME,
+  nodeFiles,
+  type SharedSecrets,
+} from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { devBootstrapServers, type NodeLayout } from './layout.ts'
 
@@ -45,6 +51,6 @@ export async function ensureDevSecurityFiles(
 /** Returns the administrator's password, or undefined if the directory was never completed. */
 async function readPassword(made: SecureDirectory): Promise<string | undefined> {
   if (!(await made.has(`${ADMIN_USER}.properties`))) return undefined
-  const user = (await made.readNodeFile(1, FIRST_USER_FILE)) ?? ''
+  const user = (await made.readNodeFile(1, INITIAL_USER_FILE_NAME)) ?? ''
   return user.trim().slice(`${ADMIN_USER}:`.length)
 }

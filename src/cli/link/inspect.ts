@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts'
 import { currentLinkProblems, linkSourcesWithoutReport } from '../../base/link-report.ts'
 import { type LinkState, linkStatusOf } from '../../base/link-status.ts'
 import { isLinked } from '../../base/topic-link.ts'
-import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
+import { LinkCheck, findUserMismatchWarnings } from '../../link/inspect/check.ts'
 import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -16,7 +16,7 @@ import {
   type LinkCliContext,
   type LinkDataKind,
   topicFilter,
-  unmatchedPatterns,
+  unmatchedTopicPatternWarnings,
   warnOfUnmatchedPatterns,
   withBothClusters,
   withDestinationCluster,
@@ -29,9 +29,9 @@ import {
   topicProblemNotices,
   linkNoticesWithSeverity,
   formatLinkNotices,
-  missingLinkReportWarning,
+  unknownLinkStatusWarning,
   sumOf,
-  topicsText,
+  formatTopicPartitionCounts,
 } from './report.ts'
 
 const NOUNS: readonly (readonly [LinkDataKind, string])[] = [
@@ -45,8 +45,8 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
   return withBothClusters(world, given, async (scope) => {
     const checker = new LinkCheck(scope)
     const topics = await checker.topics()
-    for (const text of await unmatchedPatterns(given, 'topic', scope.source)) checker.problem(text)
-    for (const text of await unmatchedPatterns(given, 'exclude', scope.source)) checker.warn(text)
+    for (const text of await unmatchedTopicPatternWarnings(given, 'topic', scope.source)) checker.problem(text)
+    for (const text of await unmatchedTopicPatternWarnings(given, 'exclude', scope.source)) checker.warn(text)
     const groups = isDataKindCopied(given, 'groups') ? await checker.groups() : null
     const counts: Record<LinkDataKind, number | null> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataKindsToSync(given)) {
@@ -62,7 +62,7 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
         checker.problem(error.message)
       }
     }
-    for (const warning of await userWarnings(scope)) checker.warn(warning)
+    for (const warning of await findUserMismatchWarnings(scope)) checker.warn(warning)
     if (
       given.fromRegistry === undefined &&
       isDataKindCopied(given, 'schemas') &&
@@ -78,7 +78,7 @@ export function linkCheckAction(world: LinkCliContext, given: LinkCommandOptions
       ? ''
       : ` (${bytesText(sumOf(topics, ({ bytes }) => bytes))} per replica)`
     const amounts = [
-      topicsText(topics),
+      formatTopicPartitionCounts(topics),
       `up to ${plural(
         sumOf(topics, ({ records }) => records),
         'record',
@@ -129,7 +129,7 @@ export function linkStatusAction(world: LinkCliContext, given: LinkCommandOption
       formatLinkNotices('Problems', [...topicProblemNotices(topics), ...linkNoticesWithSeverity(problems, 'error')]),
       formatLinkNotices('Warnings', [
         ...linkNoticesWithSeverity(problems, 'warning'),
-        ...unreported.map((id) => linkNoticeWithoutTopic(missingLinkReportWarning(id))),
+        ...unreported.map((id) => linkNoticeWithoutTopic(unknownLinkStatusWarning(id))),
       ]),
       ...new Set(topics.map(({ state }) => ADVICE[state] ?? '')),
     ])

@@ -5,19 +5,19 @@ import type { LinkProblemKind } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
-import { LinkCompletion } from '../../link/link-completion.ts'
+import { LinkCompletionDetector } from '../../link/link-completion.ts'
 import { describeLinks, readLinkStates } from '../../link/link-state.ts'
 import { type LinkedTopic, LinkError } from '../../link/link-types.ts'
 import { syncAcls } from '../../link/metadata/acls.ts'
 import { syncQuotas } from '../../link/metadata/quotas.ts'
-import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
+import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { isDataKindCopied, type LinkCommandOptions, type LinkCliContext, type LinkDataKind } from './options.ts'
 import { endRegistryImportMode, syncSchemas } from './schemas.ts'
 
 export type LinkMetadataKind = Exclude<LinkDataKind, 'groups'>
 
-export const PROBLEM_KIND_BY_DATA_KIND: Readonly<Record<LinkDataKind, LinkProblemKind>> = {
+export const LINK_SYNC_PROBLEM_KINDS: Readonly<Record<LinkDataKind, LinkProblemKind>> = {
   groups: 'group',
   acls: 'acl',
   quotas: 'quota',
@@ -46,14 +46,14 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
   return { linked, promoted, isFinished: linked.length === 0 && promoted.length > 0 }
 }
 
-interface PartOptions extends Pick<SyncOptions, 'namesPending'> {
+interface PartOptions extends Pick<LinkMetadataSyncOptions, 'namesPending'> {
   readonly part: LinkMetadataKind
   readonly dryRun?: boolean
   /** The completion state of a running link. */
-  readonly completion?: LinkCompletion
+  readonly completion?: LinkCompletionDetector
 }
 
-const NOTHING: SyncResult = { count: 0, problems: [] }
+const NOTHING: LinkMetadataSyncResult = { count: 0, problems: [] }
 
 /** Thrown if topics were promoted (made writable) during a metadata sync, so that the sync starts over. */
 class PromotedDuringSync extends Error {}
@@ -64,8 +64,8 @@ export async function syncLinkMetadata(
   given: LinkCommandOptions,
   scope: LinkScope,
   options: PartOptions,
-): Promise<SyncResult> {
-  const { part, dryRun = false, namesPending = false, completion = new LinkCompletion(scope) } = options
+): Promise<LinkMetadataSyncResult> {
+  const { part, dryRun = false, namesPending = false, completion = new LinkCompletionDetector(scope) } = options
   const { destination, sourceClusterId } = scope
   try {
     if (completion.isComplete) return NOTHING

@@ -14,7 +14,7 @@ import type { LinkScope } from '../../link/metadata/scope.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
-import { sha256Text } from '../../security/sha256.ts'
+import { sha256Base64Url } from '../../security/sha256.ts'
 import { type AdminConnectionOptions, addHttpOptions } from '../connect/admin-client.ts'
 import type { BackupCliContext } from '../backup/backup-options.ts'
 import {
@@ -108,11 +108,11 @@ function selectionOf({ topic = ['*'], exclude = [] }: LinkCommandOptions): strin
       .flatMap((text) => text.split(','))
       .map((text) => text.trim())
       .toSorted()
-  return sha256Text(JSON.stringify([sorted(topic), sorted(exclude)]))
+  return sha256Base64Url(JSON.stringify([sorted(topic), sorted(exclude)]))
 }
 
 /** Returns a warning for each --topic or --exclude pattern that matches no topic in the source cluster. */
-export async function unmatchedPatterns(
+export async function unmatchedTopicPatternWarnings(
   given: LinkCommandOptions,
   option: 'topic' | 'exclude',
   source: Cluster,
@@ -133,7 +133,7 @@ export async function warnOfUnmatchedPatterns(
   source: Cluster,
 ): Promise<void> {
   for (const option of ['topic', 'exclude'] as const) {
-    for (const message of await unmatchedPatterns(given, option, source)) world.say(`warning: ${message}`)
+    for (const message of await unmatchedTopicPatternWarnings(given, option, source)) world.say(`warning: ${message}`)
   }
 }
 
@@ -148,7 +148,7 @@ function patternOf(texts: readonly string[], flag: string): RegExp {
   return new RegExp(`^(?:${patterns.join('|').replaceAll('.', '\\.').replaceAll(/\*+/g, '.*')})$`)
 }
 
-export async function sourceConfigOf(
+export async function readSourceClientConfig(
   world: LinkCliContext,
   { fromConfig }: LinkCommandOptions,
 ): Promise<CommandConfig | undefined> {
@@ -187,7 +187,7 @@ export async function withBothClusters<T>(
   action: (scope: LinkScope) => Promise<T>,
 ): Promise<T> {
   const includesTopic = topicFilter(given)
-  const config = await sourceConfigOf(world, given)
+  const config = await readSourceClientConfig(world, given)
   const from = given.from ?? config?.bootstrap
   if (from === undefined) throw usageError('name the source cluster with --from host:port')
   const bootstrap = parseAddresses(from, given.from === undefined ? `${given.fromConfig}: bootstrap.servers` : '--from')

@@ -30,7 +30,7 @@ export function printLinkResult(
   return world.output.write(`${json === true ? JSON.stringify(value) : text}\n`)
 }
 
-export function namesText(names: readonly string[]): string {
+export function formatNameList(names: readonly string[]): string {
   const more = names.length - NAMES_SHOWN_MAX
   return names.slice(0, NAMES_SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
@@ -43,7 +43,7 @@ export function formatLinkNotices(title: string, remarks: readonly LinkNotice[])
       const names = same.flatMap(({ topic, partition = null }) =>
         topic === null ? [] : partition === null ? topic : `${topic}-${partition}`,
       )
-      return `  ${escapeControlCharacters(names.length === 0 ? message : `${namesText(names)}: ${message}`)}`
+      return `  ${escapeControlCharacters(names.length === 0 ? message : `${formatNameList(names)}: ${message}`)}`
     },
   )
   const more = lines.splice(LINES_SHOWN_MAX).length
@@ -85,12 +85,12 @@ export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number | nu
 
 export const lagText = (seconds: number): string => (seconds < 10 ? `${seconds.toFixed(1)} s` : timeLeftText(seconds))
 
-export const topicsText = (topics: readonly { readonly partitions: number }[]): string =>
+export const formatTopicPartitionCounts = (topics: readonly { readonly partitions: number }[]): string =>
   `${plural(topics.length, 'topic')} with ${plural(
     sumOf(topics, ({ partitions }) => partitions),
     'partition',
   )}`
 
-export const missingLinkReportWarning = (sourceClusterId: string): string =>
+export const unknownLinkStatusWarning = (sourceClusterId: string): string =>
   `it is not known whether the topics, group offsets and metadata of cluster ${sourceClusterId} are complete: ` +
   `its link has not reported yet, or this cluster or the link is not upgraded to feature level ${FeatureLevel.LINK_REPORTS}`

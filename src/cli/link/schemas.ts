@@ -5,7 +5,7 @@
 import { Failure, usageError } from '../../base/failure.ts'
 import type { LinkProblem, LinkProblemSeverity } from '../../base/link-report.ts'
 import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
-import type { LinkScope, SyncOptions, SyncResult } from '../../link/metadata/scope.ts'
+import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import {
@@ -16,7 +16,7 @@ import {
 } from '../connect/client-tls.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
-import { type LinkCommandOptions, type LinkCliContext, REGISTRY_LOGIN_HINT, sourceConfigOf } from './options.ts'
+import { type LinkCommandOptions, type LinkCliContext, REGISTRY_LOGIN_HINT, readSourceClientConfig } from './options.ts'
 
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
 
@@ -52,7 +52,7 @@ function checkProperty(path: string, property: string, value: string): void {
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
 export async function openSourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
   const url = new URL(given.fromRegistry!)
-  const config = await sourceConfigOf(world, given)
+  const config = await readSourceClientConfig(world, given)
   const text = config?.text ?? (() => '')
   for (const name of config?.names ?? []) checkProperty(given.fromConfig!, name, text(name))
   const own = (name: string): string => text(`schema.registry.${name}`)
@@ -90,8 +90,8 @@ export async function syncSchemas(
   world: LinkCliContext,
   given: LinkCommandOptions,
   scope: Scope,
-  { promoted, dryRun, beforeChange }: SyncOptions,
-): Promise<SyncResult> {
+  { promoted, dryRun, beforeChange }: LinkMetadataSyncOptions,
+): Promise<LinkMetadataSyncResult> {
   const registries = { source: await openSourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
   const ledger = await LinkOwnershipLedger.read(scope, 'registry')
   const isReleased = promoted.length > 0 && ledger.has(RELEASED)

@@ -6,15 +6,15 @@ import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'
 import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
-import { LinkRun } from '../../link/link-run.ts'
+import { RunningClusterLink } from '../../link/link-run.ts'
 import type { LinkOptions } from '../../link/link-types.ts'
-import type { LinkScope, SyncResult } from '../../link/metadata/scope.ts'
+import type { LinkScope, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { TopicPlanner } from '../../link/metadata/topic-planner.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/reassignment-watcher.ts'
 import {
-  PROBLEM_KIND_BY_DATA_KIND,
+  LINK_SYNC_PROBLEM_KINDS,
   metadataKindsToSync,
   metadataSyncFailure,
   type LinkMetadataKind,
@@ -61,16 +61,16 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
     const options = linkOptionsOf(world, given, scope)
     for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
       options.log.warn(message, { topic })
-    const link = new LinkRun({ ...options, bytesPerSecondMax })
+    const link = new RunningClusterLink({ ...options, bytesPerSecondMax })
     const parts = metadataKindsToSync(given)
     const { clock } = world.env
-    const sync = async (part: LinkMetadataKind): Promise<SyncResult> => {
+    const sync = async (part: LinkMetadataKind): Promise<LinkMetadataSyncResult> => {
       const startMs = clock.monotonicMs()
       const result = await syncLinkMetadata(world, given, scope, { part, completion: link.completion })
-      link.problems.copied(PROBLEM_KIND_BY_DATA_KIND[part], result.problems, startMs)
+      link.problems.copied(LINK_SYNC_PROBLEM_KINDS[part], result.problems, startMs)
       return result
     }
-    for (const part of given.skip ?? []) link.problems.skipped(PROBLEM_KIND_BY_DATA_KIND[part], `--skip ${part}`)
+    for (const part of given.skip ?? []) link.problems.skipped(LINK_SYNC_PROBLEM_KINDS[part], `--skip ${part}`)
     const followed = isDataKindCopied(given, 'groups') ? [...parts, 'groups' as const] : parts
     const metrics = new Metrics()
     declareLinkMetrics(
@@ -79,7 +79,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
       () =>
         followed.map((part) => [
           part,
-          !link.completion.isComplete && link.problems.isFailing(PROBLEM_KIND_BY_DATA_KIND[part]),
+          !link.completion.isComplete && link.problems.isFailing(LINK_SYNC_PROBLEM_KINDS[part]),
         ]),
     )
     const listener = await serveMetrics(world, given, metrics)
@@ -98,7 +98,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
             logged = undefined
           } catch (error) {
             if (!(error instanceof Failure)) throw error
-            link.problems.failed(PROBLEM_KIND_BY_DATA_KIND[part], error.cause ?? error)
+            link.problems.failed(LINK_SYNC_PROBLEM_KINDS[part], error.cause ?? error)
             if (!loops.isOver && error.message !== logged) options.log.warn(`${error.message}; retrying`)
             logged = error.message
           }
@@ -123,11 +123,11 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
 class Loops {
   isOver = false
   readonly #world: LinkCliContext
-  readonly #link: LinkRun
+  readonly #link: RunningClusterLink
   readonly #waiting = new Condition()
   readonly #errors: unknown[] = []
 
-  constructor(world: LinkCliContext, link: LinkRun) {
+  constructor(world: LinkCliContext, link: RunningClusterLink) {
     this.#world = world
     this.#link = link
   }

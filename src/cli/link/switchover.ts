@@ -14,7 +14,7 @@ import { linkStatusOf } from '../../base/link-status.ts'
 import { escapeControlCharacters } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { STOPPED_PARTITION_ADVICE } from '../../link/copy/partition-copy.ts'
-import { userWarnings } from '../../link/inspect/check.ts'
+import { findUserMismatchWarnings } from '../../link/inspect/check.ts'
 import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import {
   type LinkedTopic,
@@ -49,8 +49,8 @@ import {
   linkNoticeWithoutTopic,
   groupLinkProblems,
   linkNoticesWithSeverity,
-  missingLinkReportWarning,
-  namesText,
+  unknownLinkStatusWarning,
+  formatNameList,
   printLinkResult,
   topicProblemNotices,
   type LinkNotice,
@@ -98,13 +98,13 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
     if (chosen.length > 0 && shadowed.length > 0) await refuse(world, given, new PromotionRefused(shadowed))
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
-    const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(linkNoticeWithoutTopic)
+    const notes = chosen.length === 0 ? [] : (await findUserMismatchWarnings(scope)).map(linkNoticeWithoutTopic)
     if (given.yes !== true && chosen.length > 0) {
-      if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
+      if (notLinked.length > 0) world.say(`warning: never linked: ${formatNameList(notLinked)}`)
       const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
       for (const { message } of [...notes, ...expected]) world.say(`warning: ${escapeControlCharacters(message)}`)
       await confirm(world, {
-        question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
+        question: `Stop copying ${formatNameList(chosen)}, and accept writes here?`,
         command,
         nothing: NOTHING,
       })
@@ -235,7 +235,7 @@ function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkRe
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
   const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
   return [
-    ...linkSourcesWithoutReport(links, reports).map(missingLinkReportWarning),
+    ...linkSourcesWithoutReport(links, reports).map(unknownLinkStatusWarning),
     ...ended.map(
       ({ reportedAtMs }) =>
         `topics, group offsets and metadata that changed after the link last reported, at ${formatTimeToSecond(reportedAtMs)}`,
@@ -292,9 +292,9 @@ async function finish(
   await printLinkResult(world, given, { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished }, [
     promoted.length === 0
       ? ''
-      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
+      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${formatNameList(promoted)}.\n` +
         "Restart their clients with this cluster's address.",
-    alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
+    alreadyPromoted.length === 0 ? '' : `Already promoted: ${formatNameList(alreadyPromoted)}.`,
     formatLinkNotices('May be missing here', missing),
     formatLinkNotices('Warnings', warnings),
   ])

@@ -18,7 +18,7 @@ export interface GroupConfigChange {
 const OPT_IN = 'errors.deadletterqueue.group.enable'
 
 /** Returns warnings about a config change that was just applied. A check that fails, for example for lack of an ACL, is skipped. */
-export async function groupConfigNotes(change: GroupConfigChange): Promise<string[]> {
+export async function groupConfigChangeWarnings(change: GroupConfigChange): Promise<string[]> {
   const notes = [groupNotes, deadLetterNotes].map((check) =>
     check(change).catch((error: unknown) => {
       if ([KafkaError, RequestError, ClientError].some((kind) => error instanceof kind)) return []

@@ -2,17 +2,17 @@
 
 import { type ClusterOptions, clusterOptionsProblem, clusterWarnings } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
-import type { StartClusterOptions } from './start.ts'
-import { CLUSTER_SECRET, readSecret, type SecretFileContext } from './secret.ts'
+import type { ClusterOptionsWithSecretPath } from './start.ts'
+import { CLUSTER_SECRET_KIND, readSecret, type SecretFileContext } from './secret.ts'
 
 /** Throws `Failure` for invalid options, and prints warnings for questionable ones. */
-export async function clusterOptions(
+export async function loadClusterOptionsWithSecret(
   nodeId: number | undefined,
-  { secretFile, lostDirectory, ...addresses }: StartClusterOptions,
+  { secretFile, lostDirectory, ...addresses }: ClusterOptionsWithSecretPath,
   world: SecretFileContext,
   isSecured: boolean,
 ): Promise<ClusterOptions> {
-  const secret = secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET, world) }
+  const secret = secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET_KIND, world) }
   const lost = lostDirectory === undefined ? {} : { lostDirectory }
   const cluster = { ...addresses, ...secret, ...lost }
   const problem = clusterOptionsProblem(nodeId, cluster)

@@ -4,7 +4,7 @@ import type { ClusterPeer } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
 import type { MergedSettings, SettingValue } from './merge-settings.ts'
 import { parseAddress } from '../../base/parse-options.ts'
-import type { StartClusterOptions } from './start.ts'
+import type { ClusterOptionsWithSecretPath } from './start.ts'
 
 export const RAFT_PORT = 9192
 
@@ -12,10 +12,10 @@ export const RAFT_PORT = 9192
  * Returns undefined for a standalone node. `kafkaHost` is the first advertised host, on which a joining node listens for Raft by
  * default. Throws a usage error (exit code 2) if cluster-only settings are given without a Raft address.
  */
-export function parseCluster(
+export function parseClusterOptions(
   { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },
   gathered: MergedSettings,
-): StartClusterOptions | undefined {
+): ClusterOptionsWithSecretPath | undefined {
   const given = (key: string): SettingValue | undefined => {
     const found = gathered.get(key)
     return found === undefined || found.text.trim() === '' ? undefined : found

@@ -9,7 +9,7 @@ import { Failure } from '../../base/failure.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { type ConfigFile, readConfigFile } from './file.ts'
 import { mergeSettings } from './merge-settings.ts'
-import { type StartOptions, startOptions } from './start.ts'
+import { type StartOptions, startOptionsFromSettings } from './start.ts'
 
 const folder = temporaryFolder('file')
 
@@ -19,7 +19,7 @@ async function read(name: string, content: string | Uint8Array): Promise<ConfigF
 }
 
 const optionsOf = (file: ConfigFile): StartOptions =>
-  startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file }))
+  startOptionsFromSettings(mergeSettings({ flags: {}, sets: [], environment: {}, file }))
 
 async function refused(name: string, content: string | Uint8Array, message: RegExp): Promise<void> {
   const options = read(name, content).then(optionsOf)

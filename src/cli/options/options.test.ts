@@ -5,12 +5,12 @@ import { describe, test } from 'node:test'
 import { parse } from 'smol-toml'
 import { Failure } from '../../base/failure.ts'
 import { mergeSettings, type SettingSources } from './merge-settings.ts'
-import { startOptions } from './start.ts'
+import { startOptionsFromSettings } from './start.ts'
 import { settings } from './options.ts'
 
 const given = (some: Partial<SettingSources>) =>
   mergeSettings({ flags: {}, sets: [], environment: {}, file: undefined, ...some })
-const start = (some: Partial<SettingSources>) => startOptions(given(some))
+const start = (some: Partial<SettingSources>) => startOptionsFromSettings(given(some))
 const toml = (text: string): Partial<SettingSources> => ({ file: { name: 'chronik.toml', content: parse(text) } })
 const listeners = (kafka: string[], advertised: string[] = []) =>
   start({ flags: { '--kafka': kafka, '--advertised-kafka': advertised } }).listeners

@@ -31,14 +31,14 @@ export interface SettingFlag {
   readonly help: string
 }
 
-export const HTTP_OFF = 'off'
+export const HTTP_DISABLED_VALUE = 'off'
 
 /** Settings of the process itself, as opposed to broker configs. */
 export const processSettings = {
   http: stringConfig({
     default: '127.0.0.1:6092',
     importance: 'high',
-    documentation: `The HTTP address (host:port) that serves /livez, /readyz, /metrics and /api/v1; ${HTTP_OFF} disables HTTP.`,
+    documentation: `The HTTP address (host:port) that serves /livez, /readyz, /metrics and /api/v1; ${HTTP_DISABLED_VALUE} disables HTTP.`,
   }),
   'http.api': enumConfig({
     default: 'loopback',
@@ -164,7 +164,7 @@ const flags: Readonly<Record<string, SettingFlag>> = {
   http: one(
     '--http',
     '<host:port>',
-    `address of the HTTP API (health checks, "chronik cluster" commands), or ${HTTP_OFF}`,
+    `address of the HTTP API (health checks, "chronik cluster" commands), or ${HTTP_DISABLED_VALUE}`,
   ),
   raft: one('--raft', '<host:port>', 'address on which this node listens for the other nodes (Raft)'),
   'advertised.raft': one('--advertised-raft', '<host:port>', 'address at which the other nodes reach this node'),

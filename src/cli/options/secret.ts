@@ -22,16 +22,16 @@ export interface SecretKind {
   readonly content?: string
 }
 
-export const CLUSTER_SECRET: SecretKind = { name: 'cluster secret', where: 'copy it to every node' }
+export const CLUSTER_SECRET_KIND: SecretKind = { name: 'cluster secret', where: 'copy it to every node' }
 
-export const HTTP_TOKEN: SecretKind = {
+export const HTTP_TOKEN_SECRET_KIND: SecretKind = {
   name: 'HTTP token',
   where: 'give it to every node and to the callers of the HTTP API',
 }
 
-export const USER_PASSWORD: SecretKind = { name: 'password', where: 'give it to that user' }
+export const USER_PASSWORD_SECRET_KIND: SecretKind = { name: 'password', where: 'give it to that user' }
 
-export const BACKUP_KEY: SecretKind = {
+export const BACKUP_KEY_SECRET_KIND: SecretKind = {
   name: 'backup key',
   where: 'keep a copy apart from both the cluster and the backup',
 }
@@ -61,7 +61,7 @@ export async function readSecret(given: string, kind: SecretKind, world: SecretF
 }
 
 /** Reads `name:password` from a file. Throws like `readSecret`. */
-export async function readFirstUserFile(
+export async function readInitialUserCredentials(
   given: string,
   world: SecretFileContext,
 ): Promise<{ readonly name: string; readonly password: string }> {

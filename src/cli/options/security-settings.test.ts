@@ -7,7 +7,7 @@ import { withoutSecrets } from '../../base/redaction.ts'
 import { readCommandConfig } from '../connect/command-config.ts'
 import { translateServerProperties } from './kafka-file.ts'
 import { mergeSettings, type SettingSources } from './merge-settings.ts'
-import { startOptions } from './start.ts'
+import { startOptionsFromSettings } from './start.ts'
 import { runProgram } from '../program.ts'
 import { parseProperties } from './properties.ts'
 import { parseTomlFile } from './toml-file.ts'
@@ -15,7 +15,7 @@ import { parseTomlFile } from './toml-file.ts'
 const SECURITY = 'org.apache.kafka.common.security'
 const kafkaFile = (text: string) => ({ name: 'file', ...translateServerProperties(parseProperties(text), 'file') })
 const optionsOf = (sources: Partial<SettingSources>) =>
-  startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file: undefined, ...sources }))
+  startOptionsFromSettings(mergeSettings({ flags: {}, sets: [], environment: {}, file: undefined, ...sources }))
 
 test('per-listener and per-mechanism settings come from every source', async () => {
   for (const [name, variable, value] of [

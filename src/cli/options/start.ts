@@ -9,8 +9,8 @@ import { usageError } from '../../base/failure.ts'
 import type { MergedSettings, SettingValue } from './merge-settings.ts'
 import { type Address, parseAddress } from '../../base/parse-options.ts'
 import { type Listener, parseListeners } from './listeners.ts'
-import { parseCluster } from './cluster.ts'
-import { HTTP_OFF, settingByKey } from './options.ts'
+import { parseClusterOptions } from './cluster.ts'
+import { HTTP_DISABLED_VALUE, settingByKey } from './options.ts'
 
 export interface StartOptions {
   /** If undefined, the node takes its id from its data directory or its options, or the cluster assigns one. */
@@ -28,7 +28,7 @@ export interface StartOptions {
   readonly firstUserFile: string | undefined
   /** An absolute path, or one relative to the working directory. */
   readonly chaosReportsDir: string | undefined
-  readonly cluster: StartClusterOptions | undefined
+  readonly cluster: ClusterOptionsWithSecretPath | undefined
   readonly rack: string | undefined
   /** The number of shards. Defaults to one. */
   readonly shards?: number | 'auto'
@@ -38,7 +38,7 @@ export interface StartOptions {
 }
 
 /** Like `ClusterOptions`, but with the path of the secret's file instead of the secret. */
-export interface StartClusterOptions extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
+export interface ClusterOptionsWithSecretPath extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
   /** An absolute path, or one relative to the working directory. */
   readonly secretFile: string | undefined
   /** Comma-separated ids of permanently lost data directories that this node's empty directory replaces. */
@@ -53,7 +53,7 @@ export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firs
   readonly machine?: string
 }
 
-export function chronikOptions({ log: _log, shards: _shards, ...options }: NodeOptions): ChronikOptions {
+export function toChronikOptions({ log: _log, shards: _shards, ...options }: NodeOptions): ChronikOptions {
   const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } = options
   return {
     ...rest,
@@ -77,7 +77,7 @@ const heldElsewhere = [
 ]
 
 /** Builds the start options from the merged settings. If `inContainer` is true, listener errors suggest container options. */
-export function startOptions(gathered: MergedSettings, inContainer = false): StartOptions {
+export function startOptionsFromSettings(gathered: MergedSettings, inContainer = false): StartOptions {
   const of = (key: string): SettingValue => gathered.get(key) ?? defaultOf(key)
   const portBase = Number(of('port.base').text)
   const based = (key: string, port: number): SettingValue =>
@@ -97,12 +97,12 @@ export function startOptions(gathered: MergedSettings, inContainer = false): Sta
   )
   const givenId = gathered.has('node.id') ? Number(of('node.id').text) : undefined
   const kafkaHost = listeners[0]?.advertisedHost ?? listeners[0]?.host ?? '127.0.0.1'
-  const cluster = parseCluster({ nodeId: givenId, kafkaHost }, gathered)
+  const cluster = parseClusterOptions({ nodeId: givenId, kafkaHost }, gathered)
   return {
     nodeId: cluster === undefined ? Number(of('node.id').text) : givenId,
     dataDir: dataDir.text,
     listeners,
-    http: http.text === HTTP_OFF ? undefined : parseAddress(http.text, http.place),
+    http: http.text === HTTP_DISABLED_VALUE ? undefined : parseAddress(http.text, http.place),
     httpApi: of('http.api').text === 'all' ? 'all' : 'loopback',
     httpEncryption: of('http.encryption').text === 'required' ? 'required' : 'offered',
     httpMetrics: of('http.metrics').text === 'rights' ? 'rights' : 'all',

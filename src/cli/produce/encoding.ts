@@ -2,7 +2,7 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import { parseWholeNumber } from '../../base/parse-options.ts'
-import type { RecordInput, RecordResult } from '../../schemas/records/batches.ts'
+import type { RecordToEncode, RecordCodecResult } from '../../schemas/records/batches.ts'
 import { isSchemaIdHeader, type RecordPart } from '../../schemas/records/decoder.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
@@ -114,7 +114,7 @@ export class ProduceSchemaEncoder implements InputEncoder {
     return undefined
   }
 
-  async #encodeTexts(texts: string[], target: Target): Promise<RecordResult<Uint8Array>[]> {
+  async #encodeTexts(texts: string[], target: Target): Promise<RecordCodecResult<Uint8Array>[]> {
     if (target.part === 'value' && this.#kind === 'csv') {
       const cellsOf = (row: string) => Object.entries(JSON.parse(row) as Record<string, string>)
       return this.#run(
@@ -131,7 +131,7 @@ export class ProduceSchemaEncoder implements InputEncoder {
     return results
   }
 
-  async #run(inputs: RecordInput[], target: Target): Promise<RecordResult<Uint8Array>[]> {
+  async #run(inputs: RecordToEncode[], target: Target): Promise<RecordCodecResult<Uint8Array>[]> {
     if (inputs.length === 0) return []
     const job = await this.#schemas.codecs.encode(target.schema, inputs, target.message)
     if (job.ok) return job.value

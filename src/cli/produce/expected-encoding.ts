@@ -3,7 +3,7 @@
 
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
-import { formatsOfSize } from '../../base/primitive-formats.ts'
+import { formatsWithByteLength } from '../../base/primitive-formats.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { sampleNewestRecords } from '../../client/consumer/newest-sample.ts'
@@ -78,7 +78,7 @@ function adviceFor(
     const isBinary = plainTextOf(bytes) === undefined
     const options = [
       ...(hasSchemaIdFraming(record, part) ? [`${option} SUBJECT`] : []),
-      ...(isBinary ? formatsOfSize(bytes.length) : []).map((format) => `--${part}-format ${format}`),
+      ...(isBinary ? formatsWithByteLength(bytes.length) : []).map((format) => `--${part}-format ${format}`),
     ]
     if (options.length > 0) return `the newest ${part}s of ${topic} are encoded; add ${options.join(' or ')}`
   }

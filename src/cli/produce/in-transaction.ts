@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ProducerOptions } from '../../client/producer/producer-options.ts'
-import { untilMarkersWritten } from '../../client/transactions/open-transactions.ts'
+import { waitForTransactionMarkers } from '../../client/transactions/open-transactions.ts'
 import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
@@ -179,7 +179,7 @@ class TransactionRun {
   async #awaitMarkers(): Promise<void> {
     if (this.#stoppedAtMs !== undefined) return
     try {
-      await untilMarkersWritten(this.#cluster, this.#id)
+      await waitForTransactionMarkers(this.#cluster, this.#id)
     } catch (error) {
       // Only warn, because the transaction has already been committed or aborted and the command must not report a different outcome.
       if (!(error instanceof KafkaError || error instanceof RequestError)) throw error

@@ -6,7 +6,7 @@ import type { ProducerRecord } from '../../client/producer/record-partitioner.ts
 import { bytesText, plural } from '../terminal/amounts.ts'
 import type { CliContext } from '../cli-context.ts'
 import { type InputFormat, readInputRecords } from './record-input.ts'
-import type { InputNoteSink } from './table-records.ts'
+import type { InputNoticePrinter } from './table-records.ts'
 
 interface RecordSink {
   whenRoom(): Promise<void>
@@ -45,7 +45,7 @@ export class InputSender {
     if (world.inputIsTerminal && !this.#quiet) {
       world.say(`each line becomes a record in ${this.#format.topic}; press Ctrl-D to finish`)
     }
-    const remark: InputNoteSink = (text, kind) => {
+    const remark: InputNoticePrinter = (text, kind) => {
       if (kind === 'warning') world.say(`warning: ${text}`)
       else if (!this.#quiet) world.say(text)
     }

@@ -6,8 +6,8 @@ import { Failure } from '../../base/failure.ts'
 import { type JsonText, JsonObjectSplitter } from './json-values.ts'
 import { linesOf } from './lines.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
-import { type InputRecord, recordFromJson, applyPrimitiveFormats, withLineNumber } from '../record-text.ts'
-import { type InputNoteSink, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
+import { type InputRecord, recordFromJson, encodeKeyAndValueFormats, withLineNumber } from '../record-text.ts'
+import { type InputNoticePrinter, type CsvInputFormat, CsvRecordReader } from './table-records.ts'
 import { convertToUtf8, invalidTextMessage, TextConverter, decodeValidUtf8 } from '../text-encoding.ts'
 
 export interface InputFormat extends CsvInputFormat {
@@ -47,7 +47,7 @@ interface LineReader {
 export async function* readInputRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: InputNoteSink } = {},
+  about: { readonly isCut?: () => boolean; readonly remark?: InputNoticePrinter } = {},
 ): AsyncGenerator<readonly ProducerRecord[]> {
   for await (const records of parsedRecords(input, format, about)) {
     if (format.encoder === undefined) yield records
@@ -58,7 +58,7 @@ export async function* readInputRecords(
 async function* parsedRecords(
   input: AsyncIterable<Uint8Array>,
   format: InputFormat,
-  about: { readonly isCut?: () => boolean; readonly remark?: InputNoteSink },
+  about: { readonly isCut?: () => boolean; readonly remark?: InputNoticePrinter },
 ): AsyncGenerator<readonly InputRecord[]> {
   const { isCut, remark = () => undefined } = about
   const isPlain = format.kind === undefined && !format.trim
@@ -79,17 +79,17 @@ async function* parsedRecords(
 }
 
 /** Whether every possible input is valid in this format, so that an input file needs no validation pass. */
-export function acceptsAnyInput({ kind, keySeparator, trim }: InputFormat): boolean {
+export function formatNeedsNoValidation({ kind, keySeparator, trim }: InputFormat): boolean {
   return kind === undefined && !trim && keySeparator === undefined
 }
 
 class PlainLines implements LineReader {
   readonly #format: InputFormat
-  readonly #remark: InputNoteSink
+  readonly #remark: InputNoticePrinter
   #line = 0
   #remarked = false
 
-  constructor(format: InputFormat, remark: InputNoteSink) {
+  constructor(format: InputFormat, remark: InputNoticePrinter) {
     this.#format = format
     this.#remark = remark
   }
@@ -97,7 +97,7 @@ class PlainLines implements LineReader {
   take(bytes: Uint8Array): readonly ProducerRecord[] {
     this.#line++
     if (!this.#remarked) this.#noteTextMarkers(bytes)
-    return [applyPrimitiveFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
+    return [encodeKeyAndValueFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
   }
 
   end(): readonly ProducerRecord[] {
@@ -124,12 +124,12 @@ class TextLines implements LineReader {
   readonly #format: InputFormat
   readonly #converter: TextConverter
   readonly #table: CsvRecordReader | undefined
-  readonly #remark: InputNoteSink
+  readonly #remark: InputNoticePrinter
   readonly #json = new JsonObjectSplitter()
   #line = 0
   readonly #remarked = new Set<string>()
 
-  constructor(format: InputFormat, converter: TextConverter, remark: InputNoteSink) {
+  constructor(format: InputFormat, converter: TextConverter, remark: InputNoticePrinter) {
     this.#format = format
     this.#converter = converter
     this.#remark = remark
@@ -191,7 +191,7 @@ class TextLines implements LineReader {
     }
     const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
     const parts = { key: trimmed(record.key), value: trimmed(record.value) }
-    return [applyPrimitiveFormats({ ...record, ...parts }, this.#line, this.#format)]
+    return [encodeKeyAndValueFormats({ ...record, ...parts }, this.#line, this.#format)]
   }
 }
 

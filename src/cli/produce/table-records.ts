@@ -4,7 +4,7 @@
 import type { ProducerRecord } from '../../client/producer/record-partitioner.ts'
 import { CsvParser, type CsvRow } from './csv.ts'
 import { Failure } from '../../base/failure.ts'
-import { type RecordDefaults, applyPrimitiveFormats } from '../record-text.ts'
+import { type RecordDefaults, encodeKeyAndValueFormats } from '../record-text.ts'
 import {
   isUnitsRow,
   checkHeader,
@@ -27,7 +27,7 @@ export interface CsvInputFormat extends RecordDefaults {
 }
 
 /** Prints a note about the input. A warning means that input was skipped or may be misread, and is printed even with `--quiet`. */
-export type InputNoteSink = (text: string, kind?: 'warning') => void
+export type InputNoticePrinter = (text: string, kind?: 'warning') => void
 
 interface Line {
   readonly line: number
@@ -51,7 +51,7 @@ const SEPARATOR_LINE = /^"?sep=(.)"?$/i
 
 export class CsvRecordReader {
   readonly #format: CsvInputFormat
-  readonly #remark: InputNoteSink
+  readonly #remark: InputNoticePrinter
   /** Buffers the first lines until the delimiter and header are known. Undefined afterwards. */
   #head: Line[] | undefined = []
   #rows = new CsvParser(',')
@@ -62,7 +62,7 @@ export class CsvRecordReader {
   /** The last row: none yet, data, or an empty row after data. */
   #previous: 'none' | 'data' | 'gap' = 'none'
 
-  constructor(format: CsvInputFormat, remark: InputNoteSink) {
+  constructor(format: CsvInputFormat, remark: InputNoticePrinter) {
     this.#format = format
     this.#remark = remark
   }
@@ -176,7 +176,7 @@ export class CsvRecordReader {
         checkIsDataRow(row, this.#shape, this.#previous === 'gap')
       }
       this.#previous = 'data'
-      return [applyPrimitiveFormats(this.#recordOf(row), row.line, this.#format)]
+      return [encodeKeyAndValueFormats(this.#recordOf(row), row.line, this.#format)]
     })
   }
 

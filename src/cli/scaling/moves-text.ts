@@ -49,7 +49,7 @@ export function reassignmentsText(moves: readonly MoveProgress[], total: number)
   return `${textTable([...MOVE_HEAD, 'done', 'left', 'state'], rows)}${rest(moves.length, total)}`
 }
 
-export function balanceText(plan: BalanceReport): string {
+export function formatBalancePlan(plan: BalanceReport): string {
   const change = (before: TextTableCell, after: TextTableCell): string =>
     before === after ? `${before}` : `${before} -> ${after}`
   const nodes = textTable(
@@ -71,7 +71,7 @@ export function balanceText(plan: BalanceReport): string {
   )
 }
 
-export function removalText(report: RemovalReport, isMachine: boolean): string {
+export function formatNodeRemovalReport(report: RemovalReport, isMachine: boolean): string {
   const { node, up, metadataVoter, replicas, bytes, moves } = report
   const table =
     moves.length === 0 ? '' : `${textTable(MOVE_HEAD, moves.map(moveCells))}${rest(moves.length, replicas)}\n`

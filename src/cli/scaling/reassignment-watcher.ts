@@ -30,7 +30,7 @@ export function addReassignmentOptions(command: Command): Command {
     .option('--json', 'print one JSON object')
 }
 
-export const ALL_OPTION_HELP = 'list every partition, not only the first 20'
+export const LIST_ALL_PARTITIONS_HELP = 'list every partition, not only the first 20'
 
 /** The maximum number of partitions that the HTTP API lists. */
 const LISTED_MAX = 100_000

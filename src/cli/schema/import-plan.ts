@@ -7,11 +7,11 @@ import { contentDigest } from '../../schema-registry/content.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegistryConfig, SubjectVersion } from '../../schema-registry/model.ts'
 import { IMPORT_PLAN_ITEMS_MAX, parseConfigBody } from '../../schema-registry/rest/bodies.ts'
-import { entryBytes, referencedSubject } from '../../schema-registry/state/table.ts'
+import { estimateRegistryEntryBytes, referencedSubject } from '../../schema-registry/state/table.ts'
 import { DEFAULT_CONTEXT, parseScope, splitSubject } from '../../schema-registry/subjects.ts'
 import { ImportPreviewRegistry, type VersionImportStatus } from './import-preview-registry.ts'
-import { type RegistryClient, RegistryRefusal, type VersionJson } from './registry-client.ts'
-import { configName, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
+import { type RegistryClient, RegistryResponseError, type VersionJson } from './registry-client.ts'
+import { describeRegistryConfigScope, contextPrefixOf, type RegistryContents } from './registry-contents.ts'
 
 export interface SkippedImportItem {
   /** The subject of a skipped version, or the scope of a skipped config. */
@@ -106,10 +106,10 @@ export async function planImport(
     return false
   })
   for (const [i, [subject, config]] of [...configs].entries()) {
-    const problem = verdict?.configs[i] ?? budget?.spendBytes(entryBytes(subject, config))
+    const problem = verdict?.configs[i] ?? budget?.spendBytes(estimateRegistryEntryBytes(subject, config))
     if (problem === undefined) continue
     configs.delete(subject)
-    skipped.push({ subject, reason: `${configName(subject)}: ${problem}` })
+    skipped.push({ subject, reason: `${describeRegistryConfigScope(subject)}: ${problem}` })
   }
   return { versions, configs, alreadyPresent, skipped, notCopied }
 }
@@ -135,7 +135,7 @@ function changedConfigs(
         config = parseConfigBody(body).config
       } catch (error) {
         if (!(error instanceof RegistryError)) throw error
-        skipped.push({ subject, reason: `${name} in ${configName(subject)}: ${error.message}` })
+        skipped.push({ subject, reason: `${name} in ${describeRegistryConfigScope(subject)}: ${error.message}` })
       }
     }
     const here = present.configs.get(subject) ?? {}
@@ -168,7 +168,7 @@ async function askRegistry(
     try {
       verdicts.push(await target.send('POST', '/v1/import/check', { scope, ...page }))
     } catch (error) {
-      if (error instanceof RegistryRefusal && error.status === 404) return undefined
+      if (error instanceof RegistryResponseError && error.status === 404) return undefined
       throw error
     }
   }
@@ -201,7 +201,7 @@ class Budget {
     if ((this.#versionCounts.get(subject) ?? 0) >= this.#limits.versions) return exceeds('versions')
     const isNewContext = !this.#contexts.has(contextPrefixOf(subject))
     if (isNewContext && this.#contexts.size >= this.#contextsMax) return exceeds('contexts')
-    const problem = this.spendBytes(entryBytes(subject, one) + ASSIGNED_FIELDS_BYTES)
+    const problem = this.spendBytes(estimateRegistryEntryBytes(subject, one) + ASSIGNED_FIELDS_BYTES)
     if (problem === undefined) this.#count(subject)
     return problem
   }

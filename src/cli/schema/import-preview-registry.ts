@@ -14,7 +14,7 @@ import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT, parseSubject } from 
 import type { SchemaFormat } from '../../schemas/format.ts'
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
 import { asSchemaResult, canonicalSchema, loadSchemaFormat, renderSchema } from '../../schemas/operations.ts'
-import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
+import type { SchemaWithReferences, SchemaType } from '../../schemas/schema.ts'
 import { schemaSizeProblem } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
 
@@ -101,7 +101,10 @@ export class ImportPreviewRegistry {
   }
 
   /** Runs `work` on the version's schema and its references. Throws RegistryError. */
-  async #run<T>(one: SubjectVersion, work: (format: SchemaFormat<unknown>, source: SchemaSource) => T): Promise<T> {
+  async #run<T>(
+    one: SubjectVersion,
+    work: (format: SchemaFormat<unknown>, source: SchemaWithReferences) => T,
+  ): Promise<T> {
     if (++this.#parses % PARSES_PER_TURN === 0) await sleepFor(this.#timers, 0)
     const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))
     this.#formats.set(one.schemaType, format)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
-import { avroRecord, RegistryClient as Api } from '../../server/testing/registry-client.ts'
+import { avroRecordSchemaRequestBody, RegistryClient as Api } from '../../server/testing/registry-client.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import type { AdminCliContext } from '../connect/admin-client.ts'
 import { type ImportOptions, importRegistry } from './import-registry.ts'
@@ -54,17 +54,17 @@ async function rig(config: Record<string, string> = {}) {
 
 test('whatever cannot be imported is named before any change, or skipped with its id reserved', async () => {
   const { api, run, state } = await rig({ 'chronik.schema.registry.schema.bytes.max': '200' })
-  await api.register('purged', avroRecord('Purged'))
+  await api.register('purged', avroRecordSchemaRequestBody('Purged'))
   await api.purge('purged')
   await api.ok('PUT /mode/locked', { mode: 'READONLY' })
   const source = sourceOf(
     {
-      retired: avroRecord('Retired'),
+      retired: avroRecordSchemaRequestBody('Retired'),
       fine: { schemaType: 'PROTOBUF', schema: 'import "unused.proto"; message M {}' },
-      locked: avroRecord('Locked'),
-      large: avroRecord('Large', ...'abcdefgh'),
-      secret: avroRecord('Secret'),
-      aliased: avroRecord('Aliased'),
+      locked: avroRecordSchemaRequestBody('Locked'),
+      large: avroRecordSchemaRequestBody('Large', ...'abcdefgh'),
+      secret: avroRecordSchemaRequestBody('Secret'),
+      aliased: avroRecordSchemaRequestBody('Aliased'),
       broken: { schema: '{' },
       user: { schema: '["Locked"]', references: [{ name: 'Locked', subject: 'locked', version: 1 }] },
     },
@@ -100,12 +100,16 @@ test('whatever cannot be imported is named before any change, or skipped with it
     assert.deepEqual(await state(), ['READWRITE', ['fine']])
   }
   assert.deepEqual(await api.ok('GET /config'), { compatibilityLevel: 'FULL' })
-  assert.equal(await api.register('new', avroRecord('New')), 9)
+  assert.equal(await api.register('new', avroRecordSchemaRequestBody('New')), 9)
 })
 
 test('an import waits out elections, gives up without progress, and is finished by repeating it', async () => {
   const { faults, run, state } = await rig()
-  const source = sourceOf({ a: avroRecord('A'), b: avroRecord('B'), c: avroRecord('C') })
+  const source = sourceOf({
+    a: avroRecordSchemaRequestBody('A'),
+    b: avroRecordSchemaRequestBody('B'),
+    c: avroRecordSchemaRequestBody('C'),
+  })
   let calls = 0
   faults.intercept = ({ method, path }) => {
     if (method === 'POST' && path.startsWith('/subjects/c')) return refusal(50004)
@@ -121,7 +125,7 @@ test('an import waits out elections, gives up without progress, and is finished 
 
 test('a refusal that the checks missed does not stop the rest, and the modes are restored', async () => {
   const { api, faults, run, state } = await rig()
-  const source = sourceOf({ a: avroRecord('A'), b: avroRecord('B') })
+  const source = sourceOf({ a: avroRecordSchemaRequestBody('A'), b: avroRecordSchemaRequestBody('B') })
   faults.intercept = ({ method, path }) =>
     method === 'POST' && path.endsWith('a/versions') ? refusal(42205) : undefined
   await assert.rejects(run(source, { contextPrefix: ':.eu:' }), /the rest was imported\n {2}:\.eu:a version 1/)

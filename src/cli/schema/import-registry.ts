@@ -11,10 +11,10 @@ import {
   skippedVersion,
   versionKey,
 } from './import-plan.ts'
-import { type RegistryClient, RegistryRefusal, urlEncodeSubject } from './registry-client.ts'
+import { type RegistryClient, RegistryResponseError, urlEncodeSubject } from './registry-client.ts'
 import {
-  configName,
-  configPath,
+  describeRegistryConfigScope,
+  registryConfigUrlPath,
   contextPrefixOf,
   readRegistryContents,
   type RegistryContents,
@@ -122,8 +122,8 @@ async function sendPlan(
     onProgress(i + 1, versions.length)
   }
   for (const [subject, config] of configs) {
-    const error = await refusalOf(target.send('PUT', configPath(subject), config))
-    if (error) refused.push({ subject, reason: `${configName(subject)}: ${error.message}` })
+    const error = await refusalOf(target.send('PUT', registryConfigUrlPath(subject), config))
+    if (error) refused.push({ subject, reason: `${describeRegistryConfigScope(subject)}: ${error.message}` })
   }
 }
 
@@ -149,12 +149,12 @@ async function reserveSkippedIds(
   }
 }
 
-async function refusalOf(sent: Promise<unknown>): Promise<RegistryRefusal | undefined> {
+async function refusalOf(sent: Promise<unknown>): Promise<RegistryResponseError | undefined> {
   try {
     await sent
     return undefined
   } catch (error) {
-    if (error instanceof RegistryRefusal) return error
+    if (error instanceof RegistryResponseError) return error
     throw error
   }
 }
@@ -224,7 +224,7 @@ function intoContext(contents: RegistryContents, prefix: string): RegistryConten
       ...unreadable.map((one) => ({ ...one, subject: prefix + one.subject })),
       ...emptyContexts.map((subject) => ({
         subject,
-        reason: `${configName(subject)}: a context cannot be imported into another one`,
+        reason: `${describeRegistryConfigScope(subject)}: a context cannot be imported into another one`,
       })),
     ],
   }

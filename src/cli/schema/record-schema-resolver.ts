@@ -7,7 +7,7 @@ import { referencedSubject } from '../../schema-registry/state/table.ts'
 import { type RecordCodecs, createRecordCodecs } from '../../schemas/records/codecs.ts'
 import { schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
-import type { ReferencedSchema, SchemaSource } from '../../schemas/schema.ts'
+import type { ReferencedSchema, SchemaWithReferences } from '../../schemas/schema.ts'
 import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
@@ -15,7 +15,7 @@ import type { CliContext } from '../cli-context.ts'
 import { registryOfCluster } from './cluster-registry.ts'
 import { type RegistryClient, type SchemaJson, urlEncodeSubject } from './registry-client.ts'
 
-export interface SubjectSchema extends SchemaSource {
+export interface SubjectSchema extends SchemaWithReferences {
   readonly id: number
   readonly version: number
 }
@@ -49,7 +49,7 @@ export class RecordSchemaResolver {
   }
 
   /** Returns the schema, or a message saying why there is none. Throws if the registry is unavailable or denies access. */
-  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaSource | string> {
+  async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string> {
     const found = await this.#registry.find<SchemaJson>(
       'id' in schemaId
         ? `/schemas/ids/${schemaId.id}?subject=${urlEncodeSubject(subject)}`
@@ -77,7 +77,7 @@ export class RecordSchemaResolver {
     return { ...source, id: found.id, version: found.version }
   }
 
-  async #withReferences(root: SchemaJson, rootSubject: string): Promise<SchemaSource> {
+  async #withReferences(root: SchemaJson, rootSubject: string): Promise<SchemaWithReferences> {
     const references: ReferencedSchema[] = []
     const names = new Set<string>()
     const visit = async (referrer: SchemaJson, referrerSubject: string): Promise<void> => {

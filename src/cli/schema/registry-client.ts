@@ -12,7 +12,7 @@ import type { SchemaType } from '../../schemas/schema.ts'
 import type { AdminConnectionOptions, AdminCliContext } from '../connect/admin-client.ts'
 import { tlsErrorHint, type HttpTarget, resolveHttpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
 import { absolutePath } from '../paths.ts'
-import { readSecret, USER_PASSWORD } from '../options/secret.ts'
+import { readSecret, USER_PASSWORD_SECRET_KIND } from '../options/secret.ts'
 import { narrowJitter, RetryLoop } from '../../env/retry.ts'
 
 export interface ReferenceJson {
@@ -39,7 +39,7 @@ export interface VersionJson extends SchemaJson {
 }
 
 /** An error response of the registry. */
-export class RegistryRefusal extends Failure {
+export class RegistryResponseError extends Failure {
   readonly status: number
   /** Confluent's `error_code`. */
   readonly errorCode: number
@@ -80,11 +80,11 @@ const RETRIABLE_STATUSES: readonly number[] = [429, 502, 503, 504]
 /** Error codes that guarantee that nothing changed: the registry has no leader, is busy, or is starting. */
 const UNCHANGED_CODES: readonly number[] = [50004, 50301, 503, 429]
 
-const isRetriableRefusal = (error: NetError | RegistryRefusal): boolean =>
-  error instanceof RegistryRefusal &&
+const isRetriableRefusal = (error: NetError | RegistryResponseError): boolean =>
+  error instanceof RegistryResponseError &&
   (RETRIABLE_CODES.includes(error.errorCode) || RETRIABLE_STATUSES.includes(error.status))
 
-const changedNothing = (error: NetError | RegistryRefusal): boolean =>
+const changedNothing = (error: NetError | RegistryResponseError): boolean =>
   error instanceof NetError ? error.code === 'ECONNREFUSED' : UNCHANGED_CODES.includes(error.errorCode)
 
 /** Encodes a subject as one URL path segment. */
@@ -130,7 +130,7 @@ export class RegistryClient {
     let userInfo: string | undefined
     if (given.fromPasswordFile !== undefined) {
       const absolute = (path: string): string => absolutePath(path, world)
-      const password = await readSecret(given.fromPasswordFile, USER_PASSWORD, { ...world, absolute })
+      const password = await readSecret(given.fromPasswordFile, USER_PASSWORD_SECRET_KIND, { ...world, absolute })
       userInfo = `${given.fromUser}:${password}`
     }
     const tls = given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
@@ -182,7 +182,7 @@ export class RegistryClient {
     try {
       return await this.get<T>(path)
     } catch (error) {
-      if (error instanceof RegistryRefusal && error.status === 404) return undefined
+      if (error instanceof RegistryResponseError && error.status === 404) return undefined
       throw error
     }
   }
@@ -203,7 +203,8 @@ export class RegistryClient {
         try {
           return (await this.#sendTo(address, { method, path, body })) as T
         } catch (error) {
-          const isUnavailable = error instanceof RegistryRefusal && (error.status >= 500 || isRetriableRefusal(error))
+          const isUnavailable =
+            error instanceof RegistryResponseError && (error.status >= 500 || isRetriableRefusal(error))
           if (!isUnavailable && !(error instanceof NetError)) throw error
           const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message, hints.truststore)
           problems.push(`${hostPort(address)}: ${error.message}${hint}`)
@@ -243,9 +244,9 @@ export class RegistryClient {
     if (status === 200 && value !== undefined) return value
     const { error_code: code, message } = (value ?? {}) as Record<string, unknown>
     if (typeof code === 'number' && typeof message === 'string') {
-      throw new RegistryRefusal(status, code, message)
+      throw new RegistryResponseError(status, code, message)
     }
-    if (RETRIABLE_STATUSES.includes(status)) throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
+    if (RETRIABLE_STATUSES.includes(status)) throw new RegistryResponseError(status, 0, `HTTP status ${status}`)
     const at = hostPort(address)
     if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
     throw new NotARegistry(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)

@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.ts'
 import {
   NotARegistry,
   type RegistryClient,
-  RegistryRefusal,
+  RegistryResponseError,
   urlEncodeSubject,
   type VersionJson,
 } from './registry-client.ts'
@@ -23,9 +23,11 @@ const SUBJECTS_AT_ONCE = 8
 /** Returns `:.eu:` for `:.eu:orders`, and '' for a subject in the default context. */
 export const contextPrefixOf = (subject: string): string => /^:\.[^:]+:/.exec(subject)?.[0] ?? ''
 
-export const configPath = (scope: string): string => (scope === '' ? '/config' : `/config/${urlEncodeSubject(scope)}`)
+export const registryConfigUrlPath = (scope: string): string =>
+  scope === '' ? '/config' : `/config/${urlEncodeSubject(scope)}`
 
-export const configName = (scope: string): string => (scope === '' ? 'the global config' : `the config of ${scope}`)
+export const describeRegistryConfigScope = (scope: string): string =>
+  scope === '' ? 'the global config' : `the config of ${scope}`
 
 export async function readRegistryContents(registry: RegistryClient): Promise<RegistryContents> {
   const subjects = await registry.get<unknown>('/subjects?deleted=true')
@@ -50,7 +52,7 @@ async function contextsOf(registry: RegistryClient): Promise<string[]> {
     const contexts = await registry.get<unknown>('/contexts')
     return Array.isArray(contexts) ? contexts.map((one) => contextPrefixOf(`:${one}:`)) : []
   } catch (error) {
-    if (error instanceof RegistryRefusal || error instanceof NotARegistry) return []
+    if (error instanceof RegistryResponseError || error instanceof NotARegistry) return []
     throw error
   }
 }
@@ -67,8 +69,8 @@ class ContentsReader {
 
   async readConfig(scope: string): Promise<void> {
     // In Confluent's registry, the global config falls back to that of the context `.__GLOBAL`.
-    const path = scope === '' ? '/config?defaultToGlobal=true' : configPath(scope)
-    const config = await this.#read<object>(scope, configName(scope), path)
+    const path = scope === '' ? '/config?defaultToGlobal=true' : registryConfigUrlPath(scope)
+    const config = await this.#read<object>(scope, describeRegistryConfigScope(scope), path)
     if (config !== undefined) this.configs.set(scope, config)
   }
 
@@ -113,7 +115,7 @@ class ContentsReader {
     try {
       return await this.#registry.find<T>(path)
     } catch (error) {
-      if (!(error instanceof RegistryRefusal)) throw error
+      if (!(error instanceof RegistryResponseError)) throw error
       this.unreadable.push({ subject, reason: `${what}: it cannot be read: ${error.message}` })
       return undefined
     }

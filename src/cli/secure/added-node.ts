@@ -14,7 +14,7 @@ import { mergeSettings } from '../options/merge-settings.ts'
 import {
   ADMIN_USER,
   CONFIG_FILE,
-  FIRST_USER_FILE,
+  INITIAL_USER_FILE_NAME,
   nodeFiles,
   raftConfigLines,
   SECRET_FILE,
@@ -43,7 +43,7 @@ interface ExistingNode {
 }
 
 /** Creates the files for one more node. If `raftPort` is undefined, the node uses the same Raft port as the others. Throws `Failure`. */
-export async function addNode(
+export async function createAddedNodeFiles(
   directory: SecureDirectory,
   given: { readonly hosts: readonly string[]; readonly days: number; readonly raftPort: number | undefined },
   defaultRaftPort: number,
@@ -66,7 +66,7 @@ export async function addNode(
     )
   }
   const secretOf = async (name: string): Promise<string> => (await required(directory, last.number, name)).trim()
-  const adminPassword = (await secretOf(FIRST_USER_FILE)).slice(`${ADMIN_USER}:`.length)
+  const adminPassword = (await secretOf(INITIAL_USER_FILE_NAME)).slice(`${ADMIN_USER}:`.length)
   const httpToken = await secretOf(TOKEN_FILE)
   if (last.raft === undefined) await addRaftListener(directory, last, port)
   const shared = { secret: await secretOf(SECRET_FILE), adminPassword, httpToken }

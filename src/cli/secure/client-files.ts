@@ -1,7 +1,7 @@
 // Generates client config files for a cluster: one for Java clients and tools, and one for librdkafka, because their property names
 // differ. Chronik's commands read both.
 
-import { HTTP_PROPERTY } from '../connect/command-config.ts'
+import { HTTP_ADDRESSES_PROPERTY } from '../connect/command-config.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 
 export interface ClientConnectionSettings {
@@ -36,7 +36,7 @@ const when = <T>(value: T | undefined, lines: (value: T) => Lines): Lines => (va
 
 const clientProperties = (access: ClientConnectionSettings): Lines => [
   ...when(access.bootstrap, (text) => [['bootstrap.servers', text]]),
-  ...when(access.http, (text) => [[HTTP_PROPERTY, text]]),
+  ...when(access.http, (text) => [[HTTP_ADDRESSES_PROPERTY, text]]),
   ['security.protocol', access.protocol],
   ...when(access.authorities, (path) => [
     ['ssl.truststore.type', 'PEM'],

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { listenerConfigText } from '../../base/config/listener-configs.ts'
+import { effectiveListenerConfigValue } from '../../base/config/listener-configs.ts'
 import { checkOptions } from '../../server/options.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
-import { startOptions } from '../options/start.ts'
+import { startOptionsFromSettings } from '../options/start.ts'
 import { parseTomlFile } from '../options/toml-file.ts'
 import { nodeFiles } from './node-config.ts'
 
@@ -34,11 +34,13 @@ for (const page of ['security.md', 'tls.md', 'authentication.md']) {
       const replaced = new Set(example.split('\n').map(nameOf))
       const kept = generated!.text.split('\n').filter((line) => !replaced.has(nameOf(line)))
       const file = { name: page, content: await parseTomlFile(page, [...kept, example].join('\n')) }
-      const { listeners, config } = startOptions(mergeSettings({ flags: {}, sets: [], environment: {}, file }))
+      const { listeners, config } = startOptionsFromSettings(
+        mergeSettings({ flags: {}, sets: [], environment: {}, file }),
+      )
       const texts = checkOptions({ listeners, config })
       for (const { name } of listeners) {
-        if (listenerConfigText(texts, name, 'ssl.client.auth') === undefined) continue
-        assert.ok(listenerConfigText(texts, name, 'ssl.truststore.location'), example)
+        if (effectiveListenerConfigValue(texts, name, 'ssl.client.auth') === undefined) continue
+        assert.ok(effectiveListenerConfigValue(texts, name, 'ssl.truststore.location'), example)
       }
     }
   })

@@ -5,7 +5,7 @@ import type { Address } from '../../base/parse-options.ts'
 import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import type { NamedFile } from './client-files.ts'
-import { NODE_FILE } from './secure-directory.ts'
+import { NODE_PEM_FILE_NAMES } from './secure-directory.ts'
 
 export interface SecureNodeConfig {
   /** If absent, the cluster assigns the id. */
@@ -39,7 +39,7 @@ export interface SharedSecrets {
 
 export const ADMIN_USER = 'admin'
 export const CONFIG_FILE = 'chronik.toml'
-export const FIRST_USER_FILE = 'first-user'
+export const INITIAL_USER_FILE_NAME = 'first-user'
 export const SECRET_FILE = 'secret'
 export const TOKEN_FILE = 'http-token'
 
@@ -47,7 +47,7 @@ export const TOKEN_FILE = 'http-token'
 export function nodeFiles(node: SecureNodeConfig, shared: SharedSecrets): readonly NamedFile[] {
   return [
     { name: CONFIG_FILE, text: configText(node) },
-    { name: FIRST_USER_FILE, text: `${ADMIN_USER}:${shared.adminPassword}\n` },
+    { name: INITIAL_USER_FILE_NAME, text: `${ADMIN_USER}:${shared.adminPassword}\n` },
     { name: TOKEN_FILE, text: `${shared.httpToken}\n` },
     ...(node.peers?.length !== 1 ? [{ name: SECRET_FILE, text: `${shared.secret}\n` }] : []),
   ]
@@ -103,8 +103,8 @@ function configText(node: SecureNodeConfig): string {
         ]),
     '',
     '# TLS, authentication and ACLs. The first user is created once, in a cluster that never had a user.',
-    `ssl.keystore.location = ${file(NODE_FILE.certificate)}`,
-    `first.user.file = ${file(FIRST_USER_FILE)}`,
+    `ssl.keystore.location = ${file(NODE_PEM_FILE_NAMES.certificate)}`,
+    `first.user.file = ${file(INITIAL_USER_FILE_NAME)}`,
     'authorizer.class.name = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"',
     `super.users = "User:${ADMIN_USER};${principalText(HTTP_TOKEN_PRINCIPAL)}"`,
     `http.token.file = ${file(TOKEN_FILE)}`,

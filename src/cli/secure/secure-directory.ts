@@ -13,7 +13,7 @@ const AUTHORITY_DAYS = 3_650
 const OWN_HOSTS = ['localhost', '127.0.0.1']
 const NODE = /^node-(\d+)$/
 
-export const NODE_FILE = { certificate: 'node.pem', authority: 'authority.pem' } as const
+export const NODE_PEM_FILE_NAMES = { certificate: 'node.pem', authority: 'authority.pem' } as const
 
 export class SecureDirectory {
   readonly path: string
@@ -49,7 +49,7 @@ export class SecureDirectory {
   /** The names of the clients that have a certificate. */
   async clients(): Promise<readonly string[]> {
     return (await new NodeDisk().list(this.path))
-      .filter(({ name }) => name.endsWith('.pem') && name !== NODE_FILE.authority)
+      .filter(({ name }) => name.endsWith('.pem') && name !== NODE_PEM_FILE_NAMES.authority)
       .map(({ name }) => name.slice(0, -'.pem'.length))
       .toSorted()
   }
@@ -65,8 +65,8 @@ export class SecureDirectory {
     const hosts = [...new Set([...options.hosts, ...OWN_HOSTS])]
     const issued = this.#authority.issue(`node-${id}`, { hosts, days: options.days })
     for (const { name, text } of [
-      { name: NODE_FILE.certificate, text: bundle(issued) },
-      { name: NODE_FILE.authority, text: this.#authority.certificate },
+      { name: NODE_PEM_FILE_NAMES.certificate, text: bundle(issued) },
+      { name: NODE_PEM_FILE_NAMES.authority, text: this.#authority.certificate },
       ...files,
     ]) {
       await writePrivateFile(`${directory}/${name}`, text)
@@ -84,7 +84,7 @@ export class SecureDirectory {
 
   /** The path of the CA certificate, which is the clients' truststore. */
   get authorityPath(): string {
-    return `${this.path}/${NODE_FILE.authority}`
+    return `${this.path}/${NODE_PEM_FILE_NAMES.authority}`
   }
 
   /** Issues a client certificate and returns its path. */
@@ -104,7 +104,7 @@ export class SecureDirectory {
   async renew(days: number): Promise<readonly string[]> {
     const [nodes, clients] = [await this.nodes(), await this.clients()]
     const all = [
-      ...nodes.map((id) => [`node-${id}`, `${this.nodePath(id)}/${NODE_FILE.certificate}`]),
+      ...nodes.map((id) => [`node-${id}`, `${this.nodePath(id)}/${NODE_PEM_FILE_NAMES.certificate}`]),
       ...clients.map((name) => [name, `${this.path}/${name}.pem`]),
     ]
     const renewed: string[] = []
@@ -121,7 +121,7 @@ export class SecureDirectory {
 }
 
 async function authorityIn(directory: string): Promise<CertificateAuthority> {
-  const [certificatePath, keyPath] = [`${directory}/${NODE_FILE.authority}`, `${directory}/authority.key`]
+  const [certificatePath, keyPath] = [`${directory}/${NODE_PEM_FILE_NAMES.authority}`, `${directory}/authority.key`]
   const certificate = await readPrivateFile(certificatePath)
   const key = await readPrivateFile(keyPath)
   if (certificate === undefined && key === undefined) {

@@ -48,7 +48,7 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
 export const shardsNeeded = ({ nodeIds }: StoredShards): number => Math.max(0, ...nodeIds.keys()) + 1
 
 /** Fails with Failure if `count` shards would leave data offline. */
-export function checkShardCountCoversData(stored: StoredShards, count: number, dataDir: string): void {
+export function checkCountCoversStoredShards(stored: StoredShards, count: number, dataDir: string): void {
   const needed = shardsNeeded(stored)
   if (count >= needed) return
   const left = [...stored.nodeIds]

@@ -12,7 +12,7 @@ import type { NodeOptions } from '../options/start.ts'
 import { shardDirectory, type StoredShards } from './directories.ts'
 
 /** The options of a machine with shards. `cluster` is required, because the shards form a cluster even on a single machine. */
-export type MachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
+export type ShardedMachineOptions = NodeOptions & { readonly cluster: ClusterOptions }
 
 /** The memory that one shard needs: a node's default memory budgets plus its heap. */
 const SHARD_MEMORY_BYTES = 768 * 2 ** 20
@@ -35,10 +35,10 @@ export function autoShardCount({ cores, memoryBytes }: Resources, founders: numb
  * Returns the validated options for a machine with shards. On a standalone machine, the shards use Raft over loopback and
  * authenticate each other with `secret`. Throws Failure if the options are invalid.
  */
-export function machineOptions(
+export function toShardedMachineOptions(
   given: NodeOptions,
   { count, stored, secret }: { readonly count: number; readonly stored: StoredShards; readonly secret: string },
-): MachineOptions {
+): ShardedMachineOptions {
   const { dataDir, listeners } = given
   const kafkaPort = listeners[0]?.port ?? 0
   const raft = { host: STANDALONE_HOST, port: kafkaPort === 0 ? RAFT_PORT : kafkaPort + RAFT_PORT_OFFSET }
@@ -59,7 +59,7 @@ export function machineOptions(
 }
 
 /** Returns the Raft addresses in `--join` and `--peers`, excluding this machine's own. */
-function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
+function otherMachines({ nodeId, cluster }: ShardedMachineOptions): Address[] {
   const own = raftAddressOf(nodeId, cluster)
   return [...(cluster.join ?? []), ...(cluster.peers ?? [])].filter((one) => !isSameAddress(one, own))
 }
@@ -80,7 +80,7 @@ function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void
 
 /** Derives the options of a shard other than shard 0. Such a shard joins the cluster and has no HTTP port. */
 export function shardOptions(
-  first: MachineOptions,
+  first: ShardedMachineOptions,
   { index, nodeId, machine }: { readonly index: number; readonly nodeId: number | undefined; readonly machine: string },
 ): NodeOptions {
   const shifted = <T extends Address>(at: T): T => ({ ...at, port: at.port === 0 ? 0 : at.port + index })
@@ -111,7 +111,7 @@ interface PortRange extends Address {
   readonly count: number
 }
 
-function checkPorts(options: MachineOptions, count: number): void {
+function checkPorts(options: ShardedMachineOptions, count: number): void {
   const { listeners, http, cluster } = options
   const registry = parseHostPort(options.config[REGISTRY_ADDRESS] ?? '')
   const raft = raftAddressOf(options.nodeId, cluster)

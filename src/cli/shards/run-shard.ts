@@ -3,7 +3,7 @@
 import { usageError } from '../../base/failure.ts'
 import { linkToParent } from '../../env/node/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import { scheduleRuntimeTuning } from '../start/real-start-context.ts'
+import { scheduleV8Tuning } from '../start/real-start-context.ts'
 import type { Signals } from '../start/stopping.ts'
 import type { MessageFromShard, MessageToShard } from './messages.ts'
 import { ShardNode } from './shard-node.ts'
@@ -17,6 +17,6 @@ export function runShard(signals: Signals): void {
     if (message.kind !== 'start') return shard?.receive(message)
     const env = nodeEnv({ log: message.spec.options.log })
     shard = new ShardNode(message.spec, env, link)
-    void shard.start().then(() => scheduleRuntimeTuning(env))
+    void shard.start().then(() => scheduleV8Tuning(env))
   })
 }

@@ -14,9 +14,9 @@ import { NodeRemovedError } from '../../server/members/node-identity.ts'
 import { WrongClusterError } from '../../server/members/wrong-cluster.ts'
 import { type ShardContext, ShutdownStage } from '../../server/shard.ts'
 import { bannerListeners } from '../start/banner.ts'
-import { chronikOptions } from '../options/start.ts'
+import { toChronikOptions } from '../options/start.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
-import { STOP_MS_MAX } from '../start/stopping.ts'
+import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '../start/stopping.ts'
 import {
   type MessageFromShard,
   notReady,
@@ -72,7 +72,7 @@ export class ShardNode implements ShardContext {
         throw new Failure(`Chronik ${VERSION} was installed while ${version} runs; restart the whole service`)
       }
       this.#node = await Chronik.start({
-        ...chronikOptions(options),
+        ...toChronikOptions(options),
         env: this.#env,
         shard: this,
         onReadiness: (readiness) => (this.#readiness = readiness),
@@ -157,8 +157,10 @@ export class ShardNode implements ShardContext {
   }
 
   async #stop(): Promise<void> {
-    this.#env.timers.after(STOP_MS_MAX, () =>
-      this.#fail(new Failure(`shutdown did not finish within ${STOP_MS_MAX} ms; acknowledged data is safe`)),
+    this.#env.timers.after(CLEAN_SHUTDOWN_TIMEOUT_MS, () =>
+      this.#fail(
+        new Failure(`shutdown did not finish within ${CLEAN_SHUTDOWN_TIMEOUT_MS} ms; acknowledged data is safe`),
+      ),
     )
     await this.#node?.stop()
     this.#link.exit(0)

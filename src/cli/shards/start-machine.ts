@@ -6,8 +6,8 @@ import { availableResources, type Resources } from '../../env/node/resources.ts'
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { SystemdNotifier } from '../start/supervisor-notifications.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { checkShardCountCoversData, readStoredShards, shardsNeeded } from './directories.ts'
-import { autoShardCount, machineOptions } from './layout.ts'
+import { checkCountCoversStoredShards, readStoredShards, shardsNeeded } from './directories.ts'
+import { autoShardCount, toShardedMachineOptions } from './layout.ts'
 import { type ShardStartupPlan, ShardSupervisor } from './supervisor.ts'
 
 const SECRET_BYTES = 32
@@ -27,15 +27,19 @@ export async function planShardStartup(
   if (count > wanted) {
     say(`warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`)
   }
-  checkShardCountCoversData(stored, count, dataDir)
+  checkCountCoversStoredShards(stored, count, dataDir)
   if (count === 1) return undefined
   const secret = Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')
-  const options = machineOptions(given, { count, stored, secret })
+  const options = toShardedMachineOptions(given, { count, stored, secret })
   return { options, count, isAuto, nodeIds: stored.nodeIds, container }
 }
 
 /** Resolves when all shards serve. Fails with Failure. */
-export async function startMachine(plan: ShardStartupPlan, env: Env, signs?: SystemdNotifier): Promise<RunningNode> {
+export async function startShardSupervisor(
+  plan: ShardStartupPlan,
+  env: Env,
+  signs?: SystemdNotifier,
+): Promise<RunningNode> {
   const supervisor = new ShardSupervisor(
     { env, spawn: (index, events) => startLinked(['start', '--as-shard', String(index)], events) },
     plan,

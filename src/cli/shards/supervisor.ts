@@ -9,14 +9,14 @@ import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { Timer } from '../../env/env.ts'
 import type { Container } from '../start/container.ts'
 import type { NodeOptions } from '../options/start.ts'
-import { type MachineOptions, shardOptions } from './layout.ts'
+import { type ShardedMachineOptions, shardOptions } from './layout.ts'
 import { MachineShutdown } from './machine-shutdown.ts'
 import type { ShardReadiness, ServingShardInfo } from './messages.ts'
 import { MetricsRelay } from './metrics-relay.ts'
 import { ShardProcess, type ShardSupervisorContext } from './shard-process.ts'
 
 export interface ShardStartupPlan {
-  readonly options: MachineOptions
+  readonly options: ShardedMachineOptions
   readonly count: number
   /** True for `--shards auto`: shards beyond the cluster's node limit are left out instead of failing the start. */
   readonly isAuto: boolean

@@ -6,15 +6,15 @@ import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/
 import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { onInputEnd, onSignal } from '../../env/node/signals.ts'
-import { terminalAsk } from '../terminal/ask.ts'
+import { createYesNoPrompt } from '../terminal/ask.ts'
 import { bannerListeners } from './banner.ts'
 import { detectContainer } from './container.ts'
-import { chronikOptions } from '../options/start.ts'
+import { toChronikOptions } from '../options/start.ts'
 
 /** How long after startup to flush the compile cache and tune the garbage collector. Doing so earlier would slow startup. */
 const TUNING_DELAY_MS = 3_000
 
-export function scheduleRuntimeTuning({ timers, log }: Env): Timer {
+export function scheduleV8Tuning({ timers, log }: Env): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
   return timers.after(TUNING_DELAY_MS, () => {
@@ -42,11 +42,11 @@ export function realStartCliContext(): StartCliContext {
     startNode: async (options, env, signs): Promise<RunningNode> => {
       const { Chronik } = await import('../../server/chronik.ts')
       const node = await Chronik.start({
-        ...chronikOptions(options),
+        ...toChronikOptions(options),
         ...(signs === undefined ? {} : { onReadiness: signs.follow }),
         env,
       })
-      const started = scheduleRuntimeTuning(env)
+      const started = scheduleV8Tuning(env)
       return {
         nodeId: node.nodeId,
         removed: node.removed,
@@ -65,6 +65,6 @@ export function realStartCliContext(): StartCliContext {
     exitNow: (code) => process.exit(code),
     print: (text) => void process.stdout.write(`${text}\n`),
     say: (text) => void process.stderr.write(`chronik: ${text}\n`),
-    ask: terminalAsk(),
+    ask: createYesNoPrompt(),
   }
 }

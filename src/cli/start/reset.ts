@@ -22,7 +22,7 @@ export const LOCK_FILE = 'lock'
 const KAFKA_META_FILE = 'meta.properties'
 
 /** Whether the directory holds a node's data. Throws if it is an Apache Kafka data directory, which Chronik cannot read. */
-export async function holdsData(directory: string, disk: Disk): Promise<boolean> {
+export async function directoryHoldsNodeData(directory: string, disk: Disk): Promise<boolean> {
   const names = await directoryEntryNames(directory, disk)
   if (names.includes(KAFKA_META_FILE) && !names.some(isNodeDataEntry)) {
     throw new Failure(
@@ -34,9 +34,9 @@ export async function holdsData(directory: string, disk: Disk): Promise<boolean>
 }
 
 /** Throws if the directory holds a development cluster and no data of a standalone node, which would start empty beside it. */
-export async function refuseDevCluster(directory: string, disk: Disk): Promise<void> {
+export async function throwIfDevClusterDirectory(directory: string, disk: Disk): Promise<void> {
   const names = await directoryEntryNames(directory, disk)
-  if (!names.some((name) => DEV_NODE_DIRECTORY.test(name)) || names.some(isStandaloneEntry)) return
+  if (!names.some((name) => DEV_NODE_DIRECTORY.test(name)) || names.some(isStandaloneNodeFileName)) return
   throw new Failure(
     `${directory} holds a development cluster, which "chronik start" can't open. ` +
       `To run that cluster: chronik dev --data-dir ${quoteShellWord(directory)}. ` +
@@ -45,7 +45,7 @@ export async function refuseDevCluster(directory: string, disk: Disk): Promise<v
 }
 
 /** Whether `name` belongs to a standalone node. The lock file does not count, because a development cluster has one too. */
-export function isStandaloneEntry(name: string): boolean {
+export function isStandaloneNodeFileName(name: string): boolean {
   return name !== LOCK_FILE && (isNodeDataEntry(name) || SHARD_DIRECTORY.test(name))
 }
 
@@ -57,7 +57,7 @@ export interface ResetPrompt {
 }
 
 /** A directory to be emptied, with a test for the entries that it is expected to contain. */
-export interface ResetDirectory {
+export interface DirectoryToReset {
   readonly path: string
   readonly isOurs: (name: string) => boolean
 }
@@ -82,7 +82,7 @@ export async function resetData(directory: string, disk: Disk, world: ResetPromp
  */
 export async function resetDirectories(
   directory: string,
-  parts: readonly ResetDirectory[],
+  parts: readonly DirectoryToReset[],
   disk: Disk,
   world: ResetPrompt,
 ): Promise<void> {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import { runUntilStopped, STOP_MS_MAX } from './stopping.ts'
+import { runUntilStopped, CLEAN_SHUTDOWN_TIMEOUT_MS } from './stopping.ts'
 
 /** A fake node that is signalled once it has started, and finishes leaving when the test allows it. */
 class Told {
@@ -47,7 +47,7 @@ class Told {
     const told = new Told()
     await told.time.advance(0)
     told.signal('SIGTERM')
-    await told.time.advance(10 * STOP_MS_MAX)
+    await told.time.advance(10 * CLEAN_SHUTDOWN_TIMEOUT_MS)
     assert.deepEqual([told.stops, told.exitCode, told.end], [0, undefined, undefined])
     return told
   }

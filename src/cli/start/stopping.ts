@@ -10,10 +10,10 @@ export interface Signals {
 }
 
 /** Exits the process. In tests it throws instead. */
-export type ExitNow = (code: 0 | 1) => never
+export type ProcessExitFunction = (code: 0 | 1) => never
 
 /** The time limit for a clean stop, after which the process exits anyway. */
-export const STOP_MS_MAX = 1_800
+export const CLEAN_SHUTDOWN_TIMEOUT_MS = 1_800
 
 export interface Stoppable {
   /** Runs the controlled shutdown that precedes `stop`. Resolves when the node can stop safely, or when the wait times out. */
@@ -25,7 +25,7 @@ export interface Stoppable {
 
 /** Starts the node, waits for a signal, and stops it. A signal during startup exits the process at once. */
 export async function runUntilStopped(
-  world: { readonly signals: Signals; readonly exitNow: ExitNow; readonly say: (text: string) => void },
+  world: { readonly signals: Signals; readonly exitNow: ProcessExitFunction; readonly say: (text: string) => void },
   env: Pick<Env, 'clock' | 'timers'>,
   start: () => Promise<Stoppable>,
 ): Promise<void> {
@@ -53,8 +53,10 @@ export async function runUntilStopped(
       const left = node.leave?.().catch((error: Error) => error)
       reason = (await Promise.race([left, ...failures])) ?? reason
     }
-    const deadline = env.timers.after(STOP_MS_MAX, () => {
-      world.say(`shutdown did not finish within ${STOP_MS_MAX} ms, so the process exits; acknowledged data is safe`)
+    const deadline = env.timers.after(CLEAN_SHUTDOWN_TIMEOUT_MS, () => {
+      world.say(
+        `shutdown did not finish within ${CLEAN_SHUTDOWN_TIMEOUT_MS} ms, so the process exits; acknowledged data is safe`,
+      )
       world.exitNow(1)
     })
     await node.stop()

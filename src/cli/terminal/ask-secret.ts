@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.ts'
 const [CTRL_C, CTRL_D, ESCAPE] = ['\u0003', '\u0004', '\u001b']
 
 /** Returns undefined if standard input or standard error is not a terminal. */
-export function terminalAskSecret(): ((question: string) => Promise<string>) | undefined {
+export function createPasswordPrompt(): ((question: string) => Promise<string>) | undefined {
   const { stdin, stderr } = process
   if (!stdin.isTTY || !stderr.isTTY) return undefined
   return async (question) => {
@@ -13,7 +13,7 @@ export function terminalAskSecret(): ((question: string) => Promise<string>) | u
     stdin.setRawMode(true)
     try {
       return await new Promise<string>((resolve, reject) => {
-        const line = new SecretLine()
+        const line = new TypedPasswordBuffer()
         const take = (chunk: Uint8Array): void => {
           const ended = line.take(chunk)
           if (ended === undefined) return
@@ -32,7 +32,7 @@ export function terminalAskSecret(): ((question: string) => Promise<string>) | u
 }
 
 /** Accumulates the typed password and handles backspace, because a terminal in raw mode does no line editing. */
-export class SecretLine {
+export class TypedPasswordBuffer {
   readonly #decoder = new TextDecoder()
   #text = ''
 

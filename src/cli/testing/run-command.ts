@@ -27,7 +27,7 @@ import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
 import { withSanitizedOutput } from '../terminal/terminal-text.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { withStandardError } from './run-one.ts'
+import { captureStandardError } from './run-one.ts'
 
 export interface CommandRunResult {
   readonly code: number
@@ -119,7 +119,7 @@ async function run(
   }))
   const errors: string[] = []
   const words = typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args
-  const code = await withStandardError(errors, () => runProgram(words, table))
+  const code = await captureStandardError(errors, () => runProgram(words, table))
   return { code, out: written.join(''), said: [...said, ...errors].join('\n'), progress }
 }
 

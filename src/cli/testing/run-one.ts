@@ -11,11 +11,11 @@ export function runOneCommand(
   errors: string[],
 ): Promise<number> {
   const table = [{ name, summary: '', load: () => Promise.resolve({ command }) }]
-  return withStandardError(errors, () => runProgram([name, ...args], table))
+  return captureStandardError(errors, () => runProgram([name, ...args], table))
 }
 
 /** Captures the process's real standard error, where the program reports failures. */
-export async function withStandardError<T>(lines: string[], action: () => Promise<T>): Promise<T> {
+export async function captureStandardError<T>(lines: string[], action: () => Promise<T>): Promise<T> {
   const original = process.stderr.write.bind(process.stderr)
   process.stderr.write = (chunk: string | Uint8Array) => {
     lines.push(typeof chunk === 'string' ? chunk : new TextDecoder().decode(chunk))

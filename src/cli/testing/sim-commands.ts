@@ -41,7 +41,7 @@ export interface SimProcess {
 
 const COMMANDS = { consume, group, produce, topic, transaction }
 
-export class SimCommands {
+export class SimulatedCliRunner {
   readonly #cluster: SimCluster
   #started = 0
 

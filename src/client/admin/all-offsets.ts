@@ -6,10 +6,15 @@ import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
-import { type Cluster, type NodeInfo, NODE_SILENCE_MS } from '../cluster.ts'
+import { type Cluster, type NodeInfo, UNRESPONSIVE_NODE_TIMEOUT_MS } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { raceTimeout } from '../../env/retry.ts'
-import { type GroupsOfNode, groupsOfNode, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
+import {
+  type CoordinatorGroupListing,
+  listGroupsAtCoordinator,
+  coversAllCoordinatorPartitions,
+  type ListedGroup,
+} from './group-list.ts'
 
 export interface GroupCommittedOffsets {
   readonly group: string
@@ -89,7 +94,7 @@ async function unlessSilent<T>(
   const asked = ask(connection)
   for (;;) {
     const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
-    const found = await raceTimeout(timers, asked, Math.max(NODE_SILENCE_MS / 10, leftMs))
+    const found = await raceTimeout(timers, asked, Math.max(UNRESPONSIVE_NODE_TIMEOUT_MS / 10, leftMs))
     if (found !== undefined) return found
     // Keep waiting if another connection is receiving from the node, because on a slow network our response may be behind a large fetch.
     if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined
@@ -100,9 +105,9 @@ async function committedAt(
   connection: BrokerConnection,
   node: NodeInfo,
   options: OffsetsOptions,
-): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly GroupCommittedOffsets[] }> {
+): Promise<{ readonly list: CoordinatorGroupListing; readonly committed: readonly GroupCommittedOffsets[] }> {
   await checkSeesAll(connection)
-  const list = await groupsOfNode(connection, node.id)
+  const list = await listGroupsAtCoordinator(connection, node.id)
   // Pipelined, so that the round trips do not add up.
   const asked: Promise<GroupCommittedOffsets[]>[] = []
   for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {

@@ -38,7 +38,7 @@ type Describe = (to: BrokerConnection, ids: readonly string[]) => Promise<[strin
  * Describes the groups at one coordinator. Depending on the broker's version, a nonexistent group has the state `Dead` or is a
  * KafkaError GROUP_ID_NOT_FOUND. Throws RequestError.
  */
-export async function describeGroupsAt(
+export async function describeGroupsAtCoordinator(
   connection: BrokerConnection,
   groupIds: readonly string[],
 ): Promise<Map<string, Description>> {

@@ -16,7 +16,7 @@ export interface ListedGroup {
   readonly state: string
 }
 
-export interface GroupsOfNode {
+export interface CoordinatorGroupListing {
   readonly groups: readonly ListedGroup[]
   /** The offsets topic partitions that the node led throughout the request. `groups` includes all their groups. */
   readonly led: ReadonlySet<number>
@@ -26,12 +26,15 @@ export interface GroupsOfNode {
   readonly isHidden?: boolean
 }
 
-type Coverage = Pick<GroupsOfNode, 'led' | 'partitions' | 'isHidden'>
+type Coverage = Pick<CoordinatorGroupListing, 'led' | 'partitions' | 'isHidden'>
 
 const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Lists the groups that one node coordinates. Throws KafkaError if the node has just taken over or has lost its majority. */
-export async function groupsOfNode(connection: BrokerConnection, nodeId: number): Promise<GroupsOfNode> {
+export async function listGroupsAtCoordinator(
+  connection: BrokerConnection,
+  nodeId: number,
+): Promise<CoordinatorGroupListing> {
   const { value, ...coverage } = await withLeadershipCheck(connection, nodeId, OFFSETS_TOPIC, async () => {
     const { errorCode, groups } = await connection.request(listGroups, () => ({}))
     throwIfError(errorCode, `groups of node ${nodeId}`)

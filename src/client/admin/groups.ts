@@ -6,10 +6,10 @@ import { KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
-import { groupsOfNode, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
+import { type DescribedGroup, describeGroupsAtCoordinator } from './group-descriptions.ts'
+import { listGroupsAtCoordinator, coversAllCoordinatorPartitions, type ListedGroup } from './group-list.ts'
 import { fetchCommitted } from '../consumer/group-offsets.ts'
-import { findOffsets, clientPartitionKey, lagBehind, type TopicPartition } from '../partition-offsets.ts'
+import { findOffsets, clientPartitionKey, consumerLagAtPosition, type TopicPartition } from '../partition-offsets.ts'
 import { makeRetrySafe } from './repeated-change.ts'
 import { retryKafkaRequest } from '../retrying.ts'
 import type { SharePartitionProgress } from '../share/admin-share-offsets.ts'
@@ -29,7 +29,7 @@ export interface GroupPartitionLag extends TopicPartition {
  * A partition in which a group has no committed offset, so that its lag is unknown. `end` and `retained` are null while the partition
  * has no leader.
  */
-export interface UncommittedPartition extends TopicPartition {
+export interface PartitionWithoutGroupOffset extends TopicPartition {
   readonly end: number | null
   /** The high watermark minus the log start offset: the upper bound of the lag. */
   readonly retained: number | null
@@ -40,7 +40,9 @@ export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   const timeoutMs = cluster.requestTimeoutMs
   return retryKafkaRequest(cluster, { timeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
-    const lists = await Promise.all(nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)))
+    const lists = await Promise.all(
+      nodes.map(async (node) => listGroupsAtCoordinator(await cluster.connectionTo(node), node.id)),
+    )
     if (!coversAllCoordinatorPartitions(lists)) {
       throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'some groups have no coordinator')
     }
@@ -57,7 +59,7 @@ export async function describeGroup(
 ): Promise<DescribedGroup> {
   const timeoutMs = cluster.requestTimeoutMs
   return coordinator.call({ timeoutMs }, async (connection) => {
-    const group = (await describeGroupsAt(connection, [groupId])).get(groupId)
+    const group = (await describeGroupsAtCoordinator(connection, [groupId])).get(groupId)
     if (group === undefined) throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `group ${groupId}`)
     if (group instanceof KafkaError) throw group
     return group
@@ -87,7 +89,7 @@ export async function fetchGroupLag(
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, cluster.requestTimeoutMs)
   const assigned = members.flatMap(({ assignment }) => assignment)
-  const uncommitted = await uncommittedPartitions(cluster, committed, assigned)
+  const uncommitted = await fetchPartitionsWithoutCommit(cluster, committed, assigned)
   const ends = await findOffsets(
     cluster,
     (await filterExistingPartitions(cluster, committed)).map(({ topic, partition, offset }) => ({
@@ -101,7 +103,7 @@ export async function fetchGroupLag(
   return [
     ...committed.map(({ topic, partition, offset }): GroupPartitionLag => {
       const end = endOf.get(clientPartitionKey({ topic, partition }))
-      const lag = end === undefined ? null : lagBehind(end, offset)
+      const lag = end === undefined ? null : consumerLagAtPosition(end, offset)
       return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
     }),
     ...uncommitted.map((one): GroupPartitionLag => ({ ...one, committed: null, lag: null })),
@@ -109,11 +111,11 @@ export async function fetchGroupLag(
 }
 
 /** Returns the partitions without a committed offset, among all topics that have a committed or assigned partition. */
-export async function uncommittedPartitions(
+export async function fetchPartitionsWithoutCommit(
   cluster: Cluster,
   committed: readonly TopicPartition[],
   assigned: readonly TopicPartition[],
-): Promise<UncommittedPartition[]> {
+): Promise<PartitionWithoutGroupOffset[]> {
   const topics = [...new Set([...committed, ...assigned].map(({ topic }) => topic))]
   await retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh(topics))
   const partitions = partitionsWithoutCommit(
@@ -138,7 +140,7 @@ export async function uncommittedPartitions(
   })
 }
 
-/** Like `uncommittedPartitions`, for a caller that knows the partition counts. A deleted topic has 0 partitions. */
+/** Like `fetchPartitionsWithoutCommit`, for a caller that knows the partition counts. A deleted topic has 0 partitions. */
 export function partitionsWithoutCommit(
   committed: readonly TopicPartition[],
   assigned: readonly TopicPartition[],

@@ -6,7 +6,7 @@ import { callController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
-export interface PartitionTarget {
+export interface PartitionReassignmentTarget {
   readonly partition: number
   /** The target replicas, with the preferred leader first. */
   readonly replicas: readonly number[]
@@ -16,7 +16,7 @@ export interface PartitionTarget {
 export async function reassignPartitions(
   cluster: Cluster,
   topic: string,
-  targets: readonly PartitionTarget[],
+  targets: readonly PartitionReassignmentTarget[],
 ): Promise<void> {
   const partitions = targets.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
   await callController(cluster, true, async (connection) => {
@@ -32,7 +32,9 @@ export async function reassignPartitions(
 }
 
 /** The targets of the partitions that are being reassigned, by topic. */
-export function listReassignments(cluster: Cluster): Promise<ReadonlyMap<string, readonly PartitionTarget[]>> {
+export function listReassignments(
+  cluster: Cluster,
+): Promise<ReadonlyMap<string, readonly PartitionReassignmentTarget[]>> {
   return callController(cluster, true, async (connection) => {
     const response = await connection.request(listPartitionReassignments, () => ({
       timeoutMs: cluster.requestTimeoutMs,

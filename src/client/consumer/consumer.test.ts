@@ -8,8 +8,8 @@ import { CODECS } from '../../records/codecs.ts'
 import { ClientError, KafkaError } from '../client-error.ts'
 import { Cluster } from '../cluster.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
-import { recordsFrom } from './fetch-request.ts'
-import type { StartFrom } from '../partition-offsets.ts'
+import { decodeRecordsFromOffset } from './fetch-request.ts'
+import type { ConsumeStartPosition } from '../partition-offsets.ts'
 import { FakeBroker } from '../testing/fake-broker.ts'
 
 const TOPIC = 'events'
@@ -41,7 +41,7 @@ async function world(
   return { simulation, cluster, broker }
 }
 
-async function consumeFrom(from: StartFrom, count: number): Promise<number[]> {
+async function consumeFrom(from: ConsumeStartPosition, count: number): Promise<number[]> {
   const { simulation, cluster } = await world(1)
   const consumer = new Consumer(cluster)
   consumer.assign([{ topic: TOPIC, partition: 0, from }])
@@ -168,8 +168,8 @@ test('a new assignment replaces the old one, and a closed consumer throws', asyn
 test('a fetched batch with a wrong CRC is rejected, and a truncated last batch is left for the next fetch', () => {
   const batch = buildBatch([{ key: null, value: text('v'), timestampMs: 1 }])
   const cut = Buffer.concat([batch, batch.subarray(0, 30)])
-  assert.equal(recordsFrom(cut, 0, true).records.length, 1)
+  assert.equal(decodeRecordsFromOffset(cut, 0, true).records.length, 1)
   const damaged = batch.slice()
   damaged[65] = (damaged[65] ?? 0) ^ 1
-  assert.throws(() => recordsFrom(damaged, 0, true), /wrong CRC/)
+  assert.throws(() => decodeRecordsFromOffset(damaged, 0, true), /wrong CRC/)
 })

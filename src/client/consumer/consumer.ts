@@ -6,21 +6,26 @@ import type { Timer } from '../../env/env.ts'
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
-import type { Cluster, RequestLane, NodeInfo } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey, NodeInfo } from '../cluster.ts'
 import { CONSUMER_DEFAULTS, type ConsumerOptions } from './consumer-options.ts'
-import { fetchFrom, type FetchedPartition } from './fetch-request.ts'
+import { fetchRecordsFromBroker, type FetchedPartition } from './fetch-request.ts'
 import { watchLeaders } from '../leader-watch.ts'
-import { findOffsets, clientPartitionKey, type StartFrom, type TopicPartition } from '../partition-offsets.ts'
+import {
+  findOffsets,
+  clientPartitionKey,
+  type ConsumeStartPosition,
+  type TopicPartition,
+} from '../partition-offsets.ts'
 
 export interface ConsumedRecord extends LogRecord, TopicPartition {}
 
 export interface AssignedPartition extends TopicPartition {
-  readonly from: StartFrom
+  readonly from: ConsumeStartPosition
 }
 
 /** One partition's fetch state. Each assignment creates a new object, so that late responses for an old one are recognized. */
 interface Progress extends TopicPartition {
-  from: StartFrom
+  from: ConsumeStartPosition
   /** The next offset to fetch; undefined until `from` is resolved. */
   position: number | undefined
   /** The offset after the last record that `poll` returned. */
@@ -41,7 +46,7 @@ interface Arrived {
 export class Consumer {
   readonly #cluster: Cluster
   readonly #options: ConsumerOptions
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   /**
    * The ids of the nodes with a fetch in flight. Only one is allowed per node, because a second would wait behind the first's long
    * poll.
@@ -215,7 +220,7 @@ export class Consumer {
     const watched = { waiting: () => waiting, moved, answerMs }
     const unwatch = watchLeaders(this.#cluster, node, watched)
     const wanted = partitions.map(({ topic, partition, position }) => ({ topic, partition, offset: position ?? 0 }))
-    fetchFrom(this.#cluster, { node, lane: this.#lane }, wanted, this.#options).then(
+    fetchRecordsFromBroker(this.#cluster, { node, lane: this.#lane }, wanted, this.#options).then(
       (answers) => {
         if (end()) this.#take(partitions, answers)
       },

@@ -13,7 +13,7 @@ import {
 import { BadBatchError, recordsOf, type LogRecord } from '../../records/read.ts'
 import { AbortedBatchFilter, type AbortedTransactionStart } from './aborted-batch-filter.ts'
 import { throwIfError } from '../client-error.ts'
-import type { Cluster, RequestLane } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 import { byTopic, clientPartitionKey, type TopicPartition } from '../partition-offsets.ts'
 
@@ -34,9 +34,9 @@ const FETCH_VERSION_MAX = 12
 const ANSWER_GRACE_MS = 10_000
 
 /** Fetches and decodes records. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
-export async function fetchFrom(
+export async function fetchRecordsFromBroker(
   cluster: Cluster,
-  at: { readonly node: NetAddress; readonly lane: RequestLane },
+  at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
   wanted: readonly Wanted[],
   options: ConsumerOptions,
 ): Promise<Map<string, FetchedPartition>> {
@@ -46,7 +46,7 @@ export async function fetchFrom(
   for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
     const from = offsets.get(key) ?? 0
     const filter = new AbortedBatchFilter(aborted)
-    partitions.set(key, { ...answer, ...recordsFrom(bytes, from, options.checkCrcs, Infinity, filter) })
+    partitions.set(key, { ...answer, ...decodeRecordsFromOffset(bytes, from, options.checkCrcs, Infinity, filter) })
   }
   return partitions
 }
@@ -64,7 +64,7 @@ export interface FetchedBatches {
 /** Fetches raw batches, keyed by `clientPartitionKey`. A `leaderEpoch` of -1 skips the epoch check. Throws KafkaError, RequestError. */
 export async function fetchBatches(
   cluster: Cluster,
-  at: { readonly node: NetAddress; readonly lane: RequestLane },
+  at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey },
   wanted: readonly (Wanted & { readonly leaderEpoch: number })[],
   options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
     /** Default: `read_uncommitted`. */
@@ -112,7 +112,7 @@ export async function fetchBatches(
  * Decodes the records from `offset` on. `bytes` may start with earlier records, because batches are returned whole, and may end in a
  * truncated batch. The records are views of the response frame, so a caller that keeps them should copy them.
  */
-export function recordsFrom(
+export function decodeRecordsFromOffset(
   bytes: Uint8Array,
   offset: number,
   checkCrcs: boolean,

@@ -7,7 +7,7 @@ import type { RequestInputOf, ResponseOf } from '../../protocol/message.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
-import type { Cluster, RequestLane } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
 
 export interface SessionFetchPosition {
@@ -63,14 +63,14 @@ const SESSION_LOST_CODES: readonly number[] = [
 
 export class FetchSession {
   readonly #cluster: Cluster
-  readonly #at: { readonly node: NetAddress; readonly lane: RequestLane }
+  readonly #at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey }
   /** The session id, or 0 if there is no session. */
   #id = 0
   #epoch = 0
   /** The positions that the broker's session holds, keyed by `fetchPositionKey`. */
   #sessionPositions = new Map<string, SessionFetchPosition>()
 
-  constructor(cluster: Cluster, at: { readonly node: NetAddress; readonly lane: RequestLane }) {
+  constructor(cluster: Cluster, at: { readonly node: NetAddress; readonly lane: ConnectionPoolKey }) {
     this.#cluster = cluster
     this.#at = at
   }

@@ -10,7 +10,7 @@ import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { isTransient, KafkaError, throwIfError } from '../client-error.ts'
-import type { Cluster, RequestLane } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import { Coordinator } from '../coordinator.ts'
 import type { OffsetCommitter } from './group-offsets.ts'
 import type { Membership } from './membership.ts'
@@ -44,7 +44,7 @@ export class GroupMember implements Membership {
   readonly #options: GroupMemberOptions
   /** Called when the member was removed or a rebalance has begun, to tell the consumer to call `join` again. */
   readonly #onRebalance: () => void
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   #memberId = ''
   #generationId = -1
   #joined = false

@@ -19,14 +19,14 @@ const VERSION_MAX = 9
 const FETCH_BATCHED_SINCE = 8
 const REQUIRE_STABLE_SINCE = 7
 
-/** The identity in an offset commit: a member and its generation, or `NO_MEMBER` for a group without members. */
+/** The identity in an offset commit: a member and its generation, or `NON_MEMBER_COMMITTER` for a group without members. */
 export interface OffsetCommitter {
   readonly generationId: number
   readonly memberId: string
   readonly groupInstanceId: string | null
 }
 
-export const NO_MEMBER: OffsetCommitter = { generationId: -1, memberId: '', groupInstanceId: null }
+export const NON_MEMBER_COMMITTER: OffsetCommitter = { generationId: -1, memberId: '', groupInstanceId: null }
 
 /**
  * Fetches committed offsets, for all partitions if `partitions` is null. Partitions without one are omitted. With `requireStable`,

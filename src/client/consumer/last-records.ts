@@ -3,7 +3,7 @@
 
 import type { Cluster } from '../cluster.ts'
 import type { Isolation } from './consumer-options.ts'
-import { findOffsets, lagBehind, type TopicPartition } from '../partition-offsets.ts'
+import { findOffsets, consumerLagAtPosition, type TopicPartition } from '../partition-offsets.ts'
 
 interface Search extends TopicPartition {
   /** The result is between `low` and `high`, inclusive. */
@@ -37,7 +37,7 @@ export async function offsetsOfLastRecords(
     })
     for (const [i, end] of (await find(probes)).entries()) {
       const [search, { lagFrom }] = [open[i]!, probes[i]!]
-      if (lagBehind(end, lagFrom) >= count) search.low = lagFrom
+      if (consumerLagAtPosition(end, lagFrom) >= count) search.low = lagFrom
       else search.high = lagFrom - 1
       search.step = 2 * search.step + count
     }

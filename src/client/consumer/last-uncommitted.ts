@@ -17,7 +17,7 @@ interface Tail extends TopicPartition {
 const POLL_MS = 200
 
 /** Like `offsetsOfLastRecords`, but counts aborted records. Throws like `findOffsets` and `Consumer.poll`. */
-export async function offsetsOfLastUncommitted(
+export async function tailOffsetsReadUncommitted(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   count: number,

@@ -7,7 +7,7 @@ import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-h
 import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
 import { uuidText } from '../../protocol/uuids.ts'
 import { ClientError, isTransient, KafkaError, throwIfError } from '../client-error.ts'
-import type { Cluster, RequestLane } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
 import type { OffsetCommitter } from './group-offsets.ts'
@@ -52,7 +52,7 @@ export class ServerAssignedMember implements Membership {
   readonly #options: ServerAssignedMemberOptions
   /** Called when `isStable` becomes false. */
   readonly #onChange: () => void
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   /** The member epoch. After fencing, the stale epoch is kept until `join`, so that the coordinator rejects commits for lost partitions. */
   #epoch: number = Epoch.JOIN
   #isMember = false

@@ -2,7 +2,7 @@
 
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { NO_SEQUENCE } from '../../records/batch-header.ts'
-import { BatchBuilder, type BatchOptions, type NewRecord } from '../../records/build.ts'
+import { BatchBuilder, type BatchOptions, type RecordToAppend } from '../../records/build.ts'
 import { recordsOf } from '../../records/read.ts'
 import { setProducer } from '../../records/rewrite.ts'
 
@@ -96,11 +96,11 @@ export class ProduceBatch {
   }
 
   /** The number of bytes that the record would add to the batch. */
-  sizeOf(record: NewRecord): number {
+  sizeOf(record: RecordToAppend): number {
     return this.#builder?.sizeOf(record) ?? 0
   }
 
-  append(record: NewRecord, waiting: Omit<Waiting, 'timestampMs'>): void {
+  append(record: RecordToAppend, waiting: Omit<Waiting, 'timestampMs'>): void {
     this.#builder?.append(record)
     this.#waiting.push({ timestampMs: record.timestampMs, ...waiting })
   }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
-import { stampBatch } from '../../records/batch-header.ts'
+import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
 import { extractAcquiredRecords } from './acquired-records.ts'
@@ -41,7 +41,7 @@ test('an error that may follow a write is unknown, not refused', () => {
 
 test('only acquired records are picked, and acquired offsets without a record are gaps', () => {
   const batch = buildBatch([0, 1, 2, 3].map(() => ({ key: null, value: null, timestampMs: 1 })))
-  stampBatch(batch, 0, asOffset(10), asLeaderEpoch(0))
+  setBatchOffsetAndEpoch(batch, 0, asOffset(10), asLeaderEpoch(0))
   const { records, gaps } = extractAcquiredRecords(batch, [
     { ...range(13, 1_000_000), deliveryCount: 1 },
     { ...range(8, 11), deliveryCount: 2 },

@@ -1,7 +1,7 @@
 // Extracts the acquired records from a ShareFetch response, whose batches may also contain records that were not acquired.
 
 import type { LogRecord } from '../../records/read.ts'
-import { recordsFrom } from '../consumer/fetch-request.ts'
+import { decodeRecordsFromOffset } from '../consumer/fetch-request.ts'
 
 export interface AcquiredSpan {
   readonly firstOffset: number
@@ -17,7 +17,7 @@ export interface AcquiredRecordsAndGaps {
 
 /** Returns the records within the `acquired` ranges, and the acquired offsets that have no record. Throws BadBatchError. */
 export function extractAcquiredRecords(bytes: Uint8Array, acquired: readonly AcquiredSpan[]): AcquiredRecordsAndGaps {
-  const all = recordsFrom(bytes, 0, true).records
+  const all = decodeRecordsFromOffset(bytes, 0, true).records
   const records: (LogRecord & { deliveryCount: number })[] = []
   const gaps: { firstOffset: number; lastOffset: number }[] = []
   let i = 0

@@ -27,11 +27,14 @@ export interface SharePartitionProgress extends TopicPartition {
 
 export function findShareOffsets(cluster: Cluster, groupId: string): Promise<SharePartitionProgress[]> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
-  return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAt(to, groupId))
+  return new Coordinator(cluster, groupId).call(limits, (to) => shareOffsetsAtCoordinator(to, groupId))
 }
 
 /** Describes the offsets on a connection to the group's coordinator, without retries. */
-export async function shareOffsetsAt(connection: BrokerConnection, groupId: string): Promise<SharePartitionProgress[]> {
+export async function shareOffsetsAtCoordinator(
+  connection: BrokerConnection,
+  groupId: string,
+): Promise<SharePartitionProgress[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: [{ groupId, topics: null }],
   }))

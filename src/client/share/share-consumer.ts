@@ -29,7 +29,7 @@ export interface ShareConsumerOptions {
   readonly renewLocks: boolean
 }
 
-export interface SharedRecord extends ConsumedRecord {
+export interface ShareConsumerRecord extends ConsumedRecord {
   /** 1 for the first delivery. */
   readonly deliveryCount: number
 }
@@ -58,8 +58,8 @@ export class ShareConsumer {
   readonly #fetching = new Set<number>()
   readonly #notBeforeMs = new Map<number, number>()
   /** Every record that is acquired and not yet acknowledged. */
-  readonly #held = new Map<SharedRecord, { session: ClientShareSession; partition: OwnedPartition }>()
-  #arrived: SharedRecord[] = []
+  readonly #held = new Map<ShareConsumerRecord, { session: ClientShareSession; partition: OwnedPartition }>()
+  #arrived: ShareConsumerRecord[] = []
   #failure: unknown
   #changed = Promise.withResolvers<void>()
   #renewal: Timer | undefined
@@ -96,7 +96,7 @@ export class ShareConsumer {
    * Returns the next records, or none if nothing arrives within `waitMs`. Joins the group first if necessary, and retries transient
    * fetch failures. Throws KafkaError, RequestError, or ClientError `closed`.
    */
-  async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<SharedRecord[]> {
+  async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<ShareConsumerRecord[]> {
     if (this.#isClosed) throw new ClientError('closed', 'the consumer is closed')
     const { clock, timers } = this.#cluster.env
     const deadline = new Deadline(clock, waitMs)
@@ -122,7 +122,7 @@ export class ShareConsumer {
   }
 
   /** `record` must be an object that `poll` returned. Calls in one event loop turn share a request. Never rejects. */
-  acknowledge(record: SharedRecord, verdict: ShareAcknowledgeAction): Promise<AcknowledgeOutcome> {
+  acknowledge(record: ShareConsumerRecord, verdict: ShareAcknowledgeAction): Promise<AcknowledgeOutcome> {
     const held = this.#held.get(record)
     if (held === undefined) {
       return Promise.resolve({ kind: 'refused', message: 'this consumer does not hold the record' })

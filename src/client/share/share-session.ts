@@ -9,7 +9,7 @@ import type { ResponseOf } from '../../protocol/message.ts'
 import { type AcknowledgeType, shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import { ShareAcquireMode, shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { ClientError, KafkaError, RequestError, throwIfError } from '../client-error.ts'
-import type { Cluster, NodeInfo, RequestLane } from '../cluster.ts'
+import type { Cluster, NodeInfo, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { byTopicId, type OwnedPartition } from '../consumer/server-assigned-member.ts'
 import { type AcknowledgeOutcome, acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
@@ -42,7 +42,7 @@ export class ClientShareSession {
   readonly #cluster: Cluster
   readonly #node: NodeInfo
   readonly #member: { readonly groupId: string; readonly memberId: string }
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   #epoch: number = ShareSessionEpoch.OPEN
   /** The partitions in the node's side of the session, keyed by `idOf`. */
   #partitions: ReadonlyMap<string, OwnedPartition> = new Map()

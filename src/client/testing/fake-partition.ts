@@ -34,7 +34,7 @@ export class FakePartition {
       const appended = { baseSequence, lastSequence, baseOffset: this.end }
       this.#producers.set(producer, [...known, appended].slice(-REMEMBERED))
     }
-    header.stampBatch(batch, 0, asOffset(this.end), asLeaderEpoch(0))
+    header.setBatchOffsetAndEpoch(batch, 0, asOffset(this.end), asLeaderEpoch(0))
     this.#batches.push(batch)
     const baseOffset = this.end
     this.end = header.nextOffsetAt(batch, 0)

@@ -90,7 +90,7 @@ export async function transactionsOfNode(
   const ids = transactionStates.map(({ transactionalId }) => transactionalId)
   const found: TransactionDescription[] = []
   for (let at = 0; at < ids.length; at += IDS_PER_REQUEST) {
-    found.push(...(await describeTransactionsAt(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))))
+    found.push(...(await describeTxnsAtCoordinator(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))))
   }
   return found.filter(({ state }) => states.length === 0 || states.includes(state))
 }
@@ -102,13 +102,13 @@ export function findTransaction(
 ): Promise<TransactionDescription | undefined> {
   const coordinator = new Coordinator(cluster, transactionalId, 'main', 'transaction')
   return coordinator.call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
-    const [found] = await describeTransactionsAt(connection, coordinator.nodeId ?? -1, [transactionalId])
+    const [found] = await describeTxnsAtCoordinator(connection, coordinator.nodeId ?? -1, [transactionalId])
     return found
   })
 }
 
 /** Describes the ids at one coordinator. Unknown ids are omitted. */
-export async function describeTransactionsAt(
+export async function describeTxnsAtCoordinator(
   connection: BrokerConnection,
   coordinator: number,
   transactionalIds: readonly string[],
@@ -165,7 +165,7 @@ export function findProducers(cluster: Cluster, partitions: readonly TopicPartit
  * transaction. Resolves when the abort is decided. Throws INVALID_TXN_STATE if nothing is open or the commit is already decided, and
  * INVALID_PRODUCER_EPOCH if the transaction has ended. Needs the Alter ACL on the cluster.
  */
-export function requestAbort(
+export function requestTransactionAbort(
   cluster: Cluster,
   { producerId, producerEpoch }: ProducerIdentity,
   { topic, partition }: TopicPartition,

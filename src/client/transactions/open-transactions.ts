@@ -70,7 +70,7 @@ async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): 
  * Waits until all commit or abort markers of the transaction are written, and returns its final description. Throws a retriable
  * KafkaError if that takes longer than the request timeout.
  */
-export function untilMarkersWritten(
+export function waitForTransactionMarkers(
   cluster: Cluster,
   transactionalId: string,
 ): Promise<TransactionDescription | undefined> {

@@ -5,7 +5,7 @@ import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client-error.ts'
 import { ProduceError } from '../producer/produce-batch.ts'
 
-export type TransactionFailure =
+export type TransactionFailureKind =
   /** The transaction is not committed and never will be. Call `abort`; the producer can then begin another one. */
   | 'abortable'
   /** The transaction is not committed, and the producer is unusable: a newer one has its id, or its transaction timed out. */
@@ -17,11 +17,11 @@ export type TransactionFailure =
 
 export class TransactionError extends Error {
   override readonly name = 'TransactionError'
-  readonly kind: TransactionFailure
+  readonly kind: TransactionFailureKind
   /** The broker's error code, if there was one. */
   readonly error: ErrorName | undefined
 
-  constructor(kind: TransactionFailure, cause: unknown) {
+  constructor(kind: TransactionFailureKind, cause: unknown) {
     super(messageOfError(cause), { cause })
     this.kind = kind
     this.error = errorNameOf(cause)
@@ -44,14 +44,14 @@ function errorNameOf(cause: unknown): ErrorName | undefined {
  * Whether the coordinator has fenced this producer. A stale epoch in a produce response does not count, because it also follows a
  * transaction timeout, after which an abort may still succeed.
  */
-export function isFencing(cause: unknown): boolean {
+export function isProducerFencedError(cause: unknown): boolean {
   if (!(cause instanceof KafkaError)) return false
   return cause.code === ErrorCode.PRODUCER_FENCED || cause.code === ErrorCode.INVALID_PRODUCER_EPOCH
 }
 
 /** Classifies the failure of a step inside a transaction: a send, or the addition of partitions or offsets. */
 export function classifyTransactionError(cause: unknown): TransactionError {
-  if (isFencing(cause)) return new TransactionError('fenced', cause)
+  if (isProducerFencedError(cause)) return new TransactionError('fenced', cause)
   const isFatal =
     FATAL.includes(errorNameOf(cause)) ||
     cause instanceof ClientError ||

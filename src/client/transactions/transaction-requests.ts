@@ -10,7 +10,7 @@ import { endTxn } from '../../protocol/messages/end-txn.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
 import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from '../client-error.ts'
-import type { Cluster, RequestLane } from '../cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
 import type { CommittedOffset, OffsetCommitter } from '../consumer/group-offsets.ts'
@@ -39,7 +39,7 @@ export class TransactionRequests {
   readonly #transactionalId: string
   readonly #timeoutMs: number
   /** Keeps these requests from waiting behind produce requests. */
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   readonly #coordinator: Coordinator
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
   readonly #closing = new AbortController()

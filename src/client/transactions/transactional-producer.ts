@@ -12,11 +12,11 @@ import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { type CommittedOffset, NO_MEMBER, type OffsetCommitter } from '../consumer/group-offsets.ts'
+import { type CommittedOffset, NON_MEMBER_COMMITTER, type OffsetCommitter } from '../consumer/group-offsets.ts'
 import { type ProducedRecordMetadata, ProduceError, type ProducerIdentity } from '../producer/produce-batch.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 import type { ProducerRecord } from '../producer/record-partitioner.ts'
-import { classifyTransactionError, isFencing, TransactionError } from './transaction-error.ts'
+import { classifyTransactionError, isProducerFencedError, TransactionError } from './transaction-error.ts'
 import { type TransactionProtocol, TransactionRequests } from './transaction-requests.ts'
 import { TransactionWriter } from './transaction-writer.ts'
 
@@ -154,7 +154,7 @@ export class TransactionalProducer {
   sendOffsets(
     groupId: string,
     offsets: readonly CommittedOffset[],
-    committer: OffsetCommitter = NO_MEMBER,
+    committer: OffsetCommitter = NON_MEMBER_COMMITTER,
   ): Promise<void> {
     return this.#step('sendOffsets', ['open'], async () => {
       if (offsets.length === 0) return
@@ -246,7 +246,7 @@ export class TransactionalProducer {
   /** Converts an error from a repeatable call: a transient error becomes `unknown`, and any other error fails the producer. */
   #interrupted(error: unknown): TransactionError {
     if (isTransient(error) && this.#state !== 'failed') return new TransactionError('unknown', error)
-    return this.#fail(new TransactionError(isFencing(error) ? 'fenced' : 'fatal', error))
+    return this.#fail(new TransactionError(isProducerFencedError(error) ? 'fenced' : 'fatal', error))
   }
 
   #commitFailure(error: unknown): TransactionError {

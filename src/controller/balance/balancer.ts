@@ -10,7 +10,7 @@ import { reassignmentLevelError } from '../reassignment/groups.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
 import { runPausableWork } from './planner.ts'
 import { proposeBalance, submitMoves } from './proposal.ts'
-import { planReplacements, type ReplicaChange } from './replica-choice.ts'
+import { planDeadReplicaReplacements, type ReplicaChange } from './replica-choice.ts'
 import { type ClusterProbe, fetchClusterLoad } from './cluster-load.ts'
 
 export interface BalancerOptions {
@@ -110,7 +110,7 @@ export class Balancer {
     )
     if (!holdsAny) return
     const survey = await fetchClusterLoad(image, probe, env.timers)
-    const { moves, unplaced } = await runPausableWork(planReplacements(survey, new Set(dead)), env.timers)
+    const { moves, unplaced } = await runPausableWork(planDeadReplicaReplacements(survey, new Set(dead)), env.timers)
     if (this.#deadNodes().join() !== dead.join()) return
     const fields = { event: 'node', nodes: dead.join() }
     if (unplaced.length > 0) {

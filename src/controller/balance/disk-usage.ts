@@ -2,7 +2,7 @@
 // oscillation: balancing starts at the START thresholds and continues to the finer STOP thresholds. Sizes must then drift by more
 // than 2% before it starts again.
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import {
   nodesByAscendingTotal,
   type ReplicaLayout,
@@ -39,7 +39,7 @@ export const BALANCE_STOP_THRESHOLDS: DiskBalanceThresholds = {
 }
 
 /** Returns whether anything moved. No step makes the replica counts less even. */
-export function* evenOutBytes(layout: ReplicaLayout, thresholds: DiskBalanceThresholds): PausableWork<boolean> {
+export function* balanceDiskUsage(layout: ReplicaLayout, thresholds: DiskBalanceThresholds): PausableWork<boolean> {
   const { bytes } = layout
   const exhausted = new Set<number>()
   let hasMoved = false
@@ -151,5 +151,5 @@ class Exchange {
 
 /** The index of the largest partition of at most `bytesMax`; -1 if there is none. */
 function lastUpTo(sorted: readonly PlannedPartition[], bytesMax: number): number {
-  return partitionPoint(sorted.length, (i) => sorted[i]!.bytes <= bytesMax) - 1
+  return binarySearchBoundary(sorted.length, (i) => sorted[i]!.bytes <= bytesMax) - 1
 }

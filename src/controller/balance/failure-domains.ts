@@ -9,7 +9,7 @@ interface Step {
 }
 
 /** Returns whether anything moved. Each step lowers the number of pairs of replicas that share a machine, or else a rack. */
-export function* spreadOverDomains(layout: ReplicaLayout): PausableWork<boolean> {
+export function* spreadOverFailureDomains(layout: ReplicaLayout): PausableWork<boolean> {
   let hasMoved = false
   for (const planned of layout.partitions) {
     yield 10

@@ -5,7 +5,7 @@ import { asNodeId } from '../../base/brand.ts'
 import { DowntimeTracker } from './downtime-tracker.ts'
 import type { BalanceNode, BalancePartition } from './replica-layout.ts'
 import { type BalanceInput, type BalancePlan, runPausableWork, planBalance } from './planner.ts'
-import { planReplacements, planReplicationFactor } from './replica-choice.ts'
+import { planDeadReplicaReplacements, planReplicationFactor } from './replica-choice.ts'
 
 const GB = 1e9
 
@@ -233,7 +233,7 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
     node(4, { machine: 'm' }),
     node(5, { spareBytes: 2 * GB }),
   ]
-  const work = planReplacements({ nodes, partitions: striped('t', 3, 3, GB) }, new Set([asNodeId(1)]))
+  const work = planDeadReplicaReplacements({ nodes, partitions: striped('t', 3, 3, GB) }, new Set([asNodeId(1)]))
   const { moves, unplaced } = await runPausableWork(work, { soon: () => assert.fail('a small plan pauses') })
   assert.deepEqual(
     moves.map(({ target }) => target.join()),

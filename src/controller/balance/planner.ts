@@ -4,8 +4,8 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Timers } from '../../env/env.ts'
-import { evenOutBytes, BALANCE_START_THRESHOLDS, BALANCE_STOP_THRESHOLDS } from './disk-usage.ts'
-import { spreadOverDomains } from './failure-domains.ts'
+import { balanceDiskUsage, BALANCE_START_THRESHOLDS, BALANCE_STOP_THRESHOLDS } from './disk-usage.ts'
+import { spreadOverFailureDomains } from './failure-domains.ts'
 import {
   type BalanceNode,
   type BalancePartition,
@@ -14,8 +14,8 @@ import {
   type PlannedPartition,
   type PausableWork,
 } from './replica-layout.ts'
-import { evenOutLeaders } from './preferred-leaders.ts'
-import { evenOutReplicas } from './replica-counts.ts'
+import { balancePreferredLeaders } from './preferred-leaders.ts'
+import { balanceReplicaCounts } from './replica-counts.ts'
 
 export interface BalanceInput {
   readonly nodes: readonly BalanceNode[]
@@ -53,12 +53,12 @@ export function* planBalance({ nodes, partitions }: BalanceInput): PausableWork<
   let thresholds = BALANCE_START_THRESHOLDS
   // Restart from the first goal after every move, because a move for a later goal can enable one for an earlier goal.
   for (;;) {
-    if (yield* spreadOverDomains(layout)) continue
-    if (yield* evenOutReplicas(layout)) continue
-    if (!(yield* evenOutBytes(layout, thresholds))) break
+    if (yield* spreadOverFailureDomains(layout)) continue
+    if (yield* balanceReplicaCounts(layout)) continue
+    if (!(yield* balanceDiskUsage(layout, thresholds))) break
     thresholds = BALANCE_STOP_THRESHOLDS
   }
-  yield* evenOutLeaders(layout)
+  yield* balancePreferredLeaders(layout)
   const after = loadsOf(layout)
   const changed = new Map<BalancePartition, BalanceMove>()
   for (const planned of layout.partitions) {

@@ -12,7 +12,7 @@ import {
  * Evens out preferred leader counts. Each step shifts one leadership from a node, through intermediate nodes if needed, to a node
  * that leads at least two partitions fewer. The result is optimal when no such path is left.
  */
-export function* evenOutLeaders(layout: ReplicaLayout): PausableWork<void> {
+export function* balancePreferredLeaders(layout: ReplicaLayout): PausableWork<void> {
   const handovers = new Handovers(layout.nodes.length)
   // Add moving partitions last, so that they are picked first: changing their preferred leader needs no extra reassignment.
   for (const isMoving of [false, true]) {

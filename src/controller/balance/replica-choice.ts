@@ -57,7 +57,10 @@ export function planReplicationFactor(
  * Plans new replicas for those on dead nodes. They are listed last, so that a surviving replica becomes the preferred leader. Pinned
  * partitions are skipped.
  */
-export function* planReplacements(input: BalanceInput, dead: ReadonlySet<NodeId>): PausableWork<ReplicaChangePlan> {
+export function* planDeadReplicaReplacements(
+  input: BalanceInput,
+  dead: ReadonlySet<NodeId>,
+): PausableWork<ReplicaChangePlan> {
   const chooser = new ReplicaChooser(input.nodes)
   for (const one of input.partitions) {
     chooser.count(one)

@@ -9,7 +9,7 @@ const SAMPLE_SIZE = 24
  * Returns whether anything moved. Each step moves a replica from the fullest node to the emptiest node that can take one. This
  * minimizes the number of moves and lowers the sum of the squared counts.
  */
-export function* evenOutReplicas(layout: ReplicaLayout): PausableWork<boolean> {
+export function* balanceReplicaCounts(layout: ReplicaLayout): PausableWork<boolean> {
   const { replicas } = layout
   const nodes = replicas.map((_, node) => node)
   const sources = new Set(nodes)

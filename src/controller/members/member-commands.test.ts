@@ -9,7 +9,7 @@ import { bootstrapMetadataRecords } from '../forming.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata/metadata-state.ts'
-import { decideMemberChange, type JoinMember, type MemberChange } from './member-commands.ts'
+import { decideMemberChange, type MemberJoinChange, type MemberChange } from './member-commands.ts'
 import { MEMBERS_MAX } from './member-image.ts'
 
 const id = asNodeId
@@ -36,7 +36,7 @@ class Cluster {
     return response.errorMessage ?? String(response.nodeId)
   }
 
-  join(directoryId: string, fields: Partial<JoinMember> = {}): string {
+  join(directoryId: string, fields: Partial<MemberJoinChange> = {}): string {
     return this.change({
       kind: 'join',
       nodeId: null,

@@ -6,8 +6,8 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { isLevelInRange, FeatureLevel, formatLevelRange } from '../../base/format-level.ts'
 import { json } from '../../protocol/json.ts'
 import type { CommandDecision } from '../../replicated-log/state-machine.ts'
-import { defineCommand, COMMAND_OK, commandError, RESULT_FIELDS } from '../commands.ts'
-import { levelOf, type MetadataImage } from '../metadata/metadata-image.ts'
+import { defineCommand, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS } from '../commands.ts'
+import { activeFeatureLevelOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
 import { whyNodesCannotLeave, whyNodeCannotBeRemoved } from './removal.ts'
@@ -35,11 +35,11 @@ const memberChange = json.variants({
   setMachine: json.object({ nodeId: json.nodeId, machine: json.nullable(json.string) }),
 })
 export type MemberChange = json.Infer<typeof memberChange>
-export type JoinMember = Extract<MemberChange, { kind: 'join' }>
+export type MemberJoinChange = Extract<MemberChange, { kind: 'join' }>
 
 /** `nodeId` is null on an error. */
-const memberResult = json.object({ ...RESULT_FIELDS, nodeId: json.nullable(json.nodeId) })
-export type MemberResult = json.Infer<typeof memberResult>
+const memberResult = json.object({ ...COMMAND_RESULT_FIELDS, nodeId: json.nullable(json.nodeId) })
+export type MemberChangeResult = json.Infer<typeof memberResult>
 
 export const memberCommands = {
   changeMember: defineCommand({
@@ -51,7 +51,7 @@ export const memberCommands = {
   }),
 }
 
-type MemberDecision = CommandDecision<MetadataRecord, MemberResult>
+type MemberDecision = CommandDecision<MetadataRecord, MemberChangeResult>
 
 const NODE_ID_MAX = 2 ** 31 - 1
 
@@ -70,10 +70,11 @@ export function decideMemberChange(
   change: MemberChange,
   { founders, broker }: { readonly founders: readonly NodeId[]; readonly broker: BrokerConfigs },
 ): MemberDecision {
-  if (levelOf(image) < FeatureLevel.MEMBERSHIP) {
+  if (activeFeatureLevelOf(image) < FeatureLevel.MEMBERSHIP) {
     return refused(
       'UNSUPPORTED_VERSION',
-      `The cluster is at feature level ${levelOf(image)}, and nodes join and leave from level ${FeatureLevel.MEMBERSHIP} on. ` +
+      `The cluster is at feature level ${activeFeatureLevelOf(image)}, ` +
+        `and nodes join and leave from level ${FeatureLevel.MEMBERSHIP} on. ` +
         'Upgrade all nodes, then run "chronik cluster upgrade".',
     )
   }
@@ -116,7 +117,7 @@ function updated(known: MemberImage, fields: Partial<MemberImage>): MemberDecisi
   return isSame ? done(known.nodeId) : done(known.nodeId, { type: 'member', ...next })
 }
 
-function decideJoin(image: MetadataImage, join: JoinMember): MemberDecision {
+function decideJoin(image: MetadataImage, join: MemberJoinChange): MemberDecision {
   const { directoryId, raft, machine } = join
   const members = [...image.members.values()]
   const known = members.find((one) => one.directoryId === directoryId)
@@ -149,7 +150,7 @@ function nextId(used: readonly NodeId[]): NodeId {
 
 function identityProblem(
   { members, removedMembers }: MetadataImage,
-  { nodeId, directoryId, raft }: JoinMember,
+  { nodeId, directoryId, raft }: MemberJoinChange,
   known: MemberImage | undefined,
 ): string | undefined {
   const [removed] = [...removedMembers].find(([, id]) => id === directoryId) ?? []
@@ -168,8 +169,8 @@ function identityProblem(
   )
 }
 
-function compatibilityProblem(image: MetadataImage, join: JoinMember): string | undefined {
-  const level = levelOf(image)
+function compatibilityProblem(image: MetadataImage, join: MemberJoinChange): string | undefined {
+  const level = activeFeatureLevelOf(image)
   if (!isLevelInRange(join.levels, level)) {
     return (
       `The cluster is at feature level ${level}, and this version of Chronik supports ${formatLevelRange(join.levels)}. ` +

@@ -47,7 +47,7 @@ export const memberRemoved = defineRecord({
 })
 
 /** The members after a broker has registered. */
-export function membersWithBroker(
+export function withBrokerAsMember(
   members: MembersImage['members'],
   { nodeId: id, directoryId, raft }: BrokerImage,
 ): ReadonlyMap<NodeId, MemberImage> {

@@ -3,8 +3,8 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
-import { machineCount, placementNodes } from '../placement.ts'
-import { followsClusterSize } from '../reassignment/internal-replication.ts'
+import { machineCount, nodesEligibleForReplicas } from '../placement.ts'
+import { hasAutoReplicationFactor } from '../reassignment/internal-replication.ts'
 import { replicaHoldersOf, nodeIdsOf, replicationFactorOf, targetVotersOf } from '../reassignment/membership.ts'
 import { isLeaving } from './member-image.ts'
 
@@ -50,11 +50,11 @@ function capacityObstacle(
   broker: BrokerConfigs,
 ): string | undefined {
   const subject = `${nodes.length === 1 ? 'Node' : 'Machine'} ${nodes.at(-1)}`
-  const staying = placementNodes(image, () => true).filter(({ nodeId }) => !nodes.includes(nodeId))
+  const staying = nodesEligibleForReplicas(image, () => true).filter(({ nodeId }) => !nodes.includes(nodeId))
   if (staying.length === 0) return `${subject} can't be removed: no other node would remain.`
   const machines = machineCount(staying)
   const tooWide = [...image.topics.values()]
-    .filter((topic) => !followsClusterSize(topic, broker))
+    .filter((topic) => !hasAutoReplicationFactor(topic, broker))
     .filter(({ partitions }) => partitions.some((one) => replicationFactorOf(one) > machines))
     .map(({ name }) => name)
     .toSorted()

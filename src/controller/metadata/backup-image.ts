@@ -3,7 +3,7 @@
 
 import type { TopicConfigName } from '../../base/config/topic-configs.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
-import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
 import { nodeIdsOf, targetVotersOf } from '../reassignment/membership.ts'
 
 /**
@@ -36,7 +36,7 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     // Omit the links, so that a linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
-    features: new Map([...image.features, [CHRONIK_FEATURE_NAME, Math.min(levelOf(image), BACKUP_LEVEL)]]),
+    features: new Map([...image.features, [CHRONIK_FEATURE_NAME, Math.min(activeFeatureLevelOf(image), BACKUP_LEVEL)]]),
   }
 }
 

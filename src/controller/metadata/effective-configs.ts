@@ -6,7 +6,7 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import {
   type ConfigLayers,
-  type ConfigTexts,
+  type RawConfigValues,
   overrideTopicConfigs,
   resolveBrokerConfigs,
   resolveGroupConfigs,
@@ -20,17 +20,17 @@ const NO_CONFIGS: ReadonlyMap<string, string> = new Map()
 
 export class EffectiveConfigCache {
   readonly #nodeId: NodeId
-  readonly #staticConfigs: ConfigTexts
+  readonly #staticConfigs: RawConfigValues
   readonly #image: () => MetadataImage
   /** Keyed by TopicImage, which is replaced on every change. Cleared when broker configs change. */
   #topics = new WeakMap<TopicImage, TopicConfigs>()
   /** The configs of a topic without overrides. */
   #topicDefaults: TopicConfigs | undefined
   /** Keyed by the group's overrides, which are replaced on every change. */
-  #groups = new WeakMap<ConfigTexts, GroupConfigs>()
+  #groups = new WeakMap<RawConfigValues, GroupConfigs>()
   #broker: BrokerConfigs | undefined
 
-  constructor(nodeId: NodeId, staticConfigs: ConfigTexts, image: () => MetadataImage) {
+  constructor(nodeId: NodeId, staticConfigs: RawConfigValues, image: () => MetadataImage) {
     this.#nodeId = nodeId
     this.#staticConfigs = staticConfigs
     this.#image = image
@@ -75,7 +75,7 @@ export class EffectiveConfigCache {
   }
 
   /** Resolves the configs of a topic with the overrides `own`, according to the given metadata instead of the applied metadata. */
-  ofTopicIn(state: Pick<MetadataImage, 'brokerConfigs'>, own: ConfigTexts): TopicConfigs {
+  ofTopicIn(state: Pick<MetadataImage, 'brokerConfigs'>, own: RawConfigValues): TopicConfigs {
     return resolveTopicConfigs({ ...this.layersIn(state), topic: own })
   }
 

@@ -1,7 +1,7 @@
 // Computes a MetadataChange from a committed batch and the images before and after it, or from two images after a snapshot is loaded.
 
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
-import { kindOf, type MetadataRecord } from './metadata-records.ts'
+import { metadataRecordKindOf, type MetadataRecord } from './metadata-records.ts'
 
 export function metadataChangeOf(
   before: MetadataImage,
@@ -19,7 +19,7 @@ export function metadataChangeOf(
     clientQuotasChanged: false,
   }
   for (const record of records) {
-    const { changes } = kindOf(record)
+    const { changes } = metadataRecordKindOf(record)
     if (typeof changes === 'function') touched.add(changes(record))
     else if (changes !== 'nothing') parts[changes] = true
   }

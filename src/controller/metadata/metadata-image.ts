@@ -2,7 +2,7 @@
 // which shares its unchanged parts with the previous one.
 
 import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
-import type { BucketLease } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease } from '../../base/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { LinkReport } from '../../base/link-report.ts'
@@ -11,7 +11,7 @@ import type { AclIndex } from '../../security/acl-index.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { QuotaEntity, QuotaValues } from '../../security/client-quota.ts'
 import type { ScramCredential, ScramMechanism } from '../../security/sasl/scram-credential.ts'
-import type { GroupMembership, PartitionKey } from '../reassignment/membership.ts'
+import type { RaftGroupMembership, PartitionKey } from '../reassignment/membership.ts'
 import type { MembersImage } from '../members/member-image.ts'
 
 export interface MetadataImage extends MembersImage {
@@ -39,7 +39,7 @@ export interface MetadataImage extends MembersImage {
   /** The partitions that are being reassigned (`movingPartitions`). */
   readonly reassignments: ReadonlyMap<LogId, PartitionKey>
   /** The voters of the metadata log. Undefined until their first change, before which the founders are the voters. */
-  readonly metadataGroup: GroupMembership | undefined
+  readonly metadataGroup: RaftGroupMembership | undefined
   /** The total over all topics. */
   readonly partitionCount: number
   /** The first producer id that has not been allocated in a block. */
@@ -56,7 +56,7 @@ export interface MetadataImage extends MembersImage {
    */
   readonly formerManifests: ReadonlyMap<LogId, string>
   /** Undefined until the cluster first uses tiered storage. */
-  readonly bucketLease: BucketLease | undefined
+  readonly bucketLease: ObjectStoreLease | undefined
   /** By topic id: the topics that a cluster link copies, or has copied. */
   readonly links: ReadonlyMap<string, TopicLink>
   /** By `linkReportKey`: what each link process could not copy. */
@@ -90,7 +90,7 @@ export interface PartitionImage {
   /** The data directory ids of `replicas`, in the same order (law R6). */
   readonly directories: readonly string[]
   /** Absent until the first reassignment; until then, `replicas` are the voters. Use `membershipOf` to handle both cases. */
-  readonly membership?: GroupMembership
+  readonly membership?: RaftGroupMembership
 }
 
 export interface BrokerImage {
@@ -135,7 +135,7 @@ export interface MetadataChange {
 }
 
 /** The active feature level. No format of a higher level may be written or sent (`base/format-level.ts`). */
-export const levelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
+export const activeFeatureLevelOf = ({ features }: Pick<MetadataImage, 'features'>): number =>
   features.get(CHRONIK_FEATURE_NAME) ?? FeatureLevel.FIRST
 
 /** Names the replicated log of a partition. */
@@ -144,7 +144,7 @@ export function logIdOf(topic: TopicImage, partition: number): LogId {
 }
 
 /** The human-readable part of a partition's directory name, as in Kafka. */
-export function directoryOf(topic: TopicImage, partition: number): string {
+export function partitionDirectoryName(topic: TopicImage, partition: number): string {
   return `${topic.name}-${partition}`
 }
 

@@ -6,7 +6,7 @@ import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import { member, memberRemoved } from '../members/member-records.ts'
-import { accessRule } from '../records/acl.ts'
+import { aclRecord } from '../records/acl.ts'
 import { broker } from '../records/broker.ts'
 import { brokerConfig } from '../records/broker-config.ts'
 import { bucketLease } from '../records/bucket-lease.ts'
@@ -15,17 +15,17 @@ import { cluster } from '../records/cluster.ts'
 import type { RecordDefinition } from '../records/definition.ts'
 import { decoySeed } from '../records/decoy-seed.ts'
 import { delegationToken } from '../records/delegation-token.ts'
-import { directories } from '../records/directories.ts'
-import { draining } from '../records/draining.ts'
+import { partitionDirectoryIdsRecord } from '../records/directories.ts'
+import { nodeDrainRecord } from '../records/draining.ts'
 import { feature } from '../records/feature.ts'
 import { groupConfig } from '../records/group-config.ts'
-import { level } from '../records/level.ts'
+import { featureLevelRecord } from '../records/level.ts'
 import { linkReport } from '../records/link-report.ts'
 import { topicLink } from '../records/topic-link.ts'
 import { metadataVoters, partitionVoters } from '../records/voters.ts'
-import { partitions } from '../records/partitions.ts'
+import { partitionsAddedRecord } from '../records/partitions.ts'
 import { producerIds } from '../records/producer-ids.ts'
-import { tier } from '../records/tier.ts'
+import { tierStateRecord } from '../records/tier.ts'
 import { topic } from '../records/topic.ts'
 import { topicConfig } from '../records/topic-config.ts'
 import { topicDeleted } from '../records/topic-deleted.ts'
@@ -34,7 +34,7 @@ import { user } from '../records/user.ts'
 
 /** In snapshot order: each type follows those that it depends on. The level comes first, because any other record may require it. */
 const KINDS = {
-  level,
+  level: featureLevelRecord,
   cluster,
   feature,
   broker,
@@ -42,18 +42,18 @@ const KINDS = {
   memberRemoved,
   brokerConfig,
   groupConfig,
-  draining,
-  accessRule,
+  draining: nodeDrainRecord,
+  accessRule: aclRecord,
   producerIds,
   user,
   decoySeed,
   delegationToken,
   clientQuota,
-  tier,
+  tier: tierStateRecord,
   bucketLease,
   topic,
-  partitions,
-  directories,
+  partitions: partitionsAddedRecord,
+  directories: partitionDirectoryIdsRecord,
   partitionVoters,
   metadataVoters,
   topicConfig,
@@ -70,24 +70,24 @@ export type MetadataRecord = {
 }[keyof Kinds]
 
 /** Brokers by partition, the preferred leader first. */
-export type Assignments = readonly (readonly NodeId[])[]
+export type ReplicaAssignments = readonly (readonly NodeId[])[]
 
 /** A record definition with its field type erased. It must only be given fields of its own type. */
 type AnyKind = RecordDefinition<object>
 
 const BY_TYPE = KINDS as unknown as Readonly<Record<keyof Kinds, AnyKind>>
-export const METADATA_KINDS: readonly AnyKind[] = Object.values(BY_TYPE)
+export const METADATA_RECORD_KINDS: readonly AnyKind[] = Object.values(BY_TYPE)
 const BY_ID: ReadonlyMap<number, readonly [type: string, kind: AnyKind]> = new Map(
   Object.entries(BY_TYPE).map(([type, kind]) => [kind.id, [type, kind]]),
 )
-assert(BY_ID.size === METADATA_KINDS.length, 'two kinds of metadata records have one number')
+assert(BY_ID.size === METADATA_RECORD_KINDS.length, 'two kinds of metadata records have one number')
 
-export const kindOf = ({ type }: MetadataRecord): AnyKind => BY_TYPE[type]
+export const metadataRecordKindOf = ({ type }: MetadataRecord): AnyKind => BY_TYPE[type]
 
 const ID_BYTES = 2
 
 export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
-  return encodeRecordOfKind(kindOf(record), record)
+  return encodeRecordOfKind(metadataRecordKindOf(record), record)
 }
 
 export function encodeRecordOfKind({ id, form }: AnyKind, fields: object): Uint8Array {
@@ -132,6 +132,6 @@ export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic'
   ]
 }
 
-export function newPartitionRecords(topicId: string, added: Assignments): MetadataRecord[] {
+export function newPartitionRecords(topicId: string, added: ReplicaAssignments): MetadataRecord[] {
   return splitPartitionsIntoRecords(added).map(({ piece }) => ({ type: 'partitions', topicId, assignments: piece }))
 }

@@ -13,7 +13,7 @@ import {
   decodeMetadataRecord,
   encodeRecordOfKind,
   isSecretRecord,
-  METADATA_KINDS,
+  METADATA_RECORD_KINDS,
   type MetadataRecord,
 } from './metadata-records.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
@@ -21,9 +21,9 @@ import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-st
 const VERSION = 1
 
 /** Which records a snapshot holds. The `secret` and `open` parts together equal `all`. */
-export type MetadataPart = 'all' | 'open' | 'secret'
+export type MetadataSnapshotScope = 'all' | 'open' | 'secret'
 
-export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart = 'all'): Uint8Array {
+export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataSnapshotScope = 'all'): Uint8Array {
   const all = [...encodedRecords(image)]
   const records = part === 'all' ? all : all.filter((record) => isSecretRecord(record) === (part === 'secret'))
   const writer = new Writer()
@@ -67,7 +67,7 @@ export function recordsOfSnapshot(
 
 function* encodedRecords(image: MetadataImage): Iterable<Uint8Array> {
   const ofTopics: ((topic: TopicImage) => readonly Uint8Array[])[] = []
-  for (const kind of METADATA_KINDS) {
+  for (const kind of METADATA_RECORD_KINDS) {
     const { snapshot } = kind
     const encoded = (fields: object): Uint8Array => encodeRecordOfKind(kind, fields)
     if (snapshot === 'nothing') continue

@@ -5,7 +5,7 @@ import { PersistentMap } from '../../base/persistent-map.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { AclIndex } from '../../security/acl-index.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
-import { kindOf, type MetadataRecord } from './metadata-records.ts'
+import { metadataRecordKindOf, type MetadataRecord } from './metadata-records.ts'
 import type { PartitionKey } from '../reassignment/membership.ts'
 
 export interface MetadataState extends MetadataImage {
@@ -65,5 +65,5 @@ export function applyMetadata(state: MetadataState, records: readonly MetadataRe
 
 /** Applies one record, asserting the preconditions that its command checked. */
 export function applyRecord(state: MetadataState, record: MetadataRecord): MetadataState {
-  return kindOf(record).apply(state, record)
+  return metadataRecordKindOf(record).apply(state, record)
 }

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { TierStateUpdate } from '../../base/tier-state.ts'
 import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
 import type { ConditionalTierChange } from '../change-tiers.ts'
-import { MetadataTierRegister } from './metadata-tiers.ts'
+import { MetadataTierStateStore } from './metadata-tiers.ts'
 import { EMPTY_METADATA } from './metadata-state.ts'
 import { openController } from '../testing/controller-double.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
@@ -34,7 +34,7 @@ function rig(...results: readonly CommandResult[]) {
     return Promise.resolve(changes.map(() => result))
   }
   const controller = { image: EMPTY_METADATA, changeTiers }
-  const tiers = new MetadataTierRegister({ controller, env: time })
+  const tiers = new MetadataTierStateStore({ controller, env: time })
   const outcomeOf = async (): Promise<string> => {
     const outcome = tiers.change(change(0, 'a', 'b'))
     await time.advance(60_000)
@@ -73,7 +73,7 @@ test('a lost response is recovered by retrying', async () => {
   const [created] = await controller.createTopics([{ ...asked, configs }])
   const log = asLogId(`${created!.topicId}-0`)
   let lost = 1
-  const tiers = new MetadataTierRegister({
+  const tiers = new MetadataTierStateStore({
     env: time,
     controller: {
       get image() {

@@ -5,13 +5,13 @@ import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { TierStateUpdate, TierState } from '../../base/tier-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type CommandResult, isUndecided } from '../commands.ts'
+import { type CommandResult, isCommandOutcomeUnknown } from '../commands.ts'
 import type { ConditionalTierChange } from '../change-tiers.ts'
 import type { Env } from '../../env/env.ts'
 import { RetryLoop } from '../../env/retry.ts'
 import type { MetadataView } from './metadata-view.ts'
 
-export interface MetadataTierRegisterOptions {
+export interface MetadataTierStateStoreOptions {
   readonly controller: Pick<MetadataView, 'image' | 'changeTiers'>
   readonly env: Pick<Env, 'clock' | 'timers'>
 }
@@ -28,12 +28,12 @@ const ATTEMPTS_MAX = 3
 const RETRY_MS = 500
 
 /** The metadata-backed store of tiered storage state (`tiering/tier-state-store.ts`), used by the code that uploads and deletes objects. */
-export class MetadataTierRegister {
-  readonly #controller: MetadataTierRegisterOptions['controller']
+export class MetadataTierStateStore {
+  readonly #controller: MetadataTierStateStoreOptions['controller']
   readonly #env: Pick<Env, 'clock' | 'timers'>
   #pending: PendingChange[] = []
 
-  constructor({ controller, env }: MetadataTierRegisterOptions) {
+  constructor({ controller, env }: MetadataTierStateStoreOptions) {
     this.#controller = controller
     this.#env = env
   }
@@ -57,7 +57,7 @@ export class MetadataTierRegister {
       const result = await this.#submit(change)
       if (result.errorCode === ErrorCode.NONE) return 'done'
       // A rejection after a timed-out attempt is inconclusive: that attempt may have succeeded and been replaced by another change.
-      if (!isUndecided(result)) return mayBeDone ? 'unknown' : 'refused'
+      if (!isCommandOutcomeUnknown(result)) return mayBeDone ? 'unknown' : 'refused'
       mayBeDone ||= result.errorCode === ErrorCode.REQUEST_TIMED_OUT
     } while (await loop.again())
     return 'unknown'

@@ -15,7 +15,7 @@ export interface MetadataView extends ControllerCommands {
   readonly image: MetadataImage
   /** The leader of the metadata log, or undefined if none is known. */
   readonly controllerId: NodeId | undefined
-  /** The feature levels that this node's build supports. `levelOf` gives the active one. */
+  /** The feature levels that this node's build supports. `activeFeatureLevelOf` gives the active one. */
   readonly knownLevels: FeatureLevelRange
   /** The listener is called synchronously and in order after each applied batch. Returns a function that unsubscribes it. */
   onChange(listener: (change: MetadataChange) => void): () => void

@@ -4,27 +4,27 @@ import type { LogId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import type { CommandDecision } from '../../replicated-log/state-machine.ts'
 import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
-import type { BatchContext } from '../batch-command.ts'
+import type { BatchCommandContext } from '../batch-command.ts'
 import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { assignmentProblem } from '../placement.ts'
-import type { ReassignPartition } from './commands.ts'
-import { reassignmentLevelError, votersForNodes, votersRecords } from './groups.ts'
+import type { PartitionReassignmentSpec } from './commands.ts'
+import { reassignmentLevelError, votersForNodes, buildVoterChangeRecords } from './groups.ts'
 import { replicationFactorMin } from './internal-replication.ts'
-import { type GroupMembership, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
+import { type RaftGroupMembership, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
 
-interface AlterContext extends BatchContext {
+interface AlterContext extends BatchCommandContext {
   readonly allowReplicationFactorChange: boolean
 }
 
 export function decideAlterReassignments(
   image: MetadataImage,
-  items: readonly ReassignPartition[],
+  items: readonly PartitionReassignmentSpec[],
   context: AlterContext,
 ): CommandDecision<MetadataRecord, CommandResult[]> {
   const moment = { stepId: stepIdOf(image, context.era), nowMs: context.nowMs }
-  const changed = new Map<LogId, GroupMembership>()
+  const changed = new Map<LogId, RaftGroupMembership>()
   const response = items.map((item) => {
     const name = `${item.topic}-${item.partition}`
     if (context.twice.has(name)) {
@@ -54,11 +54,11 @@ export function decideAlterReassignments(
     if (next !== group) changed.set(logIdOf(topic, partition.index), next)
     return COMMAND_OK
   })
-  return { changes: votersRecords(changed), response }
+  return { changes: buildVoterChangeRecords(changed), response }
 }
 
 function cancelledTarget(
-  { reassignment }: GroupMembership,
+  { reassignment }: RaftGroupMembership,
   name: string,
   { nodes }: AlterContext,
 ): readonly Voter[] | CommandResult {
@@ -76,7 +76,7 @@ function cancelledTarget(
 
 function chosenTarget(
   image: MetadataImage,
-  group: GroupMembership,
+  group: RaftGroupMembership,
   replicas: readonly number[],
   { nodes, allowReplicationFactorChange }: AlterContext,
 ): readonly Voter[] | CommandResult {

@@ -5,7 +5,7 @@ import { json } from '../../protocol/json.ts'
 import { commandResult } from '../commands.ts'
 import { defineBatchCommand } from '../batch-command.ts'
 import { decideAlterReassignments } from './alter.ts'
-import { decideConfigurationReports } from './reports.ts'
+import { decideVoterSetReports } from './reports.ts'
 
 const reassignPartition = json.object({
   topic: json.string,
@@ -13,7 +13,7 @@ const reassignPartition = json.object({
   /** The target, the preferred leader first. Null cancels the running reassignment. */
   replicas: json.nullable(json.array(json.integer)),
 })
-export type ReassignPartition = json.Infer<typeof reassignPartition>
+export type PartitionReassignmentSpec = json.Infer<typeof reassignPartition>
 
 const reassignOptions = json.object({
   allowReplicationFactorChange: json.optional(json.boolean),
@@ -34,7 +34,7 @@ const configurationReport = json.object({
  * A Raft group leader's report of its committed voter set. The leader sends it when that set is not a joint configuration and either
  * differs from the metadata or completes the current reassignment step. Reports may be late or duplicated.
  */
-export type ConfigurationReport = json.Infer<typeof configurationReport>
+export type VoterSetReport = json.Infer<typeof configurationReport>
 
 export const reassignmentCommands = {
   /** Success means that the target is recorded; the replicas move afterwards. */
@@ -56,6 +56,6 @@ export const reassignmentCommands = {
     args: json.tuple(json.array(configurationReport)),
     result: commandResult,
     refuse: (error) => error,
-    decide: decideConfigurationReports,
+    decide: decideVoterSetReports,
   }),
 }

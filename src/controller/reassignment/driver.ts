@@ -9,7 +9,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ReplicatedStateMachine } from '../../replicated-log/state-machine.ts'
 import {
-  levelOf,
+  activeFeatureLevelOf,
   logIdOf,
   METADATA_LOG_ID,
   type MetadataChange,
@@ -17,10 +17,10 @@ import {
 } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
-import { placementNodes } from '../placement.ts'
+import { nodesEligibleForReplicas } from '../placement.ts'
 import { planAutomaticReassignments } from './evacuation.ts'
-import { votersForNodes, votersRecords } from './groups.ts'
-import { areSameVoters, type GroupMembership, membershipOf, targetVotersOf } from './membership.ts'
+import { votersForNodes, buildVoterChangeRecords } from './groups.ts'
+import { areSameVoters, type RaftGroupMembership, membershipOf, targetVotersOf } from './membership.ts'
 import {
   chooseMetadataVoters,
   hasMembershipChanged,
@@ -47,7 +47,7 @@ const PASS_DELAY_MS = 5
  * How long a node must be down before moves to it are abandoned. Longer than a restart, because abandoning a move discards the copied
  * data.
  */
-export const NODE_GONE_MS = 30_000
+export const ABANDON_MOVE_AFTER_DOWN_MS = 30_000
 /** Bounds the size of a batch and the time that its decision takes. */
 const TARGETS_PER_PASS_MAX = 500
 
@@ -88,7 +88,7 @@ export class ReassignmentDriver {
     const isActive =
       !this.#closed &&
       machine.serving !== undefined &&
-      levelOf(image) >= FeatureLevel.MEMBERSHIP &&
+      activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP &&
       (image.reassignments.size > 0 || hasMembershipChanged(image, log.voters))
     if (!isActive) return this.#downSinceMs.clear()
     this.#tick ??= env.timers.after(TICK_MS, () => {
@@ -128,22 +128,22 @@ export class ReassignmentDriver {
     const { env, log, configs } = this.#options
     const moment = { stepId: stepIdOf(state, epochEraOf(log.role.epoch)), nowMs: env.clock.nowMs() }
     const targets = withTargets ? this.#planTargets(state, health, moment) : new Map()
-    const steps = planReassignmentSteps(votersRecords(targets).reduce(applyRecord, state), {
+    const steps = planReassignmentSteps(buildVoterChangeRecords(targets).reduce(applyRecord, state), {
       health,
       stepsPerNodeMax: configs()['chronik.reassignment.partitions.per.node.max'],
       stepId: moment.stepId,
     })
-    return votersRecords(new Map([...targets, ...steps]))
+    return buildVoterChangeRecords(new Map([...targets, ...steps]))
   }
 
   #planTargets(
     image: MetadataImage,
     { isUp, isGone }: NodeHealth,
     moment: ReassignmentStepStamp,
-  ): Map<LogId, GroupMembership> {
+  ): Map<LogId, RaftGroupMembership> {
     const { nodeId: controllerId, log, configs } = this.#options
-    const nodes = placementNodes(image, isUp)
-    const targets = new Map<LogId, GroupMembership>()
+    const nodes = nodesEligibleForReplicas(image, isUp)
+    const targets = new Map<LogId, RaftGroupMembership>()
     const quorum = haveMachinesChanged(image, log.voters) ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {
       const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
@@ -178,7 +178,7 @@ export class ReassignmentDriver {
     return {
       isUp: (node) => up.has(node),
       isReachable: (node) => reachable.has(node),
-      isGone: (node) => nowMs - (this.#downSinceMs.get(node) ?? nowMs) >= NODE_GONE_MS,
+      isGone: (node) => nowMs - (this.#downSinceMs.get(node) ?? nowMs) >= ABANDON_MOVE_AFTER_DOWN_MS,
     }
   }
 }

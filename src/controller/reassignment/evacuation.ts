@@ -5,8 +5,15 @@ import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
-import { machineCount, machineNameOf, machineOf, type PlacementNode, placementNodes, rackOf } from '../placement.ts'
-import { fittedReplicationFactor, followsClusterSize, replicationFactorMin } from './internal-replication.ts'
+import {
+  machineCount,
+  machineNameOf,
+  machineOf,
+  type PlacementNode,
+  nodesEligibleForReplicas,
+  rackOf,
+} from '../placement.ts'
+import { replicationFactorAfterShrink, hasAutoReplicationFactor, replicationFactorMin } from './internal-replication.ts'
 import { replicaHoldersOf, membershipOf, nodeIdsOf, targetVotersOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
 
@@ -47,7 +54,7 @@ export function planEvacuation(
   broker: BrokerConfigs,
 ): EvacuationPlan {
   const leaves = (nodeId: NodeId): boolean => leaving.includes(nodeId)
-  const nodes = placementNodes(image, isUp).filter(({ nodeId }) => !leaves(nodeId))
+  const nodes = nodesEligibleForReplicas(image, isUp).filter(({ nodeId }) => !leaves(nodeId))
   const planner = new TargetPlanner(image, { nodes, broker, isGone: () => false })
   const moves: PlannedMove[] = []
   const refusals: EvacuationRefusal[] = []
@@ -141,8 +148,8 @@ class TargetPlanner {
       this.#isFirstOfMachine(id, target) &&
       !(isNeeded && !voters.includes(id) && this.#context.isGone(id))
     if (target.length >= sizeMin && target.every(stays)) return target
-    const size = followsClusterSize(topic, this.#context.broker)
-      ? Math.max(sizeMin, fittedReplicationFactor(target.length, this.#machines))
+    const size = hasAutoReplicationFactor(topic, this.#context.broker)
+      ? Math.max(sizeMin, replicationFactorAfterShrink(target.length, this.#machines))
       : target.length
     const kept = this.#trimmed(target.filter(stays), size)
     const added: NodeId[] = []

@@ -4,13 +4,13 @@ import type { LogId } from '../../base/brand.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { Voter } from '../../base/voter.ts'
 import { type CommandResult, commandError } from '../commands.ts'
-import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
+import { activeFeatureLevelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { partitionOfLog } from '../records/tier.ts'
-import { type GroupMembership, replicaHoldersOf, membershipOf } from './membership.ts'
+import { type RaftGroupMembership, replicaHoldersOf, membershipOf } from './membership.ts'
 
 /** Undefined for a deleted topic, and for the metadata group before its first change. */
-export function raftMembershipOf(image: MetadataImage, id: LogId): GroupMembership | undefined {
+export function raftMembershipOf(image: MetadataImage, id: LogId): RaftGroupMembership | undefined {
   if (id === METADATA_LOG_ID) return image.metadataGroup
   const { topicId, partition } = partitionOfLog(id)
   const found = image.topicsById.get(topicId)?.partitions[partition]
@@ -18,7 +18,7 @@ export function raftMembershipOf(image: MetadataImage, id: LogId): GroupMembersh
 }
 
 /** One record per topic, since applying a record copies the topic's list of partitions. */
-export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): MetadataRecord[] {
+export function buildVoterChangeRecords(groups: ReadonlyMap<LogId, RaftGroupMembership>): MetadataRecord[] {
   const ofPartitions = [...groups].flatMap(([id, membership]) =>
     id === METADATA_LOG_ID ? [] : [{ ...partitionOfLog(id), membership }],
   )
@@ -37,7 +37,7 @@ export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): Meta
 /** Converts node ids to voters. Current replicas keep their recorded directory id; other nodes must be registered brokers. */
 export function votersForNodes(
   { brokers }: Pick<MetadataImage, 'brokers'>,
-  group: GroupMembership,
+  group: RaftGroupMembership,
   nodeIds: readonly number[],
 ): Voter[] {
   const holders = replicaHoldersOf(group)
@@ -48,10 +48,11 @@ export function votersForNodes(
 }
 
 export function reassignmentLevelError(image: MetadataImage): CommandResult | undefined {
-  if (levelOf(image) >= FeatureLevel.MEMBERSHIP) return undefined
+  if (activeFeatureLevelOf(image) >= FeatureLevel.MEMBERSHIP) return undefined
   return commandError(
     'UNSUPPORTED_VERSION',
-    `Reassigning partitions needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.MEMBERSHIP}, and the cluster is at ${levelOf(image)}: ` +
+    `Reassigning partitions needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.MEMBERSHIP}, ` +
+      `and the cluster is at ${activeFeatureLevelOf(image)}: ` +
       'upgrade every node, then run "chronik cluster upgrade".',
   )
 }

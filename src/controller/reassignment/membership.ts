@@ -5,7 +5,7 @@ import { asOffset, type LeaderEpoch, type LogId, type NodeId, type Offset } from
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 
-export interface GroupMembership {
+export interface RaftGroupMembership {
   /** The voters that the group was created with. The on-disk Raft group descriptor always holds these, not the current voters (law R7). */
   readonly initial: readonly Voter[]
   /** The last recorded configuration, the preferred leader first. The group may be ahead of it. */
@@ -55,7 +55,7 @@ export interface MovingPartition {
   readonly id: LogId
   readonly topic: TopicImage
   readonly partition: PartitionImage
-  readonly membership: GroupMembership
+  readonly membership: RaftGroupMembership
   readonly reassignment: Reassignment
 }
 
@@ -78,25 +78,25 @@ export const unionOfVoters = (...sets: readonly (readonly Voter[])[]): Voter[] =
 export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ nodeId }) => nodeId)
 
 /** Returns the partition's membership, or its initial membership if it was never reassigned. */
-export function membershipOf(partition: PartitionImage): GroupMembership {
+export function membershipOf(partition: PartitionImage): RaftGroupMembership {
   if (partition.membership !== undefined) return partition.membership
   const { replicas, directories } = partition
   return initialMembership(replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' })))
 }
 
-export function initialMembership(voters: readonly Voter[]): GroupMembership {
+export function initialMembership(voters: readonly Voter[]): RaftGroupMembership {
   const startOffset = asOffset(0)
   return { initial: voters, voters, epoch: undefined, startOffset, reassignment: undefined }
 }
 
 /** The nodes that must keep a replica: the recorded voters, and any node that may have become a voter since. */
-export function replicaHoldersOf({ voters, reassignment }: GroupMembership): readonly Voter[] {
+export function replicaHoldersOf({ voters, reassignment }: RaftGroupMembership): readonly Voter[] {
   if (reassignment?.step === undefined) return voters
   return unionOfVoters(voters, reassignment.step.voters, reassignment.superseded)
 }
 
 /** The voters that the group will have once any reassignment is complete. */
-export const targetVotersOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] =>
+export const targetVotersOf = ({ voters, reassignment }: RaftGroupMembership): readonly Voter[] =>
   reassignment?.target ?? voters
 
 /** The size of the target. During a reassignment `replicas` is longer. */

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineOf, oddQuorumSize, machineCount, type PlacementNode, rackOf } from '../placement.ts'
-import { type GroupMembership, initialMembership, nodeIdsOf, targetVotersOf } from './membership.ts'
+import { type RaftGroupMembership, initialMembership, nodeIdsOf, targetVotersOf } from './membership.ts'
 
 /** Whether nodes have joined or are leaving, or ever have. */
 export function hasMembershipChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
@@ -20,14 +20,14 @@ export function haveMachinesChanged(image: MetadataImage, founders: readonly Nod
 }
 
 /** Undefined while the metadata does not know the directory of every founder. */
-export function metadataMembership(image: MetadataImage, founders: readonly NodeId[]): GroupMembership | undefined {
+export function metadataMembership(image: MetadataImage, founders: readonly NodeId[]): RaftGroupMembership | undefined {
   if (image.metadataGroup !== undefined) return image.metadataGroup
   const members = founders.flatMap((nodeId) => image.members.get(nodeId) ?? [])
   if (members.length < founders.length) return undefined
   return initialMembership(members.map(({ nodeId, directoryId }) => ({ nodeId, directoryId })))
 }
 
-export interface QuorumContext {
+export interface MetadataVoterChoiceContext {
   /** The nodes that may vote: registered and not leaving. */
   readonly nodes: readonly PlacementNode[]
   readonly isGone: (node: NodeId) => boolean
@@ -36,7 +36,7 @@ export interface QuorumContext {
 }
 
 /** Keeps the current target unless a better one exists, so the quorum does not oscillate. Returns an empty list if no node can vote. */
-export function chooseMetadataVoters(group: GroupMembership, context: QuorumContext): NodeId[] {
+export function chooseMetadataVoters(group: RaftGroupMembership, context: MetadataVoterChoiceContext): NodeId[] {
   const { nodes, isGone, controllerId } = context
   const voters = nodeIdsOf(group.voters)
   const target = nodeIdsOf(targetVotersOf(group))

@@ -8,7 +8,7 @@ import { metadataImageForBackup } from '../metadata/backup-image.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../metadata/metadata-image.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from '../metadata/metadata-snapshot.ts'
 import { placeReplicas, type PlacementNode } from '../placement.ts'
-import { NODE_GONE_MS } from './driver.ts'
+import { ABANDON_MOVE_AFTER_DOWN_MS } from './driver.ts'
 import { planEvacuation } from './evacuation.ts'
 import {
   addingReplicas,
@@ -152,7 +152,7 @@ test('a dead node that leaves is replaced, and so is a replacement that dies', a
   await leave(cluster, 3)
   assert.deepEqual(cluster.stepOf(id), [1, 2, 4])
   cluster.down.add(4)
-  await cluster.pass(NODE_GONE_MS - 1_000)
+  await cluster.pass(ABANDON_MOVE_AFTER_DOWN_MS - 1_000)
   assert.deepEqual(cluster.stepOf(id), [1, 2, 4])
   await cluster.pass(3_000)
   assert.deepEqual(cluster.stepOf(id), [1, 2, 3])

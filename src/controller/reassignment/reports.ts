@@ -5,26 +5,26 @@ import type { CommandDecision } from '../../replicated-log/state-machine.ts'
 import { type CommandResult, COMMAND_OK, commandError } from '../commands.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
-import type { ConfigurationReport } from './commands.ts'
-import { raftMembershipOf, reassignmentLevelError, votersRecords } from './groups.ts'
-import type { GroupMembership } from './membership.ts'
-import { stepIdOf, withConfigurationReport } from './transitions.ts'
+import type { VoterSetReport } from './commands.ts'
+import { raftMembershipOf, reassignmentLevelError, buildVoterChangeRecords } from './groups.ts'
+import type { RaftGroupMembership } from './membership.ts'
+import { stepIdOf, withVoterSetReport } from './transitions.ts'
 
-export function decideConfigurationReports(
+export function decideVoterSetReports(
   image: MetadataImage,
-  reports: readonly ConfigurationReport[],
+  reports: readonly VoterSetReport[],
   { era }: { readonly era: number },
 ): CommandDecision<MetadataRecord, CommandResult[]> {
   const refusal = reassignmentLevelError(image)
   if (refusal !== undefined) return { changes: [], response: reports.map(() => refusal) }
-  const changed = new Map<LogId, GroupMembership>()
+  const changed = new Map<LogId, RaftGroupMembership>()
   const response = reports.map((report) => {
     if (report.voters.length === 0) return commandError('INVALID_REQUEST', 'A group must have voters.')
     const group = changed.get(report.logId) ?? raftMembershipOf(image, report.logId)
     if (group === undefined) return COMMAND_OK
-    const next = withConfigurationReport(group, report, stepIdOf(image, era))
+    const next = withVoterSetReport(group, report, stepIdOf(image, era))
     if (next !== group) changed.set(report.logId, next)
     return COMMAND_OK
   })
-  return { changes: votersRecords(changed), response }
+  return { changes: buildVoterChangeRecords(changed), response }
 }

@@ -4,7 +4,7 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
-import { type GroupMembership, movingPartitions, nodeIdsOf, votersWithout } from './membership.ts'
+import { type RaftGroupMembership, movingPartitions, nodeIdsOf, votersWithout } from './membership.ts'
 import { withReassignmentStep } from './transitions.ts'
 
 /** How the controller sees the nodes at this moment. */
@@ -33,8 +33,8 @@ export const hasMajority = (voters: readonly Voter[], isUp: (node: NodeId) => bo
 export function planReassignmentSteps(
   image: MetadataImage,
   { health, stepsPerNodeMax, stepId }: ReassignmentStepContext,
-): Map<LogId, GroupMembership> {
-  const planned = new Map<LogId, GroupMembership>()
+): Map<LogId, RaftGroupMembership> {
+  const planned = new Map<LogId, RaftGroupMembership>()
   const busy = new Map<NodeId, number>()
   const occupy = (nodes: readonly NodeId[]): void => {
     for (const node of nodes) busy.set(node, (busy.get(node) ?? 0) + 1)
@@ -71,7 +71,7 @@ export function planReassignmentSteps(
 
 interface Moving {
   readonly id: LogId
-  readonly membership: GroupMembership
+  readonly membership: RaftGroupMembership
 }
 
 function* movingGroups(image: MetadataImage): Iterable<Moving> {

@@ -1,14 +1,14 @@
-// Pure functions that compute a Raft group's next `GroupMembership`.
+// Pure functions that compute a Raft group's next `RaftGroupMembership`.
 //
 // The group's leader may already be executing a published reassignment step. So a step is never dropped, only replaced by one with a
 // higher id, and a reassignment ends only when the leader has confirmed the last step.
 
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage } from '../metadata/metadata-image.ts'
-import type { ConfigurationReport } from './commands.ts'
+import type { VoterSetReport } from './commands.ts'
 import {
   areSameVoters,
-  type GroupMembership,
+  type RaftGroupMembership,
   hasVoter,
   replicaHoldersOf,
   unionOfVoters,
@@ -29,10 +29,10 @@ export const stepIdOf = ({ offset }: Pick<MetadataImage, 'offset'>, era: number)
 
 /** Starts a reassignment, or gives the running one another target. Returns its argument if nothing changes. */
 export function withNewTarget(
-  group: GroupMembership,
+  group: RaftGroupMembership,
   target: readonly Voter[],
   { stepId, nowMs }: ReassignmentStepStamp,
-): GroupMembership {
+): RaftGroupMembership {
   const running = group.reassignment
   const before = running?.target ?? group.voters
   if (areSameVoters(before, target) && before.every((one, i) => one.nodeId === target[i]!.nodeId)) {
@@ -54,10 +54,10 @@ export function withNewTarget(
 
 /** Sets the next step of a running reassignment. Passing the group's current voters cancels the step in progress. */
 export function withReassignmentStep(
-  group: GroupMembership,
+  group: RaftGroupMembership,
   voters: readonly Voter[],
   stepId: number,
-): GroupMembership {
+): RaftGroupMembership {
   const reassignment = group.reassignment!
   const superseded = votersWithout(replicaHoldersOf(group), unionOfVoters(group.voters, voters))
   const id = Math.max(stepId, (reassignment.step?.id ?? 0) + 1)
@@ -65,11 +65,11 @@ export function withReassignmentStep(
 }
 
 /** Records what the leader has committed, even if no step asked for it. Returns its argument if the report says nothing new. */
-export function withConfigurationReport(
-  group: GroupMembership,
-  report: ConfigurationReport,
+export function withVoterSetReport(
+  group: RaftGroupMembership,
+  report: VoterSetReport,
   stepId: number,
-): GroupMembership {
+): RaftGroupMembership {
   const { epoch, startOffset } = report
   const isKnown = areSameVoters(group.voters, report.voters)
   // Ignore stale reports. A different voter set must come with a higher epoch, because each epoch has exactly one configuration.
@@ -92,7 +92,7 @@ export function withConfigurationReport(
 }
 
 /** Ends a reassignment that has no step and has reached its target. */
-function settled(group: GroupMembership): GroupMembership {
+function settled(group: RaftGroupMembership): RaftGroupMembership {
   const target = group.reassignment?.target
   if (target === undefined || !areSameVoters(group.voters, target)) return group
   return { ...group, voters: target, reassignment: undefined }

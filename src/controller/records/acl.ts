@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts'
 import { bool, field, int8, string } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 
-export const accessRule = defineRecord({
+export const aclRecord = defineRecord({
   id: 13,
   form: recordFormat('AccessRuleRecord', [
     field('isThere', bool),

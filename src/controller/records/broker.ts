@@ -1,7 +1,7 @@
 // The metadata record that registers a node's identity and addresses.
 
 import { array, field, int32, nullable, string, struct } from '../../protocol/schema.ts'
-import { membersWithBroker } from '../members/member-records.ts'
+import { withBrokerAsMember } from '../members/member-records.ts'
 import type { BrokerImage } from '../metadata/metadata-image.ts'
 import { defineRecord, type RecordFormat, recordFormat, nodeIdType } from './definition.ts'
 
@@ -36,7 +36,7 @@ export const broker = defineRecord({
   apply: (state, record) => ({
     ...state,
     brokers: state.brokers.with(String(record.broker.nodeId), record.broker),
-    members: membersWithBroker(state.members, record.broker),
+    members: withBrokerAsMember(state.members, record.broker),
   }),
   snapshot: { ofCluster: ({ brokers }) => Array.from(brokers.values(), (one) => ({ broker: one })) },
   changes: 'brokersChanged',

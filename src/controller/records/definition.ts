@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { FeatureLevelRange } from '../../base/format-level.ts'
 import { decodeVersioned, encodeVersioned, type MessageFormat, defineVersionedRecord } from '../../protocol/message.ts'
-import type { Field, DecodedValue, struct, Type } from '../../protocol/schema.ts'
+import type { Field, DecodedValue, struct, WireType } from '../../protocol/schema.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 
@@ -67,4 +67,4 @@ export function recordFormat<const F extends readonly Field[]>(
   }
 }
 
-export const nodeIdType: Type<NodeId> = { kind: 'int32' }
+export const nodeIdType: WireType<NodeId> = { kind: 'int32' }

@@ -3,9 +3,9 @@
 
 import { array, field, int32, string, uuid } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'
-import { directoriesOf, splitPartitionsIntoRecords, topicOf, withTopic } from './topics.ts'
+import { replicaDirectoryIdsOf, splitPartitionsIntoRecords, topicOf, withTopic } from './topics.ts'
 
-export const directories = defineRecord({
+export const partitionDirectoryIdsRecord = defineRecord({
   id: 11,
   form: recordFormat('DirectoriesRecord', [
     field('topicId', uuid),
@@ -23,7 +23,7 @@ export const directories = defineRecord({
   snapshot: {
     ofTopic: ({ id: topicId, partitions }, state) => {
       const asMade = partitions.every(({ replicas, directories: made }) => {
-        const now = directoriesOf(state, replicas)
+        const now = replicaDirectoryIdsOf(state, replicas)
         return made.every((directory, i) => directory === now[i])
       })
       if (asMade) return []

@@ -3,7 +3,7 @@
 import { bool, field } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
 
-export const draining = defineRecord({
+export const nodeDrainRecord = defineRecord({
   id: 10,
   form: recordFormat('DrainingRecord', [field('nodeId', nodeIdType), field('draining', bool)]),
   apply: (state, record) => {

@@ -4,18 +4,24 @@
 import { assert } from '../../base/assert.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME, unsupportedLevelProblem } from '../../base/format-level.ts'
 import { field, int16 } from '../../protocol/schema.ts'
-import { levelOf } from '../metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../metadata/metadata-image.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 
-export const level = defineRecord({
+export const featureLevelRecord = defineRecord({
   id: 12,
   form: recordFormat('LevelRecord', [field('level', int16)]),
   problem: (record, known) =>
     record.level > known.max ? unsupportedLevelProblem(known, record.level, "the cluster's metadata") : undefined,
   apply: (state, record) => {
-    assert(record.level > levelOf(state), () => `level ${record.level} after ${levelOf(state)}`)
+    assert(
+      record.level > activeFeatureLevelOf(state),
+      () => `level ${record.level} after ${activeFeatureLevelOf(state)}`,
+    )
     return { ...state, features: state.features.with(CHRONIK_FEATURE_NAME, record.level) }
   },
-  snapshot: { ofCluster: (state) => (levelOf(state) > FeatureLevel.FIRST ? [{ level: levelOf(state) }] : []) },
+  snapshot: {
+    ofCluster: (state) =>
+      activeFeatureLevelOf(state) > FeatureLevel.FIRST ? [{ level: activeFeatureLevelOf(state) }] : [],
+  },
   changes: 'nothing',
 })

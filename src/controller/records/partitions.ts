@@ -4,7 +4,7 @@ import { array, field, uuid } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat, nodeIdType } from './definition.ts'
 import { splitPartitionsIntoRecords, newPartitions, PARTITIONS_PER_RECORD_MAX, topicOf, withTopic } from './topics.ts'
 
-export const partitions = defineRecord({
+export const partitionsAddedRecord = defineRecord({
   id: 4,
   form: recordFormat('PartitionsRecord', [field('topicId', uuid), field('assignments', array(array(nodeIdType)))]),
   apply: (state, { topicId, assignments }) => {

@@ -5,7 +5,7 @@ import type { TierState } from '../../base/tier-state.ts'
 import { field, int32, int64, nullable, string, struct, uuid } from '../../protocol/schema.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 
-export const tier = defineRecord({
+export const tierStateRecord = defineRecord({
   id: 20,
   form: recordFormat('TierRecord', [
     field('topicId', uuid),

@@ -33,10 +33,14 @@ export function newPartitions(
   assignments: readonly (readonly NodeId[])[],
   from: number,
 ): PartitionImage[] {
-  return assignments.map((replicas, i) => ({ index: from + i, replicas, directories: directoriesOf(state, replicas) }))
+  return assignments.map((replicas, i) => ({
+    index: from + i,
+    replicas,
+    directories: replicaDirectoryIdsOf(state, replicas),
+  }))
 }
 
-export function directoriesOf(
+export function replicaDirectoryIdsOf(
   { brokers }: Pick<MetadataImage, 'brokers'>,
   replicas: readonly NodeId[],
 ): readonly string[] {

@@ -5,7 +5,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { array, field, int32, int64, type DecodedValue, string, struct, uuid } from '../../protocol/schema.ts'
 import { logIdOf, type PartitionImage } from '../metadata/metadata-image.ts'
 import {
-  type GroupMembership,
+  type RaftGroupMembership,
   replicaHoldersOf,
   nodeIdsOf,
   targetVotersOf,
@@ -35,7 +35,7 @@ const stored = struct([
   field('startedMs', int64),
 ])
 
-function toStored(group: GroupMembership): DecodedValue<typeof stored> {
+function toStored(group: RaftGroupMembership): DecodedValue<typeof stored> {
   const { initial, voters, epoch, startOffset, reassignment } = group
   const { target = [], original = [], step, superseded = [], startedMs = 0 } = reassignment ?? {}
   return {
@@ -52,7 +52,7 @@ function toStored(group: GroupMembership): DecodedValue<typeof stored> {
   }
 }
 
-function fromStored(fields: DecodedValue<typeof stored>): GroupMembership {
+function fromStored(fields: DecodedValue<typeof stored>): RaftGroupMembership {
   const { initial, voters, epoch, target, original, superseded, startedMs } = fields
   const step = fields.step.length === 0 ? undefined : { voters: fields.step, id: fields.stepId }
   return {
@@ -66,7 +66,7 @@ function fromStored(fields: DecodedValue<typeof stored>): GroupMembership {
 
 export interface PartitionVoters {
   readonly topicId: string
-  readonly partitions: readonly { readonly index: number; readonly membership: GroupMembership }[]
+  readonly partitions: readonly { readonly index: number; readonly membership: RaftGroupMembership }[]
 }
 
 const partitionsForm = recordFormat('PartitionVotersRecord', [
@@ -116,7 +116,7 @@ export const partitionVoters = defineRecord<PartitionVoters>({
   changes: ({ topicId }) => topicId,
 })
 
-function partitionWith(index: number, membership: GroupMembership): PartitionImage {
+function partitionWith(index: number, membership: RaftGroupMembership): PartitionImage {
   assert(membership.voters.length > 0, 'a group without voters')
   const shown = unionOfVoters(targetVotersOf(membership), replicaHoldersOf(membership))
   const directories = shown.map(({ directoryId }) => directoryId)
@@ -124,7 +124,7 @@ function partitionWith(index: number, membership: GroupMembership): PartitionIma
 }
 
 const metadataForm = recordFormat('MetadataVotersRecord', [field('membership', stored)])
-const metadataGroupForm: RecordFormat<{ readonly membership: GroupMembership }> = {
+const metadataGroupForm: RecordFormat<{ readonly membership: RaftGroupMembership }> = {
   encode: ({ membership }) => metadataForm.encode({ membership: toStored(membership) }),
   decode: (bytes) => ({ membership: fromStored(metadataForm.decode(bytes).membership) }),
 }

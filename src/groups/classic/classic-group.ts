@@ -11,7 +11,7 @@ import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-
 import { ClassicMember, type GroupProtocol } from './classic-member.ts'
 import { MemberRoster } from './member-roster.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
-import type { CommittedEntry } from '../committed-offsets.ts'
+import type { CommittedOffsetEntry } from '../committed-offsets.ts'
 import type { CommitterIdentity, Group } from '../group.ts'
 import type { GroupMetadata, GroupMetadataRecord } from '../group-records.ts'
 
@@ -166,7 +166,7 @@ export class ClassicGroup implements Group {
     return isKnown ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP
   }
 
-  unusedSinceMs({ topic, entry }: CommittedEntry): number | undefined {
+  unusedSinceMs({ topic, entry }: CommittedOffsetEntry): number | undefined {
     if (this.protocolType === null) return entry.commitTimestampMs
     if (this.isEmpty) {
       return this.stateTimestampMs === -1 ? entry.commitTimestampMs : this.stateTimestampMs

@@ -2,7 +2,7 @@
 // deadlines live only in the coordinator's memory and are reset on failover.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
+import type { ClassicProtocolHandlers, LeaveResult, LeavingMember } from '../group.ts'
 import type {
   GroupRequestContext,
   HeartbeatRequest,
@@ -19,7 +19,7 @@ import { JoinGroupHandler } from './join.ts'
 import { ClassicMembershipHandler } from './membership.ts'
 import { type ClassicGroupContext, Rebalancer } from './rebalance.ts'
 
-export class ClassicGroups implements ClassicProtocol, ClassicGroupContext {
+export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupContext {
   readonly clock: ClassicGroupContext['clock']
   readonly timers: ClassicGroupContext['timers']
   readonly log: ClassicGroupContext['log']

@@ -11,7 +11,7 @@ export interface GroupProtocol {
 
 export const NO_BYTES = new Uint8Array(0)
 
-export interface MemberOptions {
+export interface ClassicMemberOptions {
   readonly memberId: string
   readonly groupInstanceId: string | null
   readonly clientId: string
@@ -50,7 +50,7 @@ export class ClassicMember {
   expiry: Timer | undefined
   expiryAtMs = Infinity
 
-  constructor(options: MemberOptions) {
+  constructor(options: ClassicMemberOptions) {
     this.memberId = options.memberId
     this.groupInstanceId = options.groupInstanceId
     this.clientId = options.clientId

@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { syncGroupErrorFields, NO_BYTES } from './classic-member.ts'
-import type { LeavingMember, LeftMember } from '../group.ts'
+import type { LeavingMember, MemberLeaveResult } from '../group.ts'
 import type { HeartbeatRequest, SyncGroupRequest, SyncGroupResponse } from '../group-api.ts'
 import type { ClassicGroupContext, Rebalancer } from './rebalance.ts'
 
@@ -85,7 +85,7 @@ export class ClassicMembershipHandler {
   }
 
   /** Removes several members at once. Static members may be identified by instance id alone (KIP-345). */
-  leave(group: ClassicGroup, leaving: readonly LeavingMember[]): LeftMember[] {
+  leave(group: ClassicGroup, leaving: readonly LeavingMember[]): MemberLeaveResult[] {
     const left = leaving.map(({ memberId, groupInstanceId }) => ({
       memberId,
       groupInstanceId,

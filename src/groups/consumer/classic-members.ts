@@ -6,7 +6,7 @@ import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
 import { joinGroupErrorFields, syncGroupErrorFields, NO_BYTES } from '../classic/classic-member.ts'
 import { hasTooLargeProtocols, MEMBER_ID_REQUIRED_SINCE } from '../classic/join.ts'
-import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
+import type { ClassicProtocolHandlers, LeaveResult, LeavingMember } from '../group.ts'
 import type {
   GroupRequestContext,
   HeartbeatRequest,
@@ -20,7 +20,7 @@ import {
   type ClassicSubscription,
   decodeConsumerProtocol,
   encodeClassicAssignment,
-  withTopicIds,
+  ownedPartitionsToAssignment,
 } from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { canDowngrade, downgradeToClassicGroup } from './downgrade.ts'
@@ -30,7 +30,7 @@ import { updateTargetAssignment } from './target.ts'
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 
-export class ClassicMembers implements ClassicProtocol {
+export class ClassicMemberAdapter implements ClassicProtocolHandlers {
   readonly #group: ConsumerGroup
 
   constructor(group: ConsumerGroup) {
@@ -120,7 +120,7 @@ export class ClassicMembers implements ClassicProtocol {
     const member = classicMember(request, subscription, context)
     const isResubscribed = updateMember(group, batch, memberId, member)
     updateTargetAssignment(group, batch, { forNewcomer: isResubscribed })
-    const owned = withTopicIds(subscription.ownedPartitions, group.host.metadata)
+    const owned = ownedPartitionsToAssignment(subscription.ownedPartitions, group.host.metadata)
     const knownEpoch = group.current(memberId).memberEpoch
     reconcileMember(group, batch, { memberId, knownEpoch, owned, isResubscribed })
     const joined = {

@@ -7,13 +7,13 @@ import {
   encodeVersioned,
   type MessageFormat,
   peekVersion,
-  type ValueOf,
+  type DecodedMessageOf,
 } from '../../protocol/message.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import type { GroupMetadataPort } from '../group-api.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 
-export type ClassicSubscription = ValueOf<typeof consumerProtocolSubscription>
+export type ClassicSubscription = DecodedMessageOf<typeof consumerProtocolSubscription>
 
 /** Undefined if the bytes are malformed. */
 export function decodeConsumerProtocol<Value, Input>(
@@ -28,7 +28,10 @@ export function decodeConsumerProtocol<Value, Input>(
   }
 }
 
-export function withTopicIds(topics: ClassicSubscription['ownedPartitions'], metadata: GroupMetadataPort): Assignment {
+export function ownedPartitionsToAssignment(
+  topics: ClassicSubscription['ownedPartitions'],
+  metadata: GroupMetadataPort,
+): Assignment {
   return topics
     .filter(({ topic }) => metadata.partitionCount(topic) !== undefined)
     .map(({ topic, partitions }) => ({ topicId: metadata.topicId(topic), partitions }))

@@ -6,21 +6,21 @@
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
-import type { CommittedEntry } from '../committed-offsets.ts'
-import type { ClassicProtocol, CommitterIdentity } from '../group.ts'
+import type { CommittedOffsetEntry } from '../committed-offsets.ts'
+import type { ClassicProtocolHandlers, CommitterIdentity } from '../group.ts'
 import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import type { OffsetRecord } from '../group-records.ts'
 import { adjustCount, type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import type { MemberTimers } from '../heartbeat/member-timers.ts'
 import { partitionKey } from '../in-flight-offsets.ts'
-import { ClassicMembers } from './classic-members.ts'
+import { ClassicMemberAdapter } from './classic-members.ts'
 import { canDowngrade, downgradeToClassicGroup } from './downgrade.ts'
 import { HeartbeatPacing } from './pacing.ts'
 import { PatternSubscriptions } from './pattern-subscriptions.ts'
 import { ownedPartitionsOf } from './reconcile.ts'
 import {
-  CONSUMER_RECORDS,
+  CONSUMER_GROUP_RECORD_TYPES,
   type ConsumerMember,
   type CurrentAssignment,
   NO_ASSIGNMENT,
@@ -33,7 +33,7 @@ const MEMBER_EPOCH_SINCE = 9
 export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignment> {
   readonly type = 'consumer'
   readonly protocolType = CONSUMER_PROTOCOL_TYPE
-  readonly classicProtocol: ClassicProtocol = new ClassicMembers(this)
+  readonly classicProtocol: ClassicProtocolHandlers = new ClassicMemberAdapter(this)
   readonly pacing: HeartbeatPacing
   readonly patterns: PatternSubscriptions
   /** Rebalance timeouts: for revoking partitions or, for a classic member, for sending JoinGroup or SyncGroup. */
@@ -55,19 +55,19 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   readonly #subscriptionKeys = new WeakMap<ConsumerMember, string>()
 
   constructor(host: CoordinatedGroups, groupId: string) {
-    super(host, groupId, CONSUMER_RECORDS)
+    super(host, groupId, CONSUMER_GROUP_RECORD_TYPES)
     this.pacing = new HeartbeatPacing(host.env.clock)
     this.patterns = new PatternSubscriptions(this)
     this.rebalanceTimers = this.memberTimers('its rebalance timed out')
-    this.table.watch(CONSUMER_RECORDS.member, (memberId, before, after) => {
+    this.table.watch(CONSUMER_GROUP_RECORD_TYPES.member, (memberId, before, after) => {
       if (before !== undefined) this.#indexMember(memberId, before, -1)
       if (after !== undefined) this.#indexMember(memberId, after, 1)
     })
-    this.table.watch(CONSUMER_RECORDS.current, (memberId, before, after) => {
+    this.table.watch(CONSUMER_GROUP_RECORD_TYPES.current, (memberId, before, after) => {
       if (before !== undefined) this.#indexAssignment(memberId, before, -1)
       if (after !== undefined) this.#indexAssignment(memberId, after, 1)
     })
-    this.table.watch(CONSUMER_RECORDS.pattern, (_, before, after) =>
+    this.table.watch(CONSUMER_GROUP_RECORD_TYPES.pattern, (_, before, after) =>
       this.countSubscription(before?.topics, after?.topics),
     )
   }
@@ -140,7 +140,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
 
   /** The topics that the member subscribes to, by name or by regex. A topic may appear twice. */
   topicsOf({ subscribedTopicNames, subscribedTopicRegex }: ConsumerMember): readonly string[] {
-    const matched = this.table.get(CONSUMER_RECORDS.pattern, subscribedTopicRegex ?? '')?.topics
+    const matched = this.table.get(CONSUMER_GROUP_RECORD_TYPES.pattern, subscribedTopicRegex ?? '')?.topics
     return matched === undefined ? subscribedTopicNames : [...subscribedTopicNames, ...matched]
   }
 
@@ -202,10 +202,10 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
    * Offset retention starts no earlier than the last target assignment, which is at or after the time the group became empty or
    * dropped the topic. Counting from the commit alone would expire an idle partition's offset during a short restart.
    */
-  unusedSinceMs({ topic, entry }: CommittedEntry): number | undefined {
+  unusedSinceMs({ topic, entry }: CommittedOffsetEntry): number | undefined {
     const isChanging = this.state === 'Assigning' || this.patterns.hasUnresolved
     if (isChanging || this.isSubscribedTo(topic)) return undefined
-    const assignedMs = this.table.get(CONSUMER_RECORDS.targetEpoch)?.assignmentTimestamp ?? 0
+    const assignedMs = this.table.get(CONSUMER_GROUP_RECORD_TYPES.targetEpoch)?.assignmentTimestamp ?? 0
     return Math.max(entry.commitTimestampMs, assignedMs)
   }
 
@@ -274,6 +274,6 @@ function staleEpochError({ classicMemberMetadata }: ConsumerMember): ErrorCode {
 }
 
 export const CONSUMER_GROUP_KIND: GroupKind = {
-  recordTypes: Object.values(CONSUMER_RECORDS),
+  recordTypes: Object.values(CONSUMER_GROUP_RECORD_TYPES),
   create: (host, groupId) => new ConsumerGroup(host, groupId),
 }

@@ -7,7 +7,7 @@ import { GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
-import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
+import { flattenWithEpochs, groupEpochPartitionsByTopic } from './reconcile.ts'
 
 export type ConsumerGroupDescription = ResponseInputOf<typeof consumerGroupDescribe>['groups'][number]
 
@@ -64,5 +64,5 @@ function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
 function ownedPartitions(group: ConsumerGroup, memberId: string): Assignment {
   const { assignedPartitions, partitionsPendingRevocation } = group.current(memberId)
   if (partitionsPendingRevocation.length === 0) return assignedPartitions
-  return groupedByTopic(flattenWithEpochs([...assignedPartitions, ...partitionsPendingRevocation], 0))
+  return groupEpochPartitionsByTopic(flattenWithEpochs([...assignedPartitions, ...partitionsPendingRevocation], 0))
 }

@@ -6,7 +6,7 @@ import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { GroupMetadata } from '../group-records.ts'
 import { encodeClassicAssignment } from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
-import { groupedByTopic, ownedPartitionsOf } from './reconcile.ts'
+import { groupEpochPartitionsByTopic, ownedPartitionsOf } from './reconcile.ts'
 
 export function canDowngrade(group: ConsumerGroup): boolean {
   if (group.isEmpty || group.classicMemberCount < group.memberCount) return false
@@ -36,7 +36,7 @@ export function downgradeToClassicGroup(group: ConsumerGroup, batch: GroupWriteB
     members: Array.from(group.members, ([memberId, member]) => {
       const { sessionTimeoutMs, supportedProtocols } = member.classicMemberMetadata!
       const subscription = supportedProtocols.find(({ name }) => name === protocol)!.metadata
-      const owned = groupedByTopic(ownedPartitionsOf(group.current(memberId)))
+      const owned = groupEpochPartitionsByTopic(ownedPartitionsOf(group.current(memberId)))
       return {
         memberId,
         subscription,

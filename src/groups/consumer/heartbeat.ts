@@ -15,9 +15,9 @@ import { checkHeartbeatRequest, type ConsumerHeartbeatRequest } from './heartbea
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
 import { POST_ASSIGNMENT_HEARTBEAT_MS, AWAITING_PARTITIONS_HEARTBEAT_MS } from './pacing.ts'
 import type { PatternResolutionContext } from './pattern-subscriptions.ts'
-import { flattenWithEpochs, groupedByTopic } from './reconcile.ts'
+import { flattenWithEpochs, groupEpochPartitionsByTopic } from './reconcile.ts'
 import {
-  CONSUMER_RECORDS,
+  CONSUMER_GROUP_RECORD_TYPES,
   type ConsumerMember,
   JOIN_EPOCH,
   LEAVE_EPOCH,
@@ -27,7 +27,7 @@ import {
   STATIC_LEAVE_EPOCH,
 } from './records.ts'
 import { updateTargetAssignment } from './target.ts'
-import { consumerGroupToJoin } from './upgrade.ts'
+import { getOrCreateConsumerGroup } from './upgrade.ts'
 
 export type ConsumerHeartbeatResponse = ResponseInputOf<typeof consumerGroupHeartbeat>
 export type ConsumerHeartbeatContext = GroupRequestContext & PatternResolutionContext
@@ -41,7 +41,7 @@ const NEWCOMER_MS = 2_000
  */
 const SMALL_GROUP_MEMBERS = 20
 
-export async function consumerHeartbeat(
+export async function handleConsumerGroupHeartbeat(
   host: CoordinatedGroups,
   request: ConsumerHeartbeatRequest,
   context: ConsumerHeartbeatContext,
@@ -76,7 +76,7 @@ function decide(
 ): ConsumerHeartbeatResponse | GroupError {
   const { groupId, memberId, instanceId, memberEpoch } = request
   if (memberEpoch === JOIN_EPOCH) {
-    const group = consumerGroupToJoin(host, batch, groupId)
+    const group = getOrCreateConsumerGroup(host, batch, groupId)
     if (group instanceof GroupError) return group
     const id = memberId || Buffer.from(host.env.random.bytes(16)).toString('base64url')
     const join = { ...request, memberId: id }
@@ -134,7 +134,7 @@ function checkEpoch(
   if (memberEpoch === current.memberEpoch) return undefined
   if (group.isUnwrittenEpoch(memberId, memberEpoch)) {
     const epochs = { memberEpoch, previousMemberEpoch: current.memberEpoch }
-    batch.putInMemory(group.table, CONSUMER_RECORDS.current, memberId, { ...current, ...epochs })
+    batch.putInMemory(group.table, CONSUMER_GROUP_RECORD_TYPES.current, memberId, { ...current, ...epochs })
     return undefined
   }
   const missedResponse =
@@ -158,10 +158,10 @@ function leave(
     const current = group.current(memberId)
     // Reset each partition's assignment epoch to 0, so that the restarted static member can commit these partitions with any member epoch.
     const kept = flattenWithEpochs(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
-    batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
+    batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.current, memberId, {
       ...current,
       memberEpoch,
-      assignedPartitions: groupedByTopic(kept),
+      assignedPartitions: groupEpochPartitionsByTopic(kept),
       partitionsPendingRevocation: [],
     })
     batch.onAppended(() => {

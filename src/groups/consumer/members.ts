@@ -5,7 +5,7 @@ import type { GroupWriteBatch } from '../group-write-batch.ts'
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { reconcileAssignment } from './reconcile.ts'
-import { CONSUMER_RECORDS, type ConsumerMember, JOIN_EPOCH, ReconciliationState } from './records.ts'
+import { CONSUMER_GROUP_RECORD_TYPES, type ConsumerMember, JOIN_EPOCH, ReconciliationState } from './records.ts'
 
 /** Lets a restarted static member take over its predecessor's partitions without a rebalance (KIP-345). */
 export function replaceStaticMember(
@@ -20,9 +20,9 @@ export function replaceStaticMember(
   group.deleteMember(batch, oldId)
   // If another member already has the new id, that member is overwritten, so bump the epoch to reassign its partitions.
   if (group.members.has(newId)) group.bumpEpoch(batch)
-  batch.put(group.table, CONSUMER_RECORDS.member, newId, member)
-  batch.put(group.table, CONSUMER_RECORDS.target, newId, { topicPartitions })
-  batch.put(group.table, CONSUMER_RECORDS.current, newId, current)
+  batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.member, newId, member)
+  batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.target, newId, { topicPartitions })
+  batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.current, newId, current)
 }
 
 /** Adds or updates the member, and bumps the group epoch if that affects the target. Returns true if its subscription changed. */
@@ -36,7 +36,7 @@ export function updateMember(
   if (before !== undefined && isSameMember(before, member)) return false
   const { assignorName } = group
   const isResubscribed = before === undefined || !isSameSubscription(before, member)
-  batch.put(group.table, CONSUMER_RECORDS.member, memberId, member)
+  batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.member, memberId, member)
   if (isResubscribed) group.patterns.deleteUnused(batch)
   if (isResubscribed || assignorName !== group.assignorName) group.bumpEpoch(batch)
   return isResubscribed
@@ -75,9 +75,9 @@ export function reconcileMember(
   const isOnlyEpoch = !isChanged && before.state === STABLE && next.state === STABLE
   // An epoch-only change is not persisted, so a rebalance costs no write for most members of a large group (decision 0039).
   if (isOnlyEpoch && before.memberEpoch > JOIN_EPOCH && member.classicMemberMetadata === null) {
-    batch.putInMemory(group.table, CONSUMER_RECORDS.current, memberId, value)
+    batch.putInMemory(group.table, CONSUMER_GROUP_RECORD_TYPES.current, memberId, value)
   } else {
-    batch.put(group.table, CONSUMER_RECORDS.current, memberId, value)
+    batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.current, memberId, value)
   }
   return isChanged
 }

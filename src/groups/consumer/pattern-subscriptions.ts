@@ -5,7 +5,7 @@ import type { GroupWriteBatch } from '../group-write-batch.ts'
 import { adjustCount } from '../heartbeat/heartbeat-group.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import type { PatternMatcher } from './pattern-matcher.ts'
-import { CONSUMER_RECORDS, sortedTopicNames } from './records.ts'
+import { CONSUMER_GROUP_RECORD_TYPES, sortedTopicNames } from './records.ts'
 
 /** What a heartbeat supplies for resolving its member's regex subscription. */
 export interface PatternResolutionContext {
@@ -35,7 +35,7 @@ export class PatternSubscriptions {
 
   constructor(group: ConsumerGroup) {
     this.#group = group
-    group.table.watch(CONSUMER_RECORDS.member, (_, before, after) => {
+    group.table.watch(CONSUMER_GROUP_RECORD_TYPES.member, (_, before, after) => {
       const [old, pattern] = [before?.subscribedTopicRegex, after?.subscribedTopicRegex]
       if (pattern) adjustCount(this.#subscribers, pattern, 1)
       if (old && adjustCount(this.#subscribers, old, -1) === 0) this.#abandoned.add(old)
@@ -47,7 +47,7 @@ export class PatternSubscriptions {
   }
 
   get hasUnresolved(): boolean {
-    return this.#subscribers.size > this.#group.table.all(CONSUMER_RECORDS.pattern).size
+    return this.#subscribers.size > this.#group.table.all(CONSUMER_GROUP_RECORD_TYPES.pattern).size
   }
 
   isUnresolved(pattern: string | null): boolean {
@@ -58,7 +58,7 @@ export class PatternSubscriptions {
   deleteUnused(batch: GroupWriteBatch): void {
     for (const pattern of this.#abandoned) {
       if (this.has(pattern)) continue
-      batch.put(this.#group.table, CONSUMER_RECORDS.pattern, pattern, null)
+      batch.put(this.#group.table, CONSUMER_GROUP_RECORD_TYPES.pattern, pattern, null)
       this.#resolutions.delete(pattern)
     }
     this.#abandoned.clear()
@@ -102,12 +102,12 @@ export class PatternSubscriptions {
       const before = this.#topicsOf(pattern)
       if (before?.length === topics.length && before.every((name, i) => name === topics[i])) return
       const timestamp = host.env.clock.nowMs()
-      batch.put(group.table, CONSUMER_RECORDS.pattern, pattern, { topics, version, timestamp })
+      batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.pattern, pattern, { topics, version, timestamp })
       group.bumpEpoch(batch)
     })
   }
 
   #topicsOf(pattern: string): readonly string[] | undefined {
-    return this.#group.table.get(CONSUMER_RECORDS.pattern, pattern)?.topics
+    return this.#group.table.get(CONSUMER_GROUP_RECORD_TYPES.pattern, pattern)?.topics
   }
 }

@@ -3,7 +3,7 @@
 //
 // Invariant: a partition is assigned to, or pending revocation by, at most one member.
 
-import { type Assignment, isSameAssignment, assignmentPredicate } from '../heartbeat/assignment.ts'
+import { type Assignment, isSameAssignment, buildAssignmentLookup } from '../heartbeat/assignment.ts'
 import { type CurrentAssignment, type PartitionsWithEpochs, ReconciliationState } from './records.ts'
 
 const { STABLE, UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
@@ -37,13 +37,13 @@ export function reconcileAssignment(current: CurrentAssignment, input: Reconcili
 
 function nextAssignment(current: CurrentAssignment, input: ReconciliationInput): CurrentAssignment {
   const { targetEpoch, isSubscribed, isOwnedByOther } = input
-  const isOwned = input.owned === null ? () => true : assignmentPredicate(input.owned)
+  const isOwned = input.owned === null ? () => true : buildAssignmentLookup(input.owned)
   const ownsAny = (partitions: readonly PartitionWithEpoch[]): boolean =>
     partitions.some(({ topicId, partition }) => isOwned(topicId, partition))
   const assigned = flattenWithEpochs(current.assignedPartitions, current.memberEpoch)
   const revoking = flattenWithEpochs(current.partitionsPendingRevocation, current.memberEpoch)
   const target = input.target.filter(({ topicId }) => isSubscribed(topicId))
-  const isTarget = assignmentPredicate(target)
+  const isTarget = buildAssignmentLookup(target)
   // Finish one revocation before starting the next. Otherwise frequent target changes could make a responsive member exceed its
   // rebalance timeout.
   const isRevoking = ownsAny(revoking)
@@ -55,11 +55,11 @@ function nextAssignment(current: CurrentAssignment, input: ReconciliationInput):
     return {
       ...current,
       state: UNREVOKED_PARTITIONS,
-      assignedPartitions: groupedByTopic(kept),
-      partitionsPendingRevocation: groupedByTopic(revoked),
+      assignedPartitions: groupEpochPartitionsByTopic(kept),
+      partitionsPendingRevocation: groupEpochPartitionsByTopic(revoked),
     }
   }
-  const isAssigned = assignmentPredicate(current.assignedPartitions)
+  const isAssigned = buildAssignmentLookup(current.assignedPartitions)
   let state: number = STABLE
   for (const { topicId, partitions } of target) {
     for (const partition of partitions) {
@@ -72,7 +72,7 @@ function nextAssignment(current: CurrentAssignment, input: ReconciliationInput):
     ...current,
     memberEpoch: targetEpoch,
     state,
-    assignedPartitions: groupedByTopic(kept),
+    assignedPartitions: groupEpochPartitionsByTopic(kept),
     partitionsPendingRevocation: [],
   }
 }
@@ -88,7 +88,7 @@ export function flattenWithEpochs(topics: PartitionsWithEpochs, memberEpoch: num
   )
 }
 
-export function groupedByTopic(partitions: readonly PartitionWithEpoch[]): PartitionsWithEpochs {
+export function groupEpochPartitionsByTopic(partitions: readonly PartitionWithEpoch[]): PartitionsWithEpochs {
   return [...Map.groupBy(partitions, ({ topicId }) => topicId)].map(([topicId, ofTopic]) => {
     const sorted = ofTopic.toSorted((a, b) => a.partition - b.partition)
     return {

@@ -1,31 +1,37 @@
 // The record types of a consumer group, and the values that they hold.
 
-import type { ValueOf } from '../../protocol/message.ts'
+import type { DecodedMessageOf } from '../../protocol/message.ts'
 import * as formats from '../../protocol/persisted/consumer-group.ts'
 import { NO_PARTITIONS } from '../heartbeat/assignment.ts'
-import { recordType } from '../heartbeat/record-table.ts'
+import { defineGroupRecordType } from '../heartbeat/record-table.ts'
 
-export const CONSUMER_RECORDS = {
-  epoch: recordType(formats.consumerGroupMetadataKey, formats.consumerGroupMetadataValue),
-  member: recordType(formats.consumerGroupMemberMetadataKey, formats.consumerGroupMemberMetadataValue),
-  targetEpoch: recordType(
+export const CONSUMER_GROUP_RECORD_TYPES = {
+  epoch: defineGroupRecordType(formats.consumerGroupMetadataKey, formats.consumerGroupMetadataValue),
+  member: defineGroupRecordType(formats.consumerGroupMemberMetadataKey, formats.consumerGroupMemberMetadataValue),
+  targetEpoch: defineGroupRecordType(
     formats.consumerGroupTargetAssignmentMetadataKey,
     formats.consumerGroupTargetAssignmentMetadataValue,
   ),
-  target: recordType(formats.consumerGroupTargetAssignmentMemberKey, formats.consumerGroupTargetAssignmentMemberValue),
-  current: recordType(
+  target: defineGroupRecordType(
+    formats.consumerGroupTargetAssignmentMemberKey,
+    formats.consumerGroupTargetAssignmentMemberValue,
+  ),
+  current: defineGroupRecordType(
     formats.consumerGroupCurrentMemberAssignmentKey,
     formats.consumerGroupCurrentMemberAssignmentValue,
   ),
   /** The topics that a pattern matched. */
-  pattern: recordType(formats.consumerGroupRegularExpressionKey, formats.consumerGroupRegularExpressionValue),
+  pattern: defineGroupRecordType(
+    formats.consumerGroupRegularExpressionKey,
+    formats.consumerGroupRegularExpressionValue,
+  ),
 } as const
 
 /** A member's subscription and client details. Topic names are sorted and distinct. The regex is '' if there is none. */
-export type ConsumerMember = ValueOf<typeof formats.consumerGroupMemberMetadataValue>
+export type ConsumerMember = DecodedMessageOf<typeof formats.consumerGroupMemberMetadataValue>
 
 /** A member's epoch, and the partitions that it owns. */
-export type CurrentAssignment = ValueOf<typeof formats.consumerGroupCurrentMemberAssignmentValue>
+export type CurrentAssignment = DecodedMessageOf<typeof formats.consumerGroupCurrentMemberAssignmentValue>
 
 /** Each partition with the member epoch at which it was assigned (KIP-1251). */
 export type PartitionsWithEpochs = CurrentAssignment['assignedPartitions']

@@ -8,11 +8,11 @@ import { type ClassicMember, NO_BYTES } from '../classic/classic-member.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { partitionKey } from '../in-flight-offsets.ts'
-import { type ClassicSubscription, decodeConsumerProtocol, withTopicIds } from './classic-protocol.ts'
+import { type ClassicSubscription, decodeConsumerProtocol, ownedPartitionsToAssignment } from './classic-protocol.ts'
 import { ConsumerGroup } from './consumer-group.ts'
-import { groupedByTopic } from './reconcile.ts'
+import { groupEpochPartitionsByTopic } from './reconcile.ts'
 import {
-  CONSUMER_RECORDS,
+  CONSUMER_GROUP_RECORD_TYPES,
   CONSUMER_MEMBER_DEFAULTS,
   type PartitionsWithEpochs,
   ReconciliationState,
@@ -27,7 +27,7 @@ interface Converted {
   readonly assigned: NamedPartitions
 }
 
-export function consumerGroupToJoin(
+export function getOrCreateConsumerGroup(
   host: CoordinatedGroups,
   batch: GroupWriteBatch,
   groupId: string,
@@ -94,8 +94,8 @@ function convertibleMembers(host: CoordinatedGroups, classic: ClassicGroup): Con
 function addMembers(group: ConsumerGroup, batch: GroupWriteBatch, members: readonly Converted[], epoch: number): void {
   const taken = new Set<string>()
   const take = (topics: NamedPartitions): PartitionsWithEpochs =>
-    groupedByTopic(
-      withTopicIds(topics, group.host.metadata).flatMap(({ topicId, partitions }) =>
+    groupEpochPartitionsByTopic(
+      ownedPartitionsToAssignment(topics, group.host.metadata).flatMap(({ topicId, partitions }) =>
         partitions.flatMap((partition) => {
           const key = partitionKey(topicId, partition)
           if (taken.has(key)) return []
@@ -107,7 +107,7 @@ function addMembers(group: ConsumerGroup, batch: GroupWriteBatch, members: reado
   const targets = new Map(members.map(({ member, assigned }) => [member.memberId, take(assigned)]))
   for (const { member, subscription } of members) {
     const { memberId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = member
-    batch.put(group.table, CONSUMER_RECORDS.member, memberId, {
+    batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.member, memberId, {
       ...CONSUMER_MEMBER_DEFAULTS,
       clientId,
       clientHost,
@@ -119,7 +119,7 @@ function addMembers(group: ConsumerGroup, batch: GroupWriteBatch, members: reado
     })
     const revoking = take(subscription.ownedPartitions)
     const { STABLE, UNREVOKED_PARTITIONS } = ReconciliationState
-    batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
+    batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.current, memberId, {
       memberEpoch: epoch,
       previousMemberEpoch: epoch,
       state: revoking.length === 0 ? STABLE : UNREVOKED_PARTITIONS,

@@ -19,7 +19,7 @@ export function partitionCountOf(assignment: Assignment): number {
 }
 
 /** Returns a constant-time test of whether the assignment contains a partition. The input may repeat a topic. */
-export function assignmentPredicate(assignment: Assignment): (topicId: string, partition: number) => boolean {
+export function buildAssignmentLookup(assignment: Assignment): (topicId: string, partition: number) => boolean {
   const topics = new Map<string, Set<number>>()
   for (const { topicId, partitions } of assignment) {
     const known = getOrInsert(topics, topicId, () => new Set())
@@ -29,7 +29,7 @@ export function assignmentPredicate(assignment: Assignment): (topicId: string, p
 }
 
 export function isSubset(part: Assignment, whole: Assignment): boolean {
-  const has = assignmentPredicate(whole)
+  const has = buildAssignmentLookup(whole)
   return part.every(({ topicId, partitions }) => partitions.every((one) => has(topicId, one)))
 }
 

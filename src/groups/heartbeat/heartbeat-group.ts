@@ -5,30 +5,30 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
-import type { CommittedEntry } from '../committed-offsets.ts'
+import type { CommittedOffsetEntry } from '../committed-offsets.ts'
 import type { CommitterIdentity, Group, GroupType } from '../group.ts'
 import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import type { OffsetRecord } from '../group-records.ts'
 import { type Assignment, isSameAssignment, NO_PARTITIONS } from './assignment.ts'
 import { MemberTimers } from './member-timers.ts'
-import { type GroupStateRecord, RecordTable, type RecordType } from './record-table.ts'
+import { type GroupStateRecord, GroupStateRecordTable, type GroupStateRecordType } from './record-table.ts'
 
 /** A type of group, as `kinds.ts` registers it. */
 export interface GroupKind {
   /** All record types that groups of this kind write. */
-  readonly recordTypes: readonly RecordType<unknown>[]
+  readonly recordTypes: readonly GroupStateRecordType<unknown>[]
   /** Creates a group without records. The coordinator then loads its table and starts it. */
-  create(host: CoordinatedGroups, groupId: string): Group & { readonly table: RecordTable }
+  create(host: CoordinatedGroups, groupId: string): Group & { readonly table: GroupStateRecordTable }
 }
 
 export interface HeartbeatRecordTypes<Member, Current> {
-  readonly epoch: RecordType<{ readonly epoch: number; readonly metadataHash: number }>
-  readonly member: RecordType<Member>
-  readonly targetEpoch: RecordType<{ readonly assignmentEpoch: number; readonly assignmentTimestamp: number }>
-  readonly target: RecordType<{ readonly topicPartitions: Assignment }>
+  readonly epoch: GroupStateRecordType<{ readonly epoch: number; readonly metadataHash: number }>
+  readonly member: GroupStateRecordType<Member>
+  readonly targetEpoch: GroupStateRecordType<{ readonly assignmentEpoch: number; readonly assignmentTimestamp: number }>
+  readonly target: GroupStateRecordType<{ readonly topicPartitions: Assignment }>
   /** A member's epoch and current assignment. */
-  readonly current: RecordType<Current>
+  readonly current: GroupStateRecordType<Current>
 }
 
 /** The epoch of a group that has never had a member, as in Kafka. */
@@ -46,7 +46,7 @@ export abstract class HeartbeatGroup<
   abstract readonly isExpirable: boolean
   readonly groupId: string
   readonly host: CoordinatedGroups
-  readonly table: RecordTable
+  readonly table: GroupStateRecordTable
   readonly #types: HeartbeatRecordTypes<Member, Current>
   readonly #timers: MemberTimers[] = []
   readonly #sessions: MemberTimers
@@ -60,7 +60,7 @@ export abstract class HeartbeatGroup<
   constructor(host: CoordinatedGroups, groupId: string, types: HeartbeatRecordTypes<Member, Current>) {
     this.groupId = groupId
     this.host = host
-    this.table = new RecordTable(groupId)
+    this.table = new GroupStateRecordTable(groupId)
     this.#types = types
     this.#sessions = this.memberTimers('its session timed out')
     this.table.watch(types.member, (_, before, after) =>
@@ -71,7 +71,7 @@ export abstract class HeartbeatGroup<
   abstract checkCommit(claim: CommitterIdentity, offsets: readonly OffsetRecord[]): ErrorCode
   abstract checkFetch(memberId: string | null, memberEpoch: number): ErrorCode
   abstract checkOffsetDelete(): ErrorCode
-  abstract unusedSinceMs(offset: CommittedEntry): number | undefined
+  abstract unusedSinceMs(offset: CommittedOffsetEntry): number | undefined
   protected abstract sessionTimeoutMs(memberId: string): number
 
   /** By member id. */
@@ -130,7 +130,7 @@ export abstract class HeartbeatGroup<
   /** Returns the group's tombstones in an order that Kafka can replay, with the group epoch last. */
   tombstones(): GroupStateRecord[] {
     const { current, target, targetEpoch, epoch } = this.#types
-    const first: readonly RecordType<unknown>[] = [current, target, targetEpoch]
+    const first: readonly GroupStateRecordType<unknown>[] = [current, target, targetEpoch]
     const rankOf = ({ recordType }: GroupStateRecord): number => {
       if (recordType === epoch) return first.length + 1
       return first.includes(recordType) ? first.indexOf(recordType) : first.length

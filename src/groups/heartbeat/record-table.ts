@@ -4,7 +4,7 @@
 import { decodeVersioned, encodeVersioned, type MessageFormat } from '../../protocol/message.ts'
 
 /** One of Kafka's record types in `__consumer_offsets`. */
-export interface RecordType<Value> {
+export interface GroupStateRecordType<Value> {
   /** The int16 at the start of the key. */
   readonly id: number
   encodeKey(group: string, subject: string): Uint8Array
@@ -16,7 +16,7 @@ export interface RecordType<Value> {
 
 export interface GroupStateRecord<Value = unknown> {
   readonly type: 'keyed'
-  readonly recordType: RecordType<Value>
+  readonly recordType: GroupStateRecordType<Value>
   readonly group: string
   /** The rest of the key: a member id or a pattern; '' for a record of the whole group. */
   readonly subject: string
@@ -28,10 +28,10 @@ export interface GroupStateRecord<Value = unknown> {
  * Defines a record type from its key and value formats. As in Kafka, the key format's version is the type id. The key holds the group
  * id and, optionally, a member id or pattern.
  */
-export function recordType<Key, KeyInput, Value extends Input, Input>(
+export function defineGroupRecordType<Key, KeyInput, Value extends Input, Input>(
   key: MessageFormat<Key, KeyInput>,
   value: MessageFormat<Value, Input>,
-): RecordType<Value> {
+): GroupStateRecordType<Value> {
   const id = key.minVersion
   const [groupField = '', subjectField = ''] = key.node.fields.map(({ name }) => name)
   return {
@@ -49,15 +49,19 @@ export function recordType<Key, KeyInput, Value extends Input, Input>(
 }
 
 /** Observes changes to a key. `before` is undefined for a new key, and `after` for a deleted one. */
-export type RecordWatcher<Value> = (subject: string, before: Value | undefined, after: Value | undefined) => void
+export type GroupStateRecordWatcher<Value> = (
+  subject: string,
+  before: Value | undefined,
+  after: Value | undefined,
+) => void
 
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>()
 
-export class RecordTable {
+export class GroupStateRecordTable {
   readonly group: string
   /** Values by record type and subject. Invariant: no inner map is empty. */
-  readonly #values = new Map<RecordType<unknown>, Map<string, unknown>>()
-  readonly #watchers = new Map<RecordType<unknown>, RecordWatcher<never>[]>()
+  readonly #values = new Map<GroupStateRecordType<unknown>, Map<string, unknown>>()
+  readonly #watchers = new Map<GroupStateRecordType<unknown>, GroupStateRecordWatcher<never>[]>()
 
   constructor(group: string) {
     this.group = group
@@ -67,12 +71,12 @@ export class RecordTable {
     return this.#values.size === 0
   }
 
-  get<Value>(type: RecordType<Value>, subject = ''): Value | undefined {
+  get<Value>(type: GroupStateRecordType<Value>, subject = ''): Value | undefined {
     return this.#values.get(type)?.get(subject) as Value | undefined
   }
 
   /** Returns all values of a record type, by subject. */
-  all<Value>(type: RecordType<Value>): ReadonlyMap<string, Value> {
+  all<Value>(type: GroupStateRecordType<Value>): ReadonlyMap<string, Value> {
     return (this.#values.get(type) as Map<string, Value> | undefined) ?? NO_VALUES
   }
 
@@ -85,7 +89,7 @@ export class RecordTable {
   }
 
   /** Registers a watcher that maintains an index. It also runs during loading and rollback, so it must have no other side effects. */
-  watch<Value>(type: RecordType<Value>, watcher: RecordWatcher<Value>): void {
+  watch<Value>(type: GroupStateRecordType<Value>, watcher: GroupStateRecordWatcher<Value>): void {
     this.#watchers.set(type, [...(this.#watchers.get(type) ?? []), watcher])
   }
 
@@ -99,7 +103,7 @@ export class RecordTable {
     if (values.size === 0) this.#values.delete(type)
     else this.#values.set(type, values)
     for (const watcher of this.#watchers.get(type) ?? []) {
-      ;(watcher as RecordWatcher<unknown>)(subject, before, value ?? undefined)
+      ;(watcher as GroupStateRecordWatcher<unknown>)(subject, before, value ?? undefined)
     }
     return { ...record, value: before ?? null }
   }

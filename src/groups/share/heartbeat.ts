@@ -64,7 +64,7 @@ export function validateShareHeartbeat(
 }
 
 /** The request must have passed `validateShareHeartbeat`. */
-export function heartbeatShareGroup(
+export function handleShareGroupHeartbeat(
   host: CoordinatedGroups,
   request: ShareHeartbeatRequest,
   context: GroupRequestContext,

@@ -4,11 +4,11 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import { asShareGroup, ensureShareGroup, type ShareGroup } from './share-group.ts'
-import { firstStateError } from './state-reconciler.ts'
-import { type NamedTopic, topicsWithState } from './state-partitions.ts'
+import { firstShareStateError } from './state-reconciler.ts'
+import { type TopicIdAndName, topicsWithState } from './state-partitions.ts'
 import { deleteShareState, initializeShareState, type TopicErrors } from './state-steps.ts'
 
-export interface TopicStartOffsets extends NamedTopic {
+export interface TopicStartOffsets extends TopicIdAndName {
   /** Start offsets by partition. Must be non-empty and contain only existing partitions. */
   readonly startOffsets: ReadonlyMap<number, number>
 }
@@ -38,7 +38,7 @@ export async function alterShareOffsets(
   return group.keeper.run(async () => {
     // Finish any interrupted deletion of these topics first. If it were resumed later, it would remove the new offsets.
     const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) => offsets.has(topicId))
-    const error = deleting.length > 0 ? firstStateError(await deleteShareState(group, deleting)) : undefined
+    const error = deleting.length > 0 ? firstShareStateError(await deleteShareState(group, deleting)) : undefined
     if (error !== undefined) return error
     return initializeShareState(group, {
       topics: topics.map(({ topicId, topicName, startOffsets }) => ({
@@ -57,7 +57,7 @@ export async function alterShareOffsets(
 export async function deleteShareOffsets(
   host: CoordinatedGroups,
   groupId: string,
-  topics: readonly NamedTopic[],
+  topics: readonly TopicIdAndName[],
 ): Promise<TopicErrors | GroupError> {
   const group = await host.read(groupId, (found) => asShareGroup(groupId, found))
   if (group instanceof GroupError) return group

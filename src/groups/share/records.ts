@@ -1,6 +1,6 @@
 // The record types of a share group in `__consumer_offsets`.
 
-import type { ValueOf } from '../../protocol/message.ts'
+import type { DecodedMessageOf } from '../../protocol/message.ts'
 import {
   shareGroupCurrentMemberAssignmentKey,
   shareGroupCurrentMemberAssignmentValue,
@@ -15,16 +15,16 @@ import {
   shareGroupTargetAssignmentMetadataKey,
   shareGroupTargetAssignmentMetadataValue,
 } from '../../protocol/persisted/share-group.ts'
-import { recordType } from '../heartbeat/record-table.ts'
+import { defineGroupRecordType } from '../heartbeat/record-table.ts'
 
-export type ShareMember = ValueOf<typeof shareGroupMemberMetadataValue>
-export type ShareMemberAssignment = ValueOf<typeof shareGroupCurrentMemberAssignmentValue>
+export type ShareMember = DecodedMessageOf<typeof shareGroupMemberMetadataValue>
+export type ShareMemberAssignment = DecodedMessageOf<typeof shareGroupCurrentMemberAssignmentValue>
 
 export const SHARE_RECORD_TYPES = {
-  member: recordType(shareGroupMemberMetadataKey, shareGroupMemberMetadataValue),
-  epoch: recordType(shareGroupMetadataKey, shareGroupMetadataValue),
-  targetEpoch: recordType(shareGroupTargetAssignmentMetadataKey, shareGroupTargetAssignmentMetadataValue),
-  target: recordType(shareGroupTargetAssignmentMemberKey, shareGroupTargetAssignmentMemberValue),
-  current: recordType(shareGroupCurrentMemberAssignmentKey, shareGroupCurrentMemberAssignmentValue),
-  statePartitions: recordType(shareGroupStatePartitionMetadataKey, shareGroupStatePartitionMetadataValue),
+  member: defineGroupRecordType(shareGroupMemberMetadataKey, shareGroupMemberMetadataValue),
+  epoch: defineGroupRecordType(shareGroupMetadataKey, shareGroupMetadataValue),
+  targetEpoch: defineGroupRecordType(shareGroupTargetAssignmentMetadataKey, shareGroupTargetAssignmentMetadataValue),
+  target: defineGroupRecordType(shareGroupTargetAssignmentMemberKey, shareGroupTargetAssignmentMemberValue),
+  current: defineGroupRecordType(shareGroupCurrentMemberAssignmentKey, shareGroupCurrentMemberAssignmentValue),
+  statePartitions: defineGroupRecordType(shareGroupStatePartitionMetadataKey, shareGroupStatePartitionMetadataValue),
 }

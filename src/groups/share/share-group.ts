@@ -6,13 +6,13 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Group } from '../group.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
-import { assignmentPredicate } from '../heartbeat/assignment.ts'
+import { buildAssignmentLookup } from '../heartbeat/assignment.ts'
 import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignSharePartitions } from './simple-assignor.ts'
-import { firstStateError, ShareStateReconciler } from './state-reconciler.ts'
+import { firstShareStateError, ShareStateReconciler } from './state-reconciler.ts'
 import {
-  assertDisjoint,
+  assertShareStagesDisjoint,
   NO_SHARE_STATE_PARTITIONS,
   type ShareStatePartitions,
   topicsWithState,
@@ -48,7 +48,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   /** Records the partitions that have share state. Also bumps the group epoch, because only initialized partitions are assigned. */
   setStatePartitions(batch: GroupWriteBatch, state: ShareStatePartitions, epoch = this.epoch + 1): void {
     assert(epoch > this.epoch, 'two changes of share state have one state epoch')
-    assertDisjoint(state)
+    assertShareStagesDisjoint(state)
     this.bumpEpoch(batch, epoch)
     batch.put(this.table, SHARE_RECORD_TYPES.statePartitions, '', state)
     if (this.isEmpty) this.setTarget(batch, new Map())
@@ -66,7 +66,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
       previous: this.target(memberId),
     }))
     const targets = assignSharePartitions(members, topics)
-    const isInitialized = assignmentPredicate(topics)
+    const isInitialized = buildAssignmentLookup(topics)
     for (const [memberId, target] of targets) {
       assert(this.members.has(memberId), 'partitions are assigned to an unknown member')
       const hasState = target.every(({ topicId, partitions }) =>
@@ -91,7 +91,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
     this.#deletions++
     try {
       const outcome = await this.keeper.run(() => deleteShareState(this, topicsWithState(this.statePartitions)))
-      return firstStateError(outcome)?.errorCode ?? ErrorCode.NONE
+      return firstShareStateError(outcome)?.errorCode ?? ErrorCode.NONE
     } finally {
       this.#deletions--
     }

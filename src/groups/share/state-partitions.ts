@@ -6,13 +6,13 @@
 // Members are assigned only initialized partitions. A topic is deleted as a whole, so a deleting topic is in no other list.
 
 import { assert } from '../../base/assert.ts'
-import type { ValueOf } from '../../protocol/message.ts'
+import type { DecodedMessageOf } from '../../protocol/message.ts'
 import type { shareGroupStatePartitionMetadataValue } from '../../protocol/persisted/share-group.ts'
-import { assignmentPredicate } from '../heartbeat/assignment.ts'
+import { buildAssignmentLookup } from '../heartbeat/assignment.ts'
 
-export type ShareStatePartitions = ValueOf<typeof shareGroupStatePartitionMetadataValue>
+export type ShareStatePartitions = DecodedMessageOf<typeof shareGroupStatePartitionMetadataValue>
 export type NamedTopicPartitions = ShareStatePartitions['initializedTopics'][number]
-export type NamedTopic = ShareStatePartitions['deletingTopics'][number]
+export type TopicIdAndName = ShareStatePartitions['deletingTopics'][number]
 
 export const NO_SHARE_STATE_PARTITIONS: ShareStatePartitions = {
   initializingTopics: [],
@@ -21,8 +21,8 @@ export const NO_SHARE_STATE_PARTITIONS: ShareStatePartitions = {
 }
 
 /** Asserts that each partition is in at most one stage. */
-export function assertDisjoint(state: ShareStatePartitions): void {
-  const isInitialized = assignmentPredicate(state.initializedTopics)
+export function assertShareStagesDisjoint(state: ShareStatePartitions): void {
+  const isInitialized = buildAssignmentLookup(state.initializedTopics)
   const isTwice = state.initializingTopics.some(({ topicId, partitions }) =>
     partitions.some((partition) => isInitialized(topicId, partition)),
   )
@@ -52,15 +52,15 @@ export function markInitialized(
   }
 }
 
-export function markDeleting(state: ShareStatePartitions, topics: readonly NamedTopic[]): ShareStatePartitions {
+export function markDeleting(state: ShareStatePartitions, topics: readonly TopicIdAndName[]): ShareStatePartitions {
   const rest = withoutTopics(state, topics)
   const added = new Map(topics.map(({ topicId, topicName }) => [topicId, { topicId, topicName }]))
   return { ...rest, deletingTopics: [...rest.deletingTopics, ...added.values()] }
 }
 
-export function withoutTopics(state: ShareStatePartitions, topics: readonly NamedTopic[]): ShareStatePartitions {
+export function withoutTopics(state: ShareStatePartitions, topics: readonly TopicIdAndName[]): ShareStatePartitions {
   const ids = new Set(topics.map(({ topicId }) => topicId))
-  const stays = ({ topicId }: NamedTopic): boolean => !ids.has(topicId)
+  const stays = ({ topicId }: TopicIdAndName): boolean => !ids.has(topicId)
   return {
     initializingTopics: state.initializingTopics.filter(stays),
     initializedTopics: state.initializedTopics.filter(stays),
@@ -69,7 +69,7 @@ export function withoutTopics(state: ShareStatePartitions, topics: readonly Name
 }
 
 /** Lists the topics in all three stages. A topic may appear twice. */
-export function topicsWithState(state: ShareStatePartitions): NamedTopic[] {
+export function topicsWithState(state: ShareStatePartitions): TopicIdAndName[] {
   return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
 }
 

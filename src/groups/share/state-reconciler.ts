@@ -11,7 +11,7 @@ import { SHARE_RECORD_TYPES } from './records.ts'
 import type { ShareGroup } from './share-group.ts'
 import {
   type NamedTopicPartitions,
-  type NamedTopic,
+  type TopicIdAndName,
   type ShareStatePartitions,
   subtractPartitions,
   topicsWithState,
@@ -23,7 +23,7 @@ import {
   initializeShareState,
   type TopicErrors,
   allPartitionsOfTopic,
-  writeToGroup,
+  writeRecordsIfGroupCurrent,
 } from './state-steps.ts'
 
 const BACKOFF = { firstMs: 200, maxMs: 10_000 }
@@ -120,14 +120,14 @@ export class ShareStateReconciler {
     const group = this.#group
     const gone = this.#deletedTopics()
     if (gone.length > 0) {
-      const error = await writeToGroup(group, (batch) =>
+      const error = await writeRecordsIfGroupCurrent(group, (batch) =>
         group.setStatePartitions(batch, withoutTopics(group.statePartitions, gone)),
       )
       if (error instanceof GroupError) return error
     }
     const { deletingTopics } = group.statePartitions
     const deletion =
-      deletingTopics.length > 0 ? firstStateError(await deleteShareState(group, deletingTopics)) : undefined
+      deletingTopics.length > 0 ? firstShareStateError(await deleteShareState(group, deletingTopics)) : undefined
     const deleting = new Set(group.statePartitions.deletingTopics.map(({ topicId }) => topicId))
     const topics = this.#uninitialized().filter(({ topicId }) => !deleting.has(topicId))
     if (topics.length === 0) return deletion
@@ -138,7 +138,7 @@ export class ShareStateReconciler {
       startOffsetOf: ({ topicId }) => (known.has(topicId) ? 0 : UNSET_START_OFFSET),
       replaces: false,
     })
-    return deletion ?? firstStateError(initialization)
+    return deletion ?? firstShareStateError(initialization)
   }
 
   #hasWork(): boolean {
@@ -161,12 +161,12 @@ export class ShareStateReconciler {
   }
 
   /** Returns the topics that have share state but are missing from the metadata. The result is reliable only if the metadata is current. */
-  #deletedTopics(): NamedTopic[] {
+  #deletedTopics(): TopicIdAndName[] {
     const { host, statePartitions } = this.#group
     return topicsWithState(statePartitions).filter(({ topicId }) => host.metadata.topicName(topicId) === undefined)
   }
 }
 
-export function firstStateError(outcome: TopicErrors | GroupError): GroupError | undefined {
+export function firstShareStateError(outcome: TopicErrors | GroupError): GroupError | undefined {
   return outcome instanceof GroupError ? outcome : outcome.values().next().value
 }

@@ -9,11 +9,11 @@ import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { type GroupWriteBatch, GroupError } from '../group-write-batch.ts'
-import { assignmentPredicate } from '../heartbeat/assignment.ts'
+import { buildAssignmentLookup } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
 import {
   type NamedTopicPartitions,
-  type NamedTopic,
+  type TopicIdAndName,
   markDeleting,
   markInitialized,
   markInitializing,
@@ -45,8 +45,8 @@ export async function initializeShareState(
   const errors = errorsOf(summaries)
   const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
   if (topics.length === 0) return errors
-  const wasBegun = assignmentPredicate(group.statePartitions.initializingTopics)
-  const stateEpoch = await writeToGroup(group, (batch) => {
+  const wasBegun = buildAssignmentLookup(group.statePartitions.initializingTopics)
+  const stateEpoch = await writeRecordsIfGroupCurrent(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
     // Choose an epoch above every stored state epoch, because a deleted group with the same id may have left state behind.
@@ -65,7 +65,7 @@ export async function initializeShareState(
   // added partitions and start at offset 0.
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
-  return writeToGroup(group, (batch) => {
+  return writeRecordsIfGroupCurrent(group, (batch) => {
     group.setStatePartitions(batch, markInitialized(group.statePartitions, done))
     return errors
   })
@@ -77,7 +77,7 @@ export async function initializeShareState(
  */
 export async function deleteShareState(
   group: ShareGroup,
-  wanted: readonly NamedTopic[],
+  wanted: readonly TopicIdAndName[],
   refusal?: () => GroupError | undefined,
 ): Promise<TopicErrors | GroupError> {
   const port = portOf(group)
@@ -89,7 +89,7 @@ export async function deleteShareState(
   const summaries = existing.length === 0 ? [] : await port.summarize(group.groupId, partitionsOf(existing))
   const errors = errorsOf(summaries)
   const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
-  const stateEpoch = await writeToGroup(group, (batch) => {
+  const stateEpoch = await writeRecordsIfGroupCurrent(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
     if (topics.length > 0) group.setStatePartitions(batch, markDeleting(group.statePartitions, topics))
@@ -105,7 +105,7 @@ export async function deleteShareState(
   for (const [topicId, error] of errorsOf(failures)) errors.set(topicId, error)
   const done = topics.filter(({ topicId }) => !errors.has(topicId))
   if (done.length === 0) return errors
-  return writeToGroup(group, (batch) => {
+  return writeRecordsIfGroupCurrent(group, (batch) => {
     group.setStatePartitions(batch, withoutTopics(group.statePartitions, done))
     return errors
   })
@@ -120,7 +120,7 @@ export function allPartitionsOfTopic({ host }: ShareGroup, topicName: string): N
 }
 
 /** Writes only if `group` is still the live instance, that is, it was neither deleted nor reloaded in a later leader epoch. */
-export function writeToGroup<Response>(
+export function writeRecordsIfGroupCurrent<Response>(
   group: ShareGroup,
   decide: (batch: GroupWriteBatch) => Response | GroupError,
 ): Promise<Response | GroupError> {

@@ -5,7 +5,7 @@ import { errorName } from '../../protocol/error-codes.ts'
 import type { RequestInputOf } from '../../protocol/message.ts'
 import { consumerGroupDescribe } from '../../protocol/messages/consumer-group-describe.ts'
 import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
-import { consumerHeartbeat } from '../consumer/heartbeat.ts'
+import { handleConsumerGroupHeartbeat } from '../consumer/heartbeat.ts'
 import { PatternMatcher } from '../consumer/pattern-matcher.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import { GroupRig, type GroupRigOptions } from './group-rig.ts'
@@ -30,7 +30,7 @@ export class ConsumerRig extends GroupRig {
       const { coordinatorPartition: offsetsPartition, errorCode } = this.coordinator.route(decoded.groupId)
       if (offsetsPartition === undefined) return { errorCode }
       const { matcher, mayDescribe } = this
-      return consumerHeartbeat(offsetsPartition.host, decoded, { ...context, matcher, mayDescribe })
+      return handleConsumerGroupHeartbeat(offsetsPartition.host, decoded, { ...context, matcher, mayDescribe })
     })
   }
 

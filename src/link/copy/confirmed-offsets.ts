@@ -3,7 +3,7 @@
 
 import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
-import type { PartitionCopy } from './partition-copy.ts'
+import type { PartitionCopyState } from './partition-copy.ts'
 
 type Offset = GroupCommittedOffsets['topics'][number]['partitions'][number]
 
@@ -13,15 +13,15 @@ interface Reading {
   readonly offsets: readonly { readonly group: string; readonly offset: Offset }[]
 }
 
-export class ConfirmedOffsets {
-  readonly #waiting = new WeakMap<PartitionCopy, Reading>()
-  readonly #confirmed = new WeakMap<PartitionCopy, Reading>()
+export class GroupOffsetHoldback {
+  readonly #waiting = new WeakMap<PartitionCopyState, Reading>()
+  readonly #confirmed = new WeakMap<PartitionCopyState, Reading>()
 
   /** Adds newly read offsets. Returns the groups with the newest confirmed offsets for each partition. */
   take(
     committed: readonly GroupCommittedOffsets[],
     readMs: number,
-    partitions: readonly PartitionCopy[],
+    partitions: readonly PartitionCopyState[],
   ): GroupCommittedOffsets[] {
     const all = committed.flatMap(({ group, topics }) =>
       topics.flatMap(({ name: topic, partitions: some }) =>
@@ -39,11 +39,11 @@ export class ConfirmedOffsets {
   }
 
   /** Returns when the oldest of these partitions' confirmed offsets were read, or -Infinity if a partition has none yet. */
-  asOfMs(partitions: readonly PartitionCopy[]): number {
+  asOfMs(partitions: readonly PartitionCopyState[]): number {
     return partitions.reduce((min, copy) => Math.min(min, this.#confirmed.get(copy)?.readMs ?? -Infinity), Infinity)
   }
 
-  #advance(copy: PartitionCopy, fresh: Reading): Reading | undefined {
+  #advance(copy: PartitionCopyState, fresh: Reading): Reading | undefined {
     const waiting = this.#waiting.get(copy) ?? fresh
     const newest = [fresh, waiting].find(({ readMs }) => copy.confirmedMs >= readMs)
     if (newest !== undefined) this.#confirmed.set(copy, newest)

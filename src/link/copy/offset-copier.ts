@@ -4,16 +4,16 @@ import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import type { GroupCommittedOffsets } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
-import type { RequestLane } from '../../client/cluster.ts'
+import type { ConnectionPoolKey } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
-import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
+import { shareOffsetsAtCoordinator } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
 import { isExpectedLinkError, type LinkOptions } from '../link-types.ts'
-import type { PartitionCopy } from './partition-copy.ts'
+import type { PartitionCopyState } from './partition-copy.ts'
 
 /** The number of groups copied concurrently. Their requests are pipelined to hide the round trips. */
 const GROUPS_AT_ONCE = 400
@@ -43,7 +43,7 @@ export const groupOffsetsErrorReason = (error: unknown): string =>
     : `the source does not return its offsets (${groupReason(error)})`
 
 interface CopiedOffset {
-  readonly copy: PartitionCopy
+  readonly copy: PartitionCopyState
   readonly offset: number
   readonly metadata: string | null
 }
@@ -51,7 +51,7 @@ interface CopiedOffset {
 interface GroupCopy {
   readonly coordinator: Coordinator
   /** The offsets that the destination is known to hold, and since when (monotonic). */
-  readonly written: WeakMap<PartitionCopy, CopiedOffset & { readonly atMs: number }>
+  readonly written: WeakMap<PartitionCopyState, CopiedOffset & { readonly atMs: number }>
   /** The error codes of the last round. */
   errors: Set<number>
   /** Why the last round ended early. */
@@ -63,7 +63,7 @@ interface GroupCopy {
 export class OffsetCopier {
   readonly #options: LinkOptions
   #groups = new Map<string, GroupCopy>()
-  readonly #lanes: readonly RequestLane[]
+  readonly #lanes: readonly ConnectionPoolKey[]
   #isCopying = false
   readonly #closing = new AbortController()
 
@@ -92,7 +92,7 @@ export class OffsetCopier {
    */
   async copy(
     committed: readonly GroupCommittedOffsets[],
-    partitions: readonly PartitionCopy[],
+    partitions: readonly PartitionCopyState[],
     timeoutMs: number,
   ): Promise<void> {
     assert(!this.#isCopying, "two rounds of a link's group offsets overlap")
@@ -138,7 +138,7 @@ export class OffsetCopier {
   }
 
   /** Caps the offset at the end of the copied log, because a consumer with a higher offset would reset its position. */
-  clamp(offset: number, { queue }: PartitionCopy): number {
+  clamp(offset: number, { queue }: PartitionCopyState): number {
     return Math.min(offset, queue.end)
   }
 
@@ -207,7 +207,7 @@ export class OffsetCopier {
     timeoutMs: number,
   ): Promise<Map<string, number | null>> {
     try {
-      const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAt(to, groupId))
+      const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAtCoordinator(to, groupId))
       return new Map(found.map((one) => [clientPartitionKey(one), one.startOffset]))
     } catch (error) {
       if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return new Map()

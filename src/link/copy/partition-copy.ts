@@ -16,7 +16,7 @@ import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import type { BatchesToWrite } from '../../restore/batch-cut.ts'
 import type { SendablePartition } from '../../restore/record-sender.ts'
 import { SourceCursor } from './source-cursor.ts'
-import type { TopicCopy } from './topic-copy.ts'
+import type { TopicCopyState } from './topic-copy.ts'
 import { WriteQueue } from './write-queue.ts'
 
 export const STOPPED_PARTITION_ADVICE =
@@ -24,8 +24,8 @@ export const STOPPED_PARTITION_ADVICE =
 const GOALS_MAX = 16
 
 /** Times are on the monotonic clock. */
-export class PartitionCopy implements FetchablePartition, SendablePartition {
-  readonly owner: TopicCopy
+export class PartitionCopyState implements FetchablePartition, SendablePartition {
+  readonly owner: TopicCopyState
   readonly topic: string
   /** The topic's id in the source. */
   readonly topicId: string
@@ -54,7 +54,7 @@ export class PartitionCopy implements FetchablePartition, SendablePartition {
   #goals: { readonly offset: number; readonly atMs: number }[] = []
   #failingSinceMs: number | undefined
 
-  constructor(owner: TopicCopy, before: PartitionLink) {
+  constructor(owner: TopicCopyState, before: PartitionLink) {
     this.owner = owner
     this.topic = owner.link.name
     this.topicId = owner.sourceTopicId

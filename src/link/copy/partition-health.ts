@@ -2,7 +2,7 @@
 // clock.
 
 import type { LinkOptions } from '../link-types.ts'
-import type { PartitionCopy } from './partition-copy.ts'
+import type { PartitionCopyState } from './partition-copy.ts'
 
 /** How long a partition may fail before it is reported. Longer than an election takes. */
 const FAILING_MS = 10_000
@@ -19,40 +19,40 @@ interface ReadState {
 
 export class PartitionHealth {
   readonly #clusters: Pick<LinkOptions, 'source' | 'destination'>
-  readonly #writeFailures = new WeakMap<PartitionCopy, { sinceMs: number; reason: string }>()
-  readonly #leaderlessSinceMs = new WeakMap<PartitionCopy, number>()
-  readonly #fetchedSinceMs = new WeakMap<PartitionCopy, number>()
+  readonly #writeFailures = new WeakMap<PartitionCopyState, { sinceMs: number; reason: string }>()
+  readonly #leaderlessSinceMs = new WeakMap<PartitionCopyState, number>()
+  readonly #fetchedSinceMs = new WeakMap<PartitionCopyState, number>()
 
   constructor(clusters: Pick<LinkOptions, 'source' | 'destination'>) {
     this.#clusters = clusters
   }
 
-  written(partition: PartitionCopy): void {
+  written(partition: PartitionCopyState): void {
     this.#writeFailures.delete(partition)
   }
 
-  refused(partition: PartitionCopy, reason: string, nowMs: number): void {
+  refused(partition: PartitionCopyState, reason: string, nowMs: number): void {
     const sinceMs = this.#writeFailures.get(partition)?.sinceMs ?? nowMs
     this.#writeFailures.set(partition, { sinceMs, reason })
   }
 
   /** Whether the partition's last write failed or could not be sent. */
-  isWriteFailing(partition: PartitionCopy, nowMs: number): boolean {
+  isWriteFailing(partition: PartitionCopyState, nowMs: number): boolean {
     const leader = this.#clusters.destination.leaderOf(partition.topic, partition.partition)
     if (partition.isReady && leader === undefined) this.refused(partition, 'it has no leader', nowMs)
     return this.#writeFailures.has(partition)
   }
 
-  whyUnwritable(partition: PartitionCopy, nowMs: number): string | undefined {
+  whyUnwritable(partition: PartitionCopyState, nowMs: number): string | undefined {
     const failure = this.#writeFailures.get(partition)
     if (failure === undefined || nowMs - failure.sinceMs < FAILING_MS) return undefined
     return `this cluster does not take its records (${failure.reason})`
   }
 
-  whyUnreadable(partition: PartitionCopy, { nowMs, isFetched, isThrottled }: ReadState): string | undefined {
+  whyUnreadable(partition: PartitionCopyState, { nowMs, isFetched, isThrottled }: ReadState): string | undefined {
     const leader = this.#clusters.source.leaderOf(partition.topic, partition.partition)
     /** For how long the condition has held without a successful fetch. */
-    const heldMs = (times: WeakMap<PartitionCopy, number>, holds: boolean): number => {
+    const heldMs = (times: WeakMap<PartitionCopyState, number>, holds: boolean): number => {
       const sinceMs = holds ? (times.get(partition) ?? nowMs) : nowMs
       times.set(partition, sinceMs)
       return nowMs - Math.max(sinceMs, partition.confirmedMs)

@@ -14,9 +14,9 @@ import { writeLinkedApi } from '../../protocol/messages/link.ts'
 import { BadBatchError } from '../../records/read.ts'
 import { RecordSender, type PartitionWrites } from '../../restore/record-sender.ts'
 import type { LinkOptions } from '../link-types.ts'
-import type { PartitionCopy } from './partition-copy.ts'
+import type { PartitionCopyState } from './partition-copy.ts'
 import { PartitionHealth } from './partition-health.ts'
-import type { TopicCopy } from './topic-copy.ts'
+import type { TopicCopyState } from './topic-copy.ts'
 import { AdaptiveRequestSize } from './adaptive-request-size.ts'
 
 const MIB = 1024 * 1024
@@ -40,24 +40,24 @@ interface CopierEvents {
   failed(error: unknown): void
 }
 
-const queuedBytesOf = (partitions: readonly PartitionCopy[]): number =>
+const queuedBytesOf = (partitions: readonly PartitionCopyState[]): number =>
   partitions.reduce((sum, { queue }) => sum + queue.bytes, 0)
 
 export class RecordCopier {
   /** The topics being copied, by name. */
-  readonly topics = new Map<string, TopicCopy>()
+  readonly topics = new Map<string, TopicCopyState>()
   readonly copied = { bytes: 0, records: 0 }
   readonly #options: LinkOptions
   readonly #events: CopierEvents
-  readonly #follower: ClusterFollower<PartitionCopy>
-  readonly #sender: RecordSender<PartitionCopy, Result>
+  readonly #follower: ClusterFollower<PartitionCopyState>
+  readonly #sender: RecordSender<PartitionCopyState, Result>
   readonly #quietLog: QuietLog
   readonly #queueSpace = new Condition()
   readonly #health: PartitionHealth
   readonly #fetchSize: AdaptiveRequestSize
   readonly #writeSize = new AdaptiveRequestSize(2 * PARTITION_BYTES)
   /** Partitions that are not fetched until the destination takes a write again. */
-  readonly #parked = new Set<PartitionCopy>()
+  readonly #parked = new Set<PartitionCopyState>()
   /** The bytes queued in all partitions, except those in `#parked`. */
   #queuedBytes = 0
   /** Requests in flight that carry records of partitions whose last write succeeded. */
@@ -77,7 +77,7 @@ export class RecordCopier {
     this.#options = options
     this.#events = events
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
-    this.#follower = new ClusterFollower<PartitionCopy>({
+    this.#follower = new ClusterFollower<PartitionCopyState>({
       job: 'link',
       cluster: source,
       log,
@@ -102,7 +102,7 @@ export class RecordCopier {
       },
       unauthorized: (topic) => this.waitFor(topic, "the link's user lacks the Read ACL on the topic in the source"),
     })
-    this.#sender = new RecordSender<PartitionCopy, Result>({
+    this.#sender = new RecordSender<PartitionCopyState, Result>({
       cluster: destination,
       get partitionBytes(): number {
         return writeSize.bytes
@@ -113,7 +113,7 @@ export class RecordCopier {
     })
   }
 
-  get partitions(): PartitionCopy[] {
+  get partitions(): PartitionCopyState[] {
     return [...this.topics.values()].flatMap(({ partitions }) => partitions)
   }
 
@@ -142,14 +142,14 @@ export class RecordCopier {
   }
 
   /** Starts to copy the topic, or its new partitions. */
-  copy(topic: TopicCopy, partitionCount: number): void {
+  copy(topic: TopicCopyState, partitionCount: number): void {
     if (topic.isDropped || this.#isClosed) return
     assert((this.topics.get(topic.link.name) ?? topic) === topic, 'a link copies a topic under two generations')
     this.topics.set(topic.link.name, topic)
     for (const partition of topic.growTo(partitionCount)) this.wake(partition)
   }
 
-  drop(topic: TopicCopy): void {
+  drop(topic: TopicCopyState): void {
     if (topic.isDropped) return
     topic.isDropped = true
     this.topics.delete(topic.link.name)
@@ -161,7 +161,7 @@ export class RecordCopier {
     this.#queueSpace.wake()
   }
 
-  stop(partition: PartitionCopy, reason: string): void {
+  stop(partition: PartitionCopyState, reason: string): void {
     if (partition.isStopped) return
     partition.stop(reason)
     this.#follower.remove(partition)
@@ -179,7 +179,7 @@ export class RecordCopier {
   }
 
   /** Advances the partition: stops it on a problem, requests a report if it is blocked, and wakes the sender. */
-  wake(partition: PartitionCopy): void {
+  wake(partition: PartitionCopyState): void {
     const { cursor, queue } = partition
     if (cursor.problem !== undefined) this.stop(partition, cursor.problem)
     if (queue.isBlocked) this.#events.reportDue()
@@ -211,7 +211,7 @@ export class RecordCopier {
     if (debtMs > 0) await this.#queueSpace.until(() => this.#isClosed, debtMs, this.#options.source.env)
   }
 
-  #take(partition: PartitionCopy, fetched: SessionFetchResult, askedMs: number): void {
+  #take(partition: PartitionCopyState, fetched: SessionFetchResult, askedMs: number): void {
     const { bytesPerSecondMax = Infinity } = this.#options
     const costMs = (1000 * fetched.bytes.length) / bytesPerSecondMax
     this.#throttledUntilMs = Math.max(this.#throttledUntilMs, this.#nowMs - FETCH_WAIT_MS) + costMs
@@ -227,7 +227,7 @@ export class RecordCopier {
     this.wake(partition)
   }
 
-  #park(partition: PartitionCopy): void {
+  #park(partition: PartitionCopyState): void {
     if (!partition.isOpen || this.#parked.has(partition)) return
     this.#parked.add(partition)
     this.#follower.remove(partition)
@@ -235,7 +235,7 @@ export class RecordCopier {
     this.#queueSpace.wake()
   }
 
-  #resume(partition: PartitionCopy): void {
+  #resume(partition: PartitionCopyState): void {
     if (!this.#parked.delete(partition)) return
     this.#queuedBytes += partition.queue.bytes
     if (!partition.isStopped) this.#follower.add(partition)
@@ -255,7 +255,7 @@ export class RecordCopier {
     if (largest !== undefined) this.drop(largest[0])
   }
 
-  async #write(connection: BrokerConnection, sent: PartitionWrites<PartitionCopy>): Promise<readonly Result[]> {
+  async #write(connection: BrokerConnection, sent: PartitionWrites<PartitionCopyState>): Promise<readonly Result[]> {
     const weight = Number(sent.some(([partition, { parts }]) => parts.length > 0 && !this.#parked.has(partition)))
     this.#writes += weight
     const sentMs = this.#nowMs
@@ -265,7 +265,7 @@ export class RecordCopier {
     return results
   }
 
-  #settle(partition: PartitionCopy, result: Result | undefined): boolean {
+  #settle(partition: PartitionCopyState, result: Result | undefined): boolean {
     if (partition.owner.isDropped) return true
     if (result?.errorCode !== ErrorCode.NONE) return this.#refused(partition, result)
     this.#health.written(partition)
@@ -290,7 +290,7 @@ export class RecordCopier {
     return true
   }
 
-  #refused(partition: PartitionCopy, result: Result | undefined): boolean {
+  #refused(partition: PartitionCopyState, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
     // Drop the topic if it was fenced, or if the destination lost data (OFFSET_OUT_OF_RANGE). Claiming it again resumes at the new log end.
     if (code === ErrorCode.FENCED_STATE_EPOCH || code === ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -305,7 +305,10 @@ export class RecordCopier {
   }
 }
 
-async function write(connection: BrokerConnection, sent: PartitionWrites<PartitionCopy>): Promise<readonly Result[]> {
+async function write(
+  connection: BrokerConnection,
+  sent: PartitionWrites<PartitionCopyState>,
+): Promise<readonly Result[]> {
   const writes = sent.map(([{ owner, partition, sourceLogStart }, { from, parts }]) => ({
     topicId: owner.link.topicId,
     generation: owner.link.generation,

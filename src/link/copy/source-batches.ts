@@ -70,7 +70,7 @@ export function splitBatchesByEpoch(bytes: Uint8Array, end: number): ScannedBatc
 }
 
 /** Whether the first fetched batch is the already copied batch `anchor`, allowing for changes by compaction. */
-export function matchesAnchor(bytes: Uint8Array, anchor: LinkBatchFingerprint): boolean {
+export function startsWithCopiedBatch(bytes: Uint8Array, anchor: LinkBatchFingerprint): boolean {
   const offset = header.baseOffsetAt(bytes, 0)
   if (offset > anchor.offset || isFillerAt(bytes, 0)) return true
   if (offset < anchor.offset) return false

@@ -12,7 +12,7 @@ import { WriteQueue } from './write-queue.ts'
 function batchAt(offset: number, epoch = 3): Uint8Array {
   const record = { key: null, value: null, timestampMs: 1 }
   const batch = buildBatch([record, record])
-  header.stampBatch(batch, 0, asOffset(offset), asLeaderEpoch(epoch))
+  header.setBatchOffsetAndEpoch(batch, 0, asOffset(offset), asLeaderEpoch(epoch))
   return batch
 }
 

@@ -11,7 +11,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
-import { matchesAnchor, splitBatchesByEpoch } from './source-batches.ts'
+import { startsWithCopiedBatch, splitBatchesByEpoch } from './source-batches.ts'
 import type { WriteQueue } from './write-queue.ts'
 
 /** A pause between two responses that counts as an interruption. */
@@ -129,7 +129,7 @@ export class SourceCursor {
       // An empty response below the high watermark only means that the response was full, so keep verifying. Otherwise stop: the next
       // fetch detects a truncated log.
       if (highWatermark <= anchor.offset) this.#endVerification()
-    } else if (matchesAnchor(bytes, anchor)) this.#endVerification()
+    } else if (startsWithCopiedBatch(bytes, anchor)) this.#endVerification()
     else {
       this.#diverge(
         `the source has other records at offset ${anchor.offset} than the copy: it lost records, or the topic was re-created`,

@@ -6,16 +6,19 @@ import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { groupOffsetsErrorReason } from './offset-copier.ts'
 
-export interface SourceGroups {
+export interface SourceGroupOffsets {
   readonly committed: GroupCommittedOffsets[]
   /** Why each unreadable group could not be read, by group id. */
   readonly unreadable: ReadonlyMap<string, string>
 }
 
 /** Waits for coordinators that are moving. Throws the client's errors if the groups can't all be listed. */
-export async function readAllGroups(source: Cluster, { requireStable = false } = {}): Promise<SourceGroups> {
-  let partial: SourceGroups | undefined
-  const attempt = async (): Promise<SourceGroups> => {
+export async function readAllSourceGroupOffsets(
+  source: Cluster,
+  { requireStable = false } = {},
+): Promise<SourceGroupOffsets> {
+  let partial: SourceGroupOffsets | undefined
+  const attempt = async (): Promise<SourceGroupOffsets> => {
     const failures = new Map<string | null, unknown>()
     partial = undefined
     const committed = await fetchAllGroupOffsets(source, {

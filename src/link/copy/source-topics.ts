@@ -18,8 +18,8 @@ export interface SourceTopics {
 /** How long to wait for leaders. Longer than an election takes. */
 const ELECTION_MS = 10_000
 
-export const TOPIC_MISSING = 'the topic was deleted in the source, or is hidden by its ACLs'
-export const TOPIC_RECREATED = 'the topic was deleted and created again in the source'
+export const SOURCE_TOPIC_MISSING_MESSAGE = 'the topic was deleted in the source, or is hidden by its ACLs'
+export const SOURCE_TOPIC_RECREATED_MESSAGE = 'the topic was deleted and created again in the source'
 
 /** Throws LinkError if the source is not the cluster with `expectedId`; KafkaError, RequestError. */
 export async function readSourceTopics(

@@ -6,9 +6,9 @@ import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
 import { alterLinks, type LinkChangeRequest } from '../link-state.ts'
-import type { PartitionCopy } from './partition-copy.ts'
+import type { PartitionCopyState } from './partition-copy.ts'
 import type { RecordCopier } from './record-copier.ts'
-import type { TopicCopy } from './topic-copy.ts'
+import type { TopicCopyState } from './topic-copy.ts'
 
 const INTERVAL_MS_MIN = 1_000
 /** Keeps the reports below about 50 KB/s of the metadata log. */
@@ -20,7 +20,7 @@ export class LinkStateWriter {
   readonly #copier: RecordCopier
   readonly #quietLog: QuietLog
   /** Each partition's state as the destination is known to hold it, in JSON. */
-  readonly #stored = new WeakMap<PartitionCopy, string>()
+  readonly #stored = new WeakMap<PartitionCopyState, string>()
   #last: Promise<unknown> = Promise.resolve()
 
   constructor(destination: Cluster, copier: RecordCopier, quietLog: QuietLog) {
@@ -75,7 +75,7 @@ export class LinkStateWriter {
 
   /** Updates partition counts and configs. Returns the errors by topic name. */
   update(
-    updates: ReadonlyMap<TopicCopy, Pick<LinkChangeRequest, 'partitionCount' | 'configs'>>,
+    updates: ReadonlyMap<TopicCopyState, Pick<LinkChangeRequest, 'partitionCount' | 'configs'>>,
   ): Promise<Map<string, KafkaError>> {
     return this.#serialized(() =>
       this.#send([...updates.keys()], (topic) => ({ ...topic.nextChange(LinkAction.update), ...updates.get(topic) })),
@@ -84,8 +84,8 @@ export class LinkStateWriter {
 
   /** Drops the topics that are fenced, and returns the other refusals. */
   async #send(
-    topics: readonly TopicCopy[],
-    changeOf: (topic: TopicCopy, index: number) => LinkChangeRequest,
+    topics: readonly TopicCopyState[],
+    changeOf: (topic: TopicCopyState, index: number) => LinkChangeRequest,
   ): Promise<Map<string, KafkaError>> {
     const refusals = await alterLinks(this.#destination, topics.map(changeOf))
     for (const topic of topics) {

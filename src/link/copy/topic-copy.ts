@@ -5,12 +5,12 @@ import type { Clock } from '../../env/env.ts'
 import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkChangeRequest } from '../link-state.ts'
 import type { LinkedTopic, DestinationTopicSettings } from '../link-types.ts'
-import { PartitionCopy } from './partition-copy.ts'
+import { PartitionCopyState } from './partition-copy.ts'
 
 /** Kafka's default of `delete.retention.ms`. */
 const DELETE_RETENTION_MS = 86_400_000
 
-export class TopicCopy {
+export class TopicCopyState {
   /** The link state right after the claim. */
   readonly link: LinkedTopic
   /** Differs from the stored id if the source has since been upgraded to topic ids. */
@@ -19,7 +19,7 @@ export class TopicCopy {
   readonly level: DestinationFeatureLevel
   /** The monotonic time since which source records may have been waiting to be copied. */
   readonly behindSinceMs: number
-  readonly partitions: PartitionCopy[] = []
+  readonly partitions: PartitionCopyState[] = []
   /** The last plan that the destination accepted. */
   plan: DestinationTopicSettings | undefined
   /** True if the source has partitions that the destination lacks. */
@@ -68,10 +68,10 @@ export class TopicCopy {
   }
 
   /** Returns the new partitions. */
-  growTo(count: number): PartitionCopy[] {
+  growTo(count: number): PartitionCopyState[] {
     const from = this.partitions.length
     for (let index = from; index < count; index++) {
-      this.partitions.push(new PartitionCopy(this, this.link.partitions.get(index) ?? initialPartitionLink(index)))
+      this.partitions.push(new PartitionCopyState(this, this.link.partitions.get(index) ?? initialPartitionLink(index)))
     }
     return this.partitions.slice(from)
   }

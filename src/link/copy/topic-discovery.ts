@@ -9,14 +9,20 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { LinkAction } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { DestinationFeatureLevel } from '../destination-level.ts'
-import type { LinkCompletion } from '../link-completion.ts'
+import type { LinkCompletionDetector } from '../link-completion.ts'
 import { alterLinks, readLinkStates } from '../link-state.ts'
 import { type LinkedTopic, LinkError, type LinkOptions, type DestinationTopicSettings } from '../link-types.ts'
 import type { RecordCopier } from './record-copier.ts'
-import { isSameTopic, readSourceTopics, type SourceTopics, TOPIC_MISSING, TOPIC_RECREATED } from './source-topics.ts'
+import {
+  isSameTopic,
+  readSourceTopics,
+  type SourceTopics,
+  SOURCE_TOPIC_MISSING_MESSAGE,
+  SOURCE_TOPIC_RECREATED_MESSAGE,
+} from './source-topics.ts'
 import type { LinkStateWriter } from './state-writer.ts'
 import { TopicTakeoverPolicy } from './topic-takeover-policy.ts'
-import { TopicCopy } from './topic-copy.ts'
+import { TopicCopyState } from './topic-copy.ts'
 
 const PLAN_INTERVAL_MS = 10_000
 /** One broker's metadata may be stale, so a topic counts as deleted only after it is missing this many rounds in a row. */
@@ -32,7 +38,7 @@ export interface DiscoveryOptions extends LinkOptions {
 interface LinkParts {
   readonly copier: RecordCopier
   readonly writer: LinkStateWriter
-  readonly completion: LinkCompletion
+  readonly completion: LinkCompletionDetector
   readonly level: DestinationFeatureLevel
 }
 
@@ -47,11 +53,11 @@ export class TopicDiscovery {
   readonly #copier: RecordCopier
   readonly #writer: LinkStateWriter
   readonly #level: DestinationFeatureLevel
-  readonly #completion: LinkCompletion
+  readonly #completion: LinkCompletionDetector
   /** The source configs that were not copied, by topic name. */
   readonly #dropped = new Map<string, readonly string[]>()
   readonly #claims: TopicTakeoverPolicy
-  readonly #goneRounds = new WeakMap<TopicCopy, number>()
+  readonly #goneRounds = new WeakMap<TopicCopyState, number>()
   #clusterId: string | undefined
   #plannedMs = -Infinity
 
@@ -125,17 +131,18 @@ export class TopicDiscovery {
     await this.#update(planned)
   }
 
-  #checkIdentity(topic: TopicCopy, info: TopicInfo | undefined): void {
+  #checkIdentity(topic: TopicCopyState, info: TopicInfo | undefined): void {
     const isSame = info?.topicId === topic.sourceTopicId
     const rounds = isSame ? 0 : 1 + (this.#goneRounds.get(topic) ?? 0)
     this.#goneRounds.set(topic, rounds)
     topic.lacksPartitions = isSame && info.partitions.length > topic.partitions.length
     if (rounds < GONE_ROUNDS) return
     const hasId = topic.sourceTopicId !== ZERO_UUID
-    if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, TOPIC_MISSING)
+    if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, SOURCE_TOPIC_MISSING_MESSAGE)
     // The source was upgraded and now has topic ids. Drop the topic, so that it is picked up again with its id.
     if (info !== undefined && !hasId) return this.#copier.drop(topic)
-    for (const partition of topic.partitions) this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
+    for (const partition of topic.partitions)
+      this.#copier.stop(partition, hasId ? SOURCE_TOPIC_RECREATED_MESSAGE : SOURCE_TOPIC_MISSING_MESSAGE)
   }
 
   async #readSource(): Promise<SourceTopics> {
@@ -256,7 +263,7 @@ export class TopicDiscovery {
       assert(link.sourceClusterId === source.clusterId, 'a link claims a topic of another source')
       this.#claims.note(link)
       this.problems.delete(name)
-      this.#copier.copy(new TopicCopy(link, sourceId, destination.env.clock, this.#level), link.partitionCount)
+      this.#copier.copy(new TopicCopyState(link, sourceId, destination.env.clock, this.#level), link.partitionCount)
     }
   }
 
@@ -289,7 +296,7 @@ export class TopicDiscovery {
 }
 
 /** Whether the source's topic is known to be the linked one. Without a topic id, only its records can confirm that. */
-function isRecognized({ link, partitions }: TopicCopy): boolean {
+function isRecognized({ link, partitions }: TopicCopyState): boolean {
   return (
     link.sourceTopicId !== ZERO_UUID ||
     partitions.every(({ isStopped, confirmedMs }) => !isStopped && confirmedMs > -Infinity)

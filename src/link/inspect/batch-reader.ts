@@ -31,7 +31,7 @@ export interface StoredBatch {
  * Yields the batches from the one that contains `offset` up to the last stable offset, skipping empty ones. Throws BadBatchError,
  * KafkaError, RequestError.
  */
-export async function* storedBatches(
+export async function* readStoredBatches(
   cluster: Cluster,
   partition: TopicPartition,
   offset: number,

@@ -12,18 +12,18 @@ import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BadBatchError } from '../../records/read.ts'
-import { levelOfCluster } from '../../restore/required-level.ts'
-import { readAllGroups } from '../copy/source-groups.ts'
+import { fetchClusterFeatureLevel } from '../../restore/required-level.ts'
+import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import { listTopicsAwaitingLeaders } from '../copy/source-topics.ts'
-import { LINK_COMPLETE_ADVICE, LinkCompletion } from '../link-completion.ts'
+import { LINK_COMPLETE_ADVICE, LinkCompletionDetector } from '../link-completion.ts'
 import { describeLinks, readLinkStates } from '../link-state.ts'
 import { LinkError, type DestinationTopicSettings } from '../link-types.ts'
 import { readAcls } from '../metadata/acls.ts'
 import type { LinkClusters, LinkScope } from '../metadata/scope.ts'
 import { TopicPlanner } from '../metadata/topic-planner.ts'
-import { mapConcurrently, storedBatches } from './batch-reader.ts'
+import { mapConcurrently, readStoredBatches } from './batch-reader.ts'
 import { checkCapacity } from './capacity.ts'
-import { unwritableGroups, unwritableTopics } from './permissions.ts'
+import { findGroupsLackingReadAcl, findTopicsLackingWriteAcl } from './permissions.ts'
 
 export interface LinkCheckFinding {
   /** A problem prevents something from being linked. A warning names what will differ in the destination. */
@@ -77,7 +77,7 @@ export class LinkCheck {
     const { source, destination, includesTopic } = this.#scope
     const topics = await listTopicsAwaitingLeaders(source, includesTopic)
     const existing = await this.#existing(topics)
-    if ((await levelOfCluster(destination)) < FeatureLevel.LINK) {
+    if ((await fetchClusterFeatureLevel(destination)) < FeatureLevel.LINK) {
       this.problem(
         `this cluster is below feature level ${FeatureLevel.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
       )
@@ -126,14 +126,14 @@ export class LinkCheck {
   /** How many groups have offsets in the chosen topics. */
   async groups(): Promise<number> {
     const { source, destination, includesGroup, includesTopic } = this.#scope
-    const all = await refusalOr(readAllGroups(source), (why) =>
+    const all = await refusalOr(readAllSourceGroupOffsets(source), (why) =>
       this.problem(`the source's groups can't be read: ${why}`),
     )
     for (const [group, why] of all?.unreadable ?? []) this.problem(`group ${group}: ${why}`)
     const groups = (all?.committed ?? [])
       .filter(({ group, topics }) => includesGroup(group) && topics.some(({ name }) => includesTopic(name)))
       .map(({ group }) => group)
-    const denied = await refusalOr(unwritableGroups(destination, groups), (why) =>
+    const denied = await refusalOr(findGroupsLackingReadAcl(destination, groups), (why) =>
       this.problem(`this cluster refuses the groups' offsets: ${why}`),
     )
     for (const group of denied ?? [])
@@ -150,7 +150,7 @@ export class LinkCheck {
   }
 
   async #permissions(topics: readonly TopicInfo[]): Promise<void> {
-    const asked = unwritableTopics(
+    const asked = findTopicsLackingWriteAcl(
       this.#scope.destination,
       topics.map(({ name }) => name),
     )
@@ -171,7 +171,7 @@ export class LinkCheck {
     const states = await readLinkStates(destination)
     const links = new Map(states.topics.map((link) => [link.name, link]))
     const existing = new Set((await listTopics(destination)).map(({ name }) => name))
-    if (new LinkCompletion(this.#scope).note(states, sourceClusterId)) {
+    if (new LinkCompletionDetector(this.#scope).note(states, sourceClusterId)) {
       for (const { name } of topics) if (!existing.has(name)) this.problem(LINK_COMPLETE_ADVICE, name)
     }
     for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
@@ -196,7 +196,7 @@ export class LinkCheck {
     const ranges = (await refusalOr(rangesOf(source, partitions), fail)) ?? []
     const filled = ranges.filter(({ start, end }) => start < end)
     await refusalOr(
-      mapConcurrently(filled, async (one) => void (await storedBatches(source, one, one.start, 1).next())),
+      mapConcurrently(filled, async (one) => void (await readStoredBatches(source, one, one.start, 1).next())),
       fail,
     )
     return filled.reduce((sum, { start, end }) => sum + end - start, 0)
@@ -232,7 +232,7 @@ const FAIL_BACK =
  * Returns warnings about users that could authenticate in only one of the clusters. No Kafka API returns passwords, so they are not
  * copied.
  */
-export async function userWarnings({ source, destination }: LinkClusters): Promise<string[]> {
+export async function findUserMismatchWarnings({ source, destination }: LinkClusters): Promise<string[]> {
   const warnings: string[] = []
   const unknown = (which: string) => (why: string) =>
     void warnings.push(`the users of ${which} are not all known: ${why}`)

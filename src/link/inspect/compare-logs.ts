@@ -5,10 +5,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { baseOffsetAt, crcAt, isControlAt, recordCountAt } from '../../records/batch-header.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import { type LogRecord, recordsOf } from '../../records/read.ts'
-import { sha256Text } from '../../security/sha256.ts'
+import { sha256Base64Url } from '../../security/sha256.ts'
 import type { StoredBatch } from './batch-reader.ts'
 
-export type Batches = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
+export type StoredBatchIterator = AsyncIterator<StoredBatch, undefined> | Iterator<StoredBatch, undefined>
 
 export interface LogComparison {
   /** The number of records found equal on both sides, excluding transaction markers. */
@@ -39,7 +39,7 @@ const onlyOn = (isInSource: boolean, offset: number): string =>
 
 /** `open` reads both logs from the start of the range. */
 export async function compareLogs(
-  open: () => readonly [source: Batches, copy: Batches],
+  open: () => readonly [source: StoredBatchIterator, copy: StoredBatchIterator],
   range: Range,
 ): Promise<LogComparison> {
   const comparer = new Comparer(range)
@@ -53,7 +53,7 @@ export async function compareLogs(
  * that, because it removes the values first.
  */
 async function lostTombstone(
-  open: () => readonly Batches[],
+  open: () => readonly StoredBatchIterator[],
   tombstones: ReadonlyMap<string, LoneRecord>,
   range: Range,
 ): Promise<string | null> {
@@ -71,7 +71,12 @@ async function lostTombstone(
 }
 
 /** Returns the first difference. */
-async function walk(source: Batches, copy: Batches, comparer: Comparer, range: Range): Promise<string | null> {
+async function walk(
+  source: StoredBatchIterator,
+  copy: StoredBatchIterator,
+  comparer: Comparer,
+  range: Range,
+): Promise<string | null> {
   let [a, b] = (await Promise.all([source.next(), copy.next()])).map(({ value }) => value)
   while (a !== undefined || b !== undefined) {
     const next = Math.min(a?.next ?? Infinity, b?.next ?? Infinity)
@@ -167,7 +172,7 @@ function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<numb
   return new Map(records.map((record) => [record.offset, record]))
 }
 
-const digestOf = (bytes: Uint8Array | string | null): string => (bytes === null ? '' : sha256Text(bytes))
+const digestOf = (bytes: Uint8Array | string | null): string => (bytes === null ? '' : sha256Base64Url(bytes))
 const keyOf = ({ key }: LogRecord): string => digestOf(key)
 const contentOf = ({ timestampMs, exactTimestamp, key, value, headers }: LogRecord): unknown => [
   exactTimestamp ?? timestampMs,

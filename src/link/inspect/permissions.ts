@@ -12,7 +12,7 @@ import { mapConcurrently } from './batch-reader.ts'
 const GROUPS_AT_ONCE = 100
 
 /** Returns the topics on which the user lacks the Write ACL. Throws LinkError without Alter on the cluster, and the client's errors. */
-export async function unwritableTopics(destination: Cluster, names: readonly string[]): Promise<string[]> {
+export async function findTopicsLackingWriteAcl(destination: Cluster, names: readonly string[]): Promise<string[]> {
   const refusals = await alterLinks(
     destination,
     names.map((name) => ({ action: LinkAction.claim, name })),
@@ -21,7 +21,7 @@ export async function unwritableTopics(destination: Cluster, names: readonly str
 }
 
 /** Returns the groups on which the user lacks the Read ACL. Throws the client's errors. */
-export async function unwritableGroups(destination: Cluster, groupIds: readonly string[]): Promise<string[]> {
+export async function findGroupsLackingReadAcl(destination: Cluster, groupIds: readonly string[]): Promise<string[]> {
   const offsets = [{ topicId: ZERO_UUID, partition: 0, generation: 0, offset: 0, metadata: null }]
   const isDenied = (groupId: string): Promise<boolean> =>
     callController(destination, true, async (connection) => {

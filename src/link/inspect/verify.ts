@@ -12,7 +12,7 @@ import { describeLinks } from '../link-state.ts'
 import type { LinkedTopic } from '../link-types.ts'
 import { isCompacted } from '../metadata/config-translation.ts'
 import type { LinkScope } from '../metadata/scope.ts'
-import { mapConcurrently, storedBatches } from './batch-reader.ts'
+import { mapConcurrently, readStoredBatches } from './batch-reader.ts'
 import { compareLogs, type LogComparison } from './compare-logs.ts'
 import { lateWritesMessage } from './left-behind.ts'
 
@@ -123,11 +123,10 @@ async function comparePartition({ source, destination }: LinkScope, subject: Sub
   let { records, difference }: LogComparison =
     start >= end
       ? { records: 0, difference: null }
-      : await compareLogs(() => [storedBatches(source, subject, start), storedBatches(destination, subject, start)], {
-          ...subject,
-          start,
-          end,
-        })
+      : await compareLogs(
+          () => [readStoredBatches(source, subject, start), readStoredBatches(destination, subject, start)],
+          { ...subject, start, end },
+        )
   if (copiedEnd > there.end) {
     difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
   }

@@ -21,9 +21,15 @@ import {
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
 import { normalizeAclHost } from '../../security/acl-host.ts'
 import { LinkError } from '../link-types.ts'
-import { changeInBatches, type SendItems } from './batch-changes.ts'
+import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
 import { LinkOwnershipLedger } from './ledger.ts'
-import { type LinkScope, withAclHint, NOT_YET_COPIED_MESSAGE, type SyncOptions, type SyncResult } from './scope.ts'
+import {
+  type LinkScope,
+  withAclHint,
+  NOT_YET_COPIED_MESSAGE,
+  type LinkMetadataSyncOptions,
+  type LinkMetadataSyncResult,
+} from './scope.ts'
 
 const EVERY_ACL = {
   resourceType: ACL_FILTER_ANY,
@@ -121,7 +127,7 @@ const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
  * Copies the source's ACLs to the destination. If a restriction can't be copied, only the grants that overlap it are skipped. Throws
  * LinkError and client errors.
  */
-export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
+export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOptions): Promise<LinkMetadataSyncResult> {
   const source = await withAclHint('Describe on the source cluster', readAcls(scope.source))
   // Change nothing if the source has no authorizer. Disabling it must not delete the copied ACLs.
   if (source === undefined) return { count: 0, problems: [] }
@@ -181,10 +187,10 @@ async function aclsMax(cluster: Cluster): Promise<number> {
   return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
 }
 
-const add: SendItems<AclBinding> = async (connection, acls) =>
+const add: ChangeBatchSender<AclBinding> = async (connection, acls) =>
   (await connection.request(createAcls, () => ({ creations: acls.map(toAclCreation) }))).results
 
-const remove: SendItems<AclBinding> = async (connection, acls) =>
+const remove: ChangeBatchSender<AclBinding> = async (connection, acls) =>
   (await connection.request(deleteAcls, () => ({ filters: acls.map(toAclRequestFilter) }))).filterResults
 
 /** Applies the changes. Returns the ACLs that were added or removed. */
@@ -193,7 +199,7 @@ async function apply(
   { added, removed }: Record<'added' | 'removed', readonly AclBinding[]>,
   differences: Differences,
 ): Promise<AclBinding[]> {
-  const change = async (send: SendItems<AclBinding>, acls: readonly AclBinding[]): Promise<AclBinding[]> => {
+  const change = async (send: ChangeBatchSender<AclBinding>, acls: readonly AclBinding[]): Promise<AclBinding[]> => {
     const refused = await withAclHint('Alter on this cluster', changeInBatches(cluster, acls, send))
     for (const [acl, reason] of refused) {
       if (isDeny(acl) === (send === add)) differences.failedToRestrict(acl, reason)

@@ -14,13 +14,13 @@ interface ItemResult {
 }
 
 /** Sends one request and returns a result for each item, in order. Must be idempotent. */
-export type SendItems<Item> = (to: BrokerConnection, items: readonly Item[]) => Promise<readonly ItemResult[]>
+export type ChangeBatchSender<Item> = (to: BrokerConnection, items: readonly Item[]) => Promise<readonly ItemResult[]>
 
 /** Returns why each rejected item was rejected. Throws KafkaError if the cluster is unavailable or denies the request, and RequestError. */
 export async function changeInBatches<Item>(
   cluster: Cluster,
   items: readonly Item[],
-  send: SendItems<Item>,
+  send: ChangeBatchSender<Item>,
 ): Promise<Map<Item, string>> {
   const refused = new Map<Item, string>()
   for (let at = 0; at < items.length; at += ITEMS_AT_ONCE) {

@@ -9,7 +9,7 @@ import type { ConfigEntry } from '../../client/admin/configs.ts'
 
 type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
 
-export interface DestinationSettings {
+export interface DestinationClusterSettings {
   /** Each node's defaults for the configs that decide which records are deleted or rejected. */
   readonly defaults: readonly TopicDefaults[]
   readonly hasTieredStorage: boolean
@@ -38,7 +38,7 @@ export const isCompacted = (entries: readonly Entry[]): boolean =>
 /** `entries` are the topic's effective configs in the source. Returns a string with the reason if the topic cannot be linked. */
 export function translateConfigs(
   entries: readonly Entry[],
-  destination: DestinationSettings,
+  destination: DestinationClusterSettings,
 ): TranslatedTopicConfigs | string {
   const format = valueIn(entries, 'message.format.version') ?? ''
   if (/^0\.(8|9|10)\./.test(format)) {
@@ -71,7 +71,7 @@ function refusalOf(name: string, value: string): string | undefined {
 }
 
 /** Whether a value that the topic inherits from the source's brokers must become an override in the destination. */
-function mustPin({ name, value, source }: Entry, { defaults }: DestinationSettings): boolean {
+function mustPin({ name, value, source }: Entry, { defaults }: DestinationClusterSettings): boolean {
   const ofNodes = defaults.flatMap((node) => node.get(name) ?? [])
   // Kafka's built-in tuning defaults do not override the destination's.
   if (ofNodes.length === 0 && source === 'built in') return false

@@ -8,8 +8,8 @@ import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import { recordsOf } from '../../records/read.ts'
-import { sha256Text } from '../../security/sha256.ts'
-import { storedBatches } from '../inspect/batch-reader.ts'
+import { sha256Base64Url } from '../../security/sha256.ts'
+import { readStoredBatches } from '../inspect/batch-reader.ts'
 import { type LinkScope, withAclHint } from './scope.ts'
 
 type LedgerKind = 'acl' | 'quota' | 'registry'
@@ -63,7 +63,7 @@ export class LinkOwnershipLedger {
 
   /** Returns the record key for an item. It is a hash, so that readers of the topic cannot see the ACLs. */
   #keyOf(item: string): string {
-    return this.#prefix + sha256Text(item)
+    return this.#prefix + sha256Base64Url(item)
   }
 
   async #load(): Promise<void> {
@@ -74,7 +74,7 @@ export class LinkOwnershipLedger {
     if (!this.#exists) return
     // Only an established leader answers ListOffsets, so the fetches that follow see every acknowledged record.
     await findOffsets(this.#cluster, [{ ...PARTITION, at: 'end' }])
-    for await (const { bytes } of storedBatches(this.#cluster, PARTITION, 0)) {
+    for await (const { bytes } of readStoredBatches(this.#cluster, PARTITION, 0)) {
       for (const record of recordsOf(bytes, 0)) {
         const key = Buffer.from(record.key ?? []).toString()
         if (record.value === null) this.#keys.delete(key)

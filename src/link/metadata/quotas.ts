@@ -13,7 +13,13 @@ import {
 } from '../../security/client-quota.ts'
 import { changeInBatches } from './batch-changes.ts'
 import { LinkOwnershipLedger } from './ledger.ts'
-import { type LinkScope, withAclHint, NOT_YET_COPIED_MESSAGE, type SyncOptions, type SyncResult } from './scope.ts'
+import {
+  type LinkScope,
+  withAclHint,
+  NOT_YET_COPIED_MESSAGE,
+  type LinkMetadataSyncOptions,
+  type LinkMetadataSyncResult,
+} from './scope.ts'
 
 interface Quota {
   readonly entity: QuotaEntity
@@ -54,7 +60,7 @@ const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has removed it, remove it with "chronik quota remove"'
 
 /** A quota that cannot be copied does not block the others. Throws LinkError and the client's errors. */
-export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promise<SyncResult> {
+export async function syncQuotas(scope: LinkScope, options: LinkMetadataSyncOptions): Promise<LinkMetadataSyncResult> {
   const { destination } = scope
   const { dryRun, namesPending = false } = options
   const isFollowed = options.promoted.length === 0

@@ -10,7 +10,7 @@ export interface LinkScope extends LinkClusters, Pick<LinkOptions, 'includesTopi
   readonly sourceClusterId: string
 }
 
-export interface SyncResult {
+export interface LinkMetadataSyncResult {
   /** How many of the source's items the destination has after the sync. */
   readonly count: number
   /** What differs from the source, and why. */
@@ -22,7 +22,7 @@ export interface SyncResult {
   readonly refusal?: string | undefined
 }
 
-export interface SyncOptions {
+export interface LinkMetadataSyncOptions {
   /** The topics of this source that are promoted, or being promoted. */
   readonly promoted: readonly string[]
   readonly dryRun: boolean

@@ -9,7 +9,7 @@ import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import type { DestinationTopicSettings } from '../link-types.ts'
 import {
-  type DestinationSettings,
+  type DestinationClusterSettings,
   usesTiering,
   translateConfigs,
   type TranslatedTopicConfigs,
@@ -21,7 +21,7 @@ const DEFAULTS_REUSE_MS = 60_000
 
 export class TopicPlanner {
   readonly #clusters: LinkClusters
-  #known: { readonly defaults: DestinationSettings['defaults']; readonly untilMs: number } | undefined
+  #known: { readonly defaults: DestinationClusterSettings['defaults']; readonly untilMs: number } | undefined
 
   constructor(clusters: LinkClusters) {
     this.#clusters = clusters
@@ -53,7 +53,7 @@ export class TopicPlanner {
     )
   }
 
-  async #defaults(): Promise<DestinationSettings['defaults']> {
+  async #defaults(): Promise<DestinationClusterSettings['defaults']> {
     const { destination } = this.#clusters
     const nowMs = destination.env.clock.monotonicMs()
     if (this.#known === undefined || nowMs >= this.#known.untilMs) {

@@ -4,9 +4,9 @@
 import type { LinkProblem } from '../../base/link-report.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
-import { LinkRun } from '../link-run.ts'
+import { RunningClusterLink } from '../link-run.ts'
 import { type LinkedTopic, type PromotionObstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
-import { groupOffsetsCopyError, type SourceOffsetsSample, stoppedObstacle } from './source-activity-monitor.ts'
+import { groupOffsetsCopyError, type SourceOffsetsSample, obstacleIfCopyStopped } from './source-activity-monitor.ts'
 
 const POLL_MS = 50
 const NOTIFY_MS = 2_000
@@ -15,18 +15,18 @@ const TIMEOUT_MS_MIN = 15_000
 
 export class PromotionCatchUp {
   readonly #options: PromoteOptions
-  readonly #run: LinkRun
+  readonly #run: RunningClusterLink
   readonly #ended: Promise<void>
   #failure: { readonly error: unknown } | undefined
 
   constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
     const names = new Set(links.map(({ name }) => name))
     this.#options = options
-    this.#run = new LinkRun({ ...options, includesTopic: (name) => names.has(name), isDraining: true })
+    this.#run = new RunningClusterLink({ ...options, includesTopic: (name) => names.has(name), isDraining: true })
     this.#ended = this.#run.run().catch((error: unknown) => void (this.#failure = { error }))
   }
 
-  get groups(): LinkRun['offsets']['outcome'] {
+  get groups(): RunningClusterLink['offsets']['outcome'] {
     return this.#run.offsets.outcome
   }
 
@@ -88,7 +88,7 @@ export class PromotionCatchUp {
   #obstacleOf({ topic, partition, offset }: FoundOffset): PromotionObstacle | undefined {
     const obstacle = (kind: PromotionObstacle['kind'], message: string) => ({ kind, topic, partition, message })
     const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
-    const stopped = copy && stoppedObstacle(topic, copy.state)
+    const stopped = copy && obstacleIfCopyStopped(topic, copy.state)
     if (stopped !== undefined) return stopped
     const problem = this.#run.problemOf(topic) ?? copy?.delay
     if (problem !== undefined) return obstacle('behind', problem)

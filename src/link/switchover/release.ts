@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
-import { LinkPhase, type PartitionLink, initialPartitionLink, QUERY_LOG_END_OFFSET } from '../../base/topic-link.ts'
+import { LinkPhase, type PartitionLink, initialPartitionLink, LOG_END_QUERY_SENTINEL } from '../../base/topic-link.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { groupByLeader, clientPartitionKey } from '../../client/partition-offsets.ts'
@@ -13,7 +13,7 @@ import { LinkAction, writeLinkedApi } from '../../protocol/messages/link.ts'
 import { alterLinks, type LinkChangeRequest, describeLinks } from '../link-state.ts'
 import { isExpectedLinkError, type LinkedTopic, type PromotionResult } from '../link-types.ts'
 
-export type ReleasedTopics = Pick<PromotionResult, 'promoted' | 'aborted' | 'unfinished'>
+export type TopicPromotionOutcomes = Pick<PromotionResult, 'promoted' | 'aborted' | 'unfinished'>
 
 /** Log end offsets by `clientPartitionKey`. */
 type LogEnds = Map<string, number>
@@ -44,7 +44,7 @@ const SEAL: Step = {
 export async function makeLinkedTopicsWritable(
   destination: Cluster,
   chosen: readonly LinkedTopic[],
-): Promise<ReleasedTopics> {
+): Promise<TopicPromotionOutcomes> {
   const unfinished = new Map<string, string>()
   if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
   const begun = await change(destination, chosen, unfinished, () => ({ action: LinkAction.beginPromotion }))
@@ -121,7 +121,7 @@ function findLogEnds(
   seals: boolean,
   { ends, errors }: { readonly ends: LogEnds; readonly errors: Map<string, number> },
 ): Promise<void> {
-  const at = seals ? 0 : QUERY_LOG_END_OFFSET
+  const at = seals ? 0 : LOG_END_QUERY_SENTINEL
   const all = topics.flatMap((link) =>
     partitionsOf(link).map(({ index: partition, end }) => {
       const { name: topic, topicId, generation } = link

@@ -5,19 +5,19 @@ import { escapeControlCharacters } from '../../base/visible-text.ts'
 import { type GroupCommittedOffsets, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { describeGroupsAt } from '../../client/admin/group-descriptions.ts'
+import { describeGroupsAtCoordinator } from '../../client/admin/group-descriptions.ts'
 import { findOffsets, type FoundOffset, clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { STOPPED_PARTITION_ADVICE } from '../copy/partition-copy.ts'
 import { MISSED_TOMBSTONES_MESSAGE } from '../copy/source-cursor.ts'
-import { readAllGroups } from '../copy/source-groups.ts'
+import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
 import {
   isSameTopic,
   readSourceTopics,
   type SourceTopics,
-  TOPIC_MISSING,
-  TOPIC_RECREATED,
+  SOURCE_TOPIC_MISSING_MESSAGE,
+  SOURCE_TOPIC_RECREATED_MESSAGE,
 } from '../copy/source-topics.ts'
 import { mapConcurrently } from '../inspect/batch-reader.ts'
 import {
@@ -86,7 +86,7 @@ export class SourceActivityMonitor {
   /** Reads all groups' offsets. Throws an error that names every group whose offsets cannot be read. */
   async #committed(): Promise<GroupCommittedOffsets[]> {
     const { source } = this.#options
-    const { committed, unreadable } = await readAllGroups(source, { requireStable: true })
+    const { committed, unreadable } = await readAllSourceGroupOffsets(source, { requireStable: true })
     if (unreadable.size > 0) throw groupOffsetsCopyError(unreadable)
     return committed
   }
@@ -155,7 +155,7 @@ export class SourceActivityMonitor {
   #assignedIn(group: string): Promise<Set<string>> {
     const { source } = this.#options
     return new Coordinator(source, group).call({ timeoutMs: source.requestTimeoutMs }, async (connection) => {
-      const found = (await describeGroupsAt(connection, [group])).get(group)
+      const found = (await describeGroupsAtCoordinator(connection, [group])).get(group)
       if (found instanceof KafkaError && found.error !== 'GROUP_ID_NOT_FOUND') throw found
       const members = found === undefined || found instanceof KafkaError ? [] : found.members
       return new Set(members.flatMap(({ assignment }) => assignment.map(clientPartitionKey)))
@@ -164,7 +164,7 @@ export class SourceActivityMonitor {
 
   async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {
     const source = await readSourceTopics(this.#options, this.#links[0]!.sourceClusterId)
-    const obstacles = this.#links.flatMap((link) => persistentObstacles(link, source))
+    const obstacles = this.#links.flatMap((link) => findLastingPromotionObstacles(link, source))
     if (obstacles.length > 0) throw new PromotionRefused(obstacles)
     return this.#links.flatMap(({ name: topic, partitionCount }) => {
       const length = Math.max(partitionCount, source.topics.get(topic)!.partitions.length)
@@ -185,7 +185,7 @@ export function groupOffsetsCopyError(failed: ReadonlyMap<string, string>): Link
 }
 
 /** Returns the obstacles that waiting will not remove, as far as the stored state and the source's metadata show them. */
-export function persistentObstacles(
+export function findLastingPromotionObstacles(
   link: LinkedTopic,
   { clusterId, topics, unreadable }: SourceTopics,
 ): PromotionObstacle[] {
@@ -198,7 +198,7 @@ export function persistentObstacles(
   if (reason !== undefined) return [{ kind: 'behind', topic, partition: null, message: reason }]
   const info = topics.get(topic)
   if (info === undefined || !isSameTopic(link.sourceTopicId, info)) {
-    const message = `${info === undefined ? TOPIC_MISSING : TOPIC_RECREATED}. ${STOPPED_PARTITION_ADVICE}`
+    const message = `${info === undefined ? SOURCE_TOPIC_MISSING_MESSAGE : SOURCE_TOPIC_RECREATED_MESSAGE}. ${STOPPED_PARTITION_ADVICE}`
     return Array.from({ length: link.partitionCount }, (_, partition) => ({
       kind: 'stopped',
       topic,
@@ -206,11 +206,11 @@ export function persistentObstacles(
       message,
     }))
   }
-  return [...link.partitions.values()].flatMap((state) => stoppedObstacle(topic, state) ?? [])
+  return [...link.partitions.values()].flatMap((state) => obstacleIfCopyStopped(topic, state) ?? [])
 }
 
 /** Returns undefined if the copy can still catch up with the source. */
-export function stoppedObstacle(topic: string, state: PartitionLink): PromotionObstacle | undefined {
+export function obstacleIfCopyStopped(topic: string, state: PartitionLink): PromotionObstacle | undefined {
   const obstacle = { kind: 'stopped', topic, partition: state.index } as const
   if (isLinkStoppedPermanently(state)) return { ...obstacle, message: state.stopped! }
   return state.mayLackTombstones

@@ -30,7 +30,7 @@ export const NO_S3_ANOMALIES: Readonly<S3AnomalyRates> = {
 }
 
 const DECLARATION = '<?xml version="1.0" encoding="UTF-8"?>\n'
-export const FAILED_COMPLETIONS: readonly string[] = [
+export const FAILED_MULTIPART_BODIES: readonly string[] = [
   '',
   DECLARATION,
   `${DECLARATION}<CompleteMultipartUploadResult><Location>`,
@@ -50,7 +50,7 @@ export function respondWithAnomalies(
   const key = decodeURIComponent(url.pathname).split('/').slice(2).join('/')
   const isCompletion = method === 'POST' && url.searchParams.has('uploadId')
   if (isCompletion && happens('failedCompletion')) {
-    return { status: 200, headers: {}, body: Buffer.from(chance.pick(FAILED_COMPLETIONS)) }
+    return { status: 200, headers: {}, body: Buffer.from(chance.pick(FAILED_MULTIPART_BODIES)) }
   }
   if (method === 'GET' && happens('bare404')) {
     return { status: 404, headers: {}, body: new Uint8Array() }

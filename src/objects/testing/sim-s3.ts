@@ -9,7 +9,7 @@ import type { ObjectStore } from '../object-store.ts'
 import { S3Client } from '../s3-client.ts'
 import { staticS3CredentialsProvider, type S3CredentialsProvider } from '../s3-keys.ts'
 import type { S3Keys } from '../s3-signature.ts'
-import { PART_BYTES, type S3Options } from '../s3-options.ts'
+import { S3_MULTIPART_PART_BYTES, type S3Options } from '../s3-options.ts'
 import { S3Store } from '../s3-store.ts'
 import { respondWithAnomalies, NO_S3_ANOMALIES, type S3AnomalyRates } from './s3-anomalies.ts'
 import { TestS3Error, type StoredObject, TestS3 } from './test-s3.ts'
@@ -94,7 +94,7 @@ export class SimS3 {
         checksum: 'crc32c',
         headers: {},
         authorities: undefined,
-        partBytes: PART_BYTES,
+        partBytes: S3_MULTIPART_PART_BYTES,
         pageObjects: 1000,
         ...options,
       },

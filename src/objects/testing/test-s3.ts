@@ -5,7 +5,7 @@ import { crc32c } from '../../base/crc32c.ts'
 import type { OutgoingAnswer } from '../../env/outgoing-http.ts'
 import { isoTimeOf, parseS3Time } from '../iso-time.ts'
 import { crc32cText } from '../s3-checksum.ts'
-import { sha256, type S3Keys, signedHeaders, UNSIGNED_PAYLOAD } from '../s3-signature.ts'
+import { sha256, type S3Keys, signS3RequestHeaders, UNSIGNED_PAYLOAD } from '../s3-signature.ts'
 import { xmlElementText, xmlElements } from '../s3-xml.ts'
 
 export interface TestS3Request {
@@ -253,7 +253,7 @@ export class TestS3 {
     const payload = headers['x-amz-content-sha256'] ?? ''
     const own = ['host', 'x-amz-content-sha256', 'x-amz-date', 'x-amz-security-token']
     const signed = names.split(';').filter((name) => !own.includes(name))
-    const expected = signedHeaders(
+    const expected = signS3RequestHeaders(
       {
         method,
         payload,

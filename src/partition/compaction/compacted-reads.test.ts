@@ -9,12 +9,18 @@ import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { compactOnce } from './compaction.ts'
-import { type PartitionFetchResult, readForFetch, type FetchableRecords } from '../fetch.ts'
-import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
-import { at } from '../testing/partition-requests.ts'
+import { type PartitionFetchResult, readForFetch, type PartitionFetchSources } from '../fetch.ts'
+import {
+  append,
+  COMPACTION_NOW,
+  CompactionTestMachine,
+  sealSegments,
+  paddedRecordValue,
+} from '../testing/compactable.ts'
+import { fetchRequestAt } from '../testing/partition-requests.ts'
 
 /** Wraps the log as a leader that has committed everything below `highWatermark`. */
-function led(log: StoredLog, highWatermark = log.end.offset): FetchableRecords {
+function led(log: StoredLog, highWatermark = log.end.offset): PartitionFetchSources {
   const { logStart, localStart, epochs } = log
   return {
     log: {
@@ -58,7 +64,7 @@ async function readToEnd(machine: CompactionTestMachine, reading: Reading): Prom
   const { log, maxBytes, goesOnBehind } = reading
   const found: number[] = []
   for (let { from } = reading; ;) {
-    const answer = await machine.do(Promise.resolve(readForFetch(led(log), at(from, { maxBytes }))))
+    const answer = await machine.do(Promise.resolve(readForFetch(led(log), fetchRequestAt(from, { maxBytes }))))
     assert.equal(answer.error, 0)
     const { offsets, behind } = read(answer, from)
     const last = offsets.at(-1)
@@ -142,22 +148,27 @@ async function kept(machine: CompactionTestMachine, log: StoredLog): Promise<num
 test('if no record is left below the high watermark, the consumer waits there', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
+  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   await compact(machine, log)
   const [newest = 0] = await kept(machine, log)
   assert.equal(newest, 11)
-  const answer = await machine.do(Promise.resolve(readForFetch(led(log, asOffset(newest)), at(3, { maxBytes: 1 }))))
+  const answer = await machine.do(
+    Promise.resolve(readForFetch(led(log, asOffset(newest)), fetchRequestAt(3, { maxBytes: 1 }))),
+  )
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: newest })
 })
 
 test('a log that was truncated below its high watermark is not searched for ever', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  append(log, [{ key: 'k', value: value(1) }])
+  append(log, [{ key: 'k', value: paddedRecordValue(1) }])
   const ahead = asOffset(log.end.offset + 3)
   const { log: cut, ...rest } = led(log)
   const logEnd = { ...log.end, offset: ahead }
-  const answer = await readForFetch({ log: { ...cut, logEnd, highWatermark: ahead }, ...rest }, at(log.end.offset))
+  const answer = await readForFetch(
+    { log: { ...cut, logEnd, highWatermark: ahead }, ...rest },
+    fetchRequestAt(log.end.offset),
+  )
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: ahead })
 })

@@ -5,7 +5,13 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { compactOnce } from './compaction.ts'
 import { logStartAfterRetention } from '../retention/retention.ts'
-import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
+import {
+  append,
+  COMPACTION_NOW,
+  CompactionTestMachine,
+  sealSegments,
+  paddedRecordValue,
+} from '../testing/compactable.ts'
 
 test('a log that starts in a later epoch than its first segment is read from its start after compaction', async () => {
   const machine = new CompactionTestMachine()
@@ -28,7 +34,7 @@ test('a log that starts in a later epoch than its first segment is read from its
 test('an emptied first segment does not block the deletion of records older than retention.ms', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
+  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   await machine.do(
     compactOnce(log, { upTo: log.end.offset, now: COMPACTION_NOW, deleteRetentionMs: 1000, segmentBytes: 400 }),

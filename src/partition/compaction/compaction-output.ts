@@ -1,7 +1,7 @@
 // Writes the segment that a compaction pass produces: the retained batches, and empty filler batches in place of the removed ones.
 
 import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
-import { FILLER_OFFSETS_MAX, fillerBatch } from '../../records/filler.ts'
+import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch } from '../../records/filler.ts'
 
 const WRITE_BYTES = 256 * 1024
 export const NO_DELETE_HORIZON = -1
@@ -71,7 +71,7 @@ export class CompactionOutput {
 
   #skip(from: Offset, to: Offset, epoch: LeaderEpoch): void {
     const run = this.#run
-    if (run?.epoch === epoch && to - run.from < FILLER_OFFSETS_MAX) {
+    if (run?.epoch === epoch && to - run.from < FILLER_BATCH_OFFSET_SPAN_MAX) {
       run.to = to
       return
     }
@@ -84,8 +84,8 @@ export class CompactionOutput {
     const { from, to, epoch } = this.#run
     this.#run = undefined
     // Write several fillers if needed, because the gap at the start of a linked or restored segment can exceed what one filler spans.
-    for (let base = from; base <= to; base = asOffset(base + FILLER_OFFSETS_MAX)) {
-      this.#push(fillerBatch(base, asOffset(Math.min(to, base + FILLER_OFFSETS_MAX - 1)), epoch))
+    for (let base = from; base <= to; base = asOffset(base + FILLER_BATCH_OFFSET_SPAN_MAX)) {
+      this.#push(fillerBatch(base, asOffset(Math.min(to, base + FILLER_BATCH_OFFSET_SPAN_MAX - 1)), epoch))
     }
   }
 

@@ -5,14 +5,20 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { compactOnce } from './compaction.ts'
-import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
+import {
+  append,
+  COMPACTION_NOW,
+  CompactionTestMachine,
+  sealSegments,
+  paddedRecordValue,
+} from '../testing/compactable.ts'
 
 test("a producer's last batches keep their sequences when compaction resumes after some of them", async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 7; i++) {
     const producer = { producerId: 4, producerEpoch: 0, baseSequence: i }
-    append(log, [{ key: 'k', value: value(i) }], { producer })
+    append(log, [{ key: 'k', value: paddedRecordValue(i) }], { producer })
   }
   await sealSegments(machine, log)
   const upTo = log.end.offset

@@ -9,7 +9,13 @@ import * as header from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import { KeyOffsetMap } from './key-offsets.ts'
-import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
+import {
+  append,
+  COMPACTION_NOW,
+  CompactionTestMachine,
+  sealSegments,
+  paddedRecordValue,
+} from '../testing/compactable.ts'
 import {
   compactOnce,
   compactionVerdictOf,
@@ -71,7 +77,7 @@ function compact(
 test('the newest record of each key stays at its offset', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  for (let i = 0; i < 20; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
+  for (let i = 0; i < 20; i++) append(log, [{ key: `k${i % 3}`, value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   const before = await contents(machine, log)
   const result = await compact(machine, log)
@@ -94,7 +100,7 @@ test('an idle log and uncommitted records are left alone', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   assert.deepEqual(await compact(machine, log), { kind: 'nothing' })
-  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
+  for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   const sealed = log.segments().slice(0, -1)
   const upTo = asOffset(sealed[1]!.endOffset + 1)
@@ -109,9 +115,9 @@ test('an idle log and uncommitted records are left alone', async () => {
 test('a tombstone deletes older values, stays for delete.retention.ms, and its removal is journaled', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  append(log, [{ key: 'old', value: value(1) }])
-  append(log, [{ key: 'young', value: value(2) }])
-  append(log, [{ key: 'bound', value: value(3) }])
+  append(log, [{ key: 'old', value: paddedRecordValue(1) }])
+  append(log, [{ key: 'young', value: paddedRecordValue(2) }])
+  append(log, [{ key: 'bound', value: paddedRecordValue(3) }])
   append(log, [{ key: 'old', value: null, timestampMs: NOW - 1001 }])
   append(log, [{ key: 'young', value: null, timestampMs: NOW - 1000 }])
   append(log, [{ key: 'bound', value: null, timestampMs: 5 }])
@@ -135,11 +141,11 @@ test('the last batches of a producer keep their sequences', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   const producer = (baseSequence: number) => ({ producerId: 4, producerEpoch: 0, baseSequence })
-  for (let i = 0; i < 7; i++) append(log, [{ key: 'k', value: value(i) }], { producer: producer(i) })
-  append(log, [{ key: 'u', value: value(2) }])
-  append(log, [{ key: null, value: value(3) }])
-  append(log, [{ key: 't', value: value(4) }])
-  append(log, [{ key: 'k', value: value(5) }])
+  for (let i = 0; i < 7; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }], { producer: producer(i) })
+  append(log, [{ key: 'u', value: paddedRecordValue(2) }])
+  append(log, [{ key: null, value: paddedRecordValue(3) }])
+  append(log, [{ key: 't', value: paddedRecordValue(4) }])
+  append(log, [{ key: 'k', value: paddedRecordValue(5) }])
   await sealSegments(machine, log)
   await compact(machine, log)
   const offsets = (await contents(machine, log)).map(({ offset }) => offset)
@@ -166,11 +172,11 @@ test('a filler stays within one epoch, and a single one covers everything below 
   const log = await machine.open()
   append(
     log,
-    Array.from({ length: 4 }, (_, i) => ({ key: 'k', value: value(i) })),
+    Array.from({ length: 4 }, (_, i) => ({ key: 'k', value: paddedRecordValue(i) })),
   )
-  for (let i = 4; i < 6; i++) append(log, [{ key: 'k', value: value(i) }])
+  for (let i = 4; i < 6; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
   log.startEpoch(asLeaderEpoch(2))
-  for (let i = 6; i < 9; i++) append(log, [{ key: 'k', value: value(i) }])
+  for (let i = 6; i < 9; i++) append(log, [{ key: 'k', value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   log.advanceLogStart(asOffset(2))
   await machine.settle()
@@ -195,7 +201,7 @@ test('with little memory, compaction takes more passes and gives the same result
   const machine = new CompactionTestMachine()
   const log = await machine.open()
   for (let i = 0; i < 60; i++) {
-    append(log, [{ key: `k${i % 7}`, value: i % 9 === 0 ? null : value(i), timestampMs: 1 }])
+    append(log, [{ key: `k${i % 7}`, value: i % 9 === 0 ? null : paddedRecordValue(i), timestampMs: 1 }])
   }
   await sealSegments(machine, log)
   const wanted = latest(await contents(machine, log))
@@ -218,7 +224,7 @@ test('with little memory, compaction takes more passes and gives the same result
 test('an interrupted compaction does no harm', async () => {
   const machine = new CompactionTestMachine()
   const log = await machine.open()
-  for (let i = 0; i < 30; i++) append(log, [{ key: `k${i % 5}`, value: value(i) }])
+  for (let i = 0; i < 30; i++) append(log, [{ key: `k${i % 5}`, value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   const wanted = latest(await contents(machine, log))
   let calls = 0
@@ -250,8 +256,8 @@ test('a power cut at any step leaves each key its newest value, and no other', a
     const log = await machine.open()
     for (let i = 0; i < 24; i++) {
       const tombstone = i % 6 === 5
-      append(log, [{ key: `k${i % 6}`, value: tombstone ? null : value(i), timestampMs: 1 }])
-      append(log, [{ key: `gone${i % 4}`, value: i < 16 ? value(i) : null, timestampMs: 1 }])
+      append(log, [{ key: `k${i % 6}`, value: tombstone ? null : paddedRecordValue(i), timestampMs: 1 }])
+      append(log, [{ key: `gone${i % 4}`, value: i < 16 ? paddedRecordValue(i) : null, timestampMs: 1 }])
     }
     await sealSegments(machine, log)
     const wanted = latest(await contents(machine, log))

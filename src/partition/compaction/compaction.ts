@@ -12,7 +12,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
-import { FILLER_OFFSETS_MAX, isFillerAt } from '../../records/filler.ts'
+import { FILLER_BATCH_OFFSET_SPAN_MAX, isFillerAt } from '../../records/filler.ts'
 import {
   deleteHorizonAt,
   emptiedBatch,
@@ -25,7 +25,7 @@ import { recordsWithoutHeaders } from '../../records/read.ts'
 import { type CompactedBatch, CompactionOutput, NO_DELETE_HORIZON } from './compaction-output.ts'
 import { KeyOffsetMap } from './key-offsets.ts'
 import { BATCHES_PER_PRODUCER } from '../producers/producer-state.ts'
-import { type CompactedTransactions, TransactionCleaner } from '../transactions/cleaner.ts'
+import { type CompactionTransactionState, TransactionCleaner } from '../transactions/cleaner.ts'
 
 export type CompactableLog = Pick<StoredLog, 'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'>
 
@@ -44,7 +44,7 @@ export interface CompactionOptions {
   /** Tombstones at or above this offset are retained. Defaults to no such limit. */
   readonly tombstonesUpTo?: Offset
   /** Absent only for a log without transactional batches. */
-  readonly transactions?: CompactedTransactions
+  readonly transactions?: CompactionTransactionState
   /** The approximate memory limit for the keys of one pass. */
   readonly keyBytesMax?: number
   /** Awaited after each 128 KiB read, so that the caller can throttle compaction. It may throw to abort the pass. */
@@ -80,7 +80,7 @@ const READ_BYTES = 128 * 1024
 /** The estimated memory per tracked producer. */
 const PRODUCER_BYTES = 128
 
-const NO_TRANSACTIONS: CompactedTransactions = {
+const NO_TRANSACTIONS: CompactionTransactionState = {
   abortedIn() {
     assert(false, 'a log with transactional batches is compacted without its aborted index')
     return []
@@ -132,7 +132,7 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
 }
 
 /** The result of the key scan: the offset of each key's newest record below `upTo`. */
-export interface NewestOffsets {
+export interface LatestOffsetsByKey {
   readonly offsets: Pick<KeyOffsetMap, 'get'>
   /**
    * Per producer, the base offsets of the last batches that it may still retry. These keep their sequences even if all their records
@@ -149,7 +149,7 @@ export interface NewestOffsets {
  */
 export function compactionVerdictOf(
   record: CompactionCandidateRecord,
-  newest: NewestOffsets,
+  newest: LatestOffsetsByKey,
   tombstones: { readonly upTo: Offset; readonly before: number },
 ): 'stays' | 'outlived' | 'expired' {
   if (record.offset >= newest.upTo) return 'stays'
@@ -163,7 +163,7 @@ export function compactionVerdictOf(
   return mayGo && record.timestampMs < tombstones.before ? 'expired' : 'stays'
 }
 
-async function findNewest(log: CompactableLog, end: Offset, options: Pass): Promise<NewestOffsets> {
+async function findNewest(log: CompactableLog, end: Offset, options: Pass): Promise<LatestOffsetsByKey> {
   const offsets = new KeyOffsetMap()
   const lastOfProducer = new Map<number, Offset[]>()
   const bytesMax = options.keyBytesMax ?? KEY_BYTES_MAX
@@ -205,7 +205,7 @@ export function groupSegments(segments: readonly SegmentInfo[], bytesMax: number
   for (const segment of segments) {
     const group = groups.at(-1)
     const base = group?.[0]?.baseOffset ?? segment.baseOffset
-    const fits = bytes + segment.bytes <= bytesMax && segment.endOffset - base < FILLER_OFFSETS_MAX
+    const fits = bytes + segment.bytes <= bytesMax && segment.endOffset - base < FILLER_BATCH_OFFSET_SPAN_MAX
     if (group !== undefined && fits) {
       group.push(segment)
       bytes += segment.bytes
@@ -230,7 +230,7 @@ interface GroupTotals {
 async function rewriteGroup(
   log: CompactableLog,
   group: readonly SegmentInfo[],
-  newest: NewestOffsets,
+  newest: LatestOffsetsByKey,
   options: Pass,
 ): Promise<GroupTotals | undefined> {
   const range = { from: group[0]!.baseOffset, to: group.at(-1)!.endOffset }
@@ -262,7 +262,7 @@ async function rewriteGroup(
 function compactBatch(
   chunk: Uint8Array,
   at: number,
-  newest: NewestOffsets,
+  newest: LatestOffsetsByKey,
   options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'>,
   cleaner = new TransactionCleaner(NO_TRANSACTIONS),
 ): CompactedBatch {
@@ -313,7 +313,7 @@ function compactBatch(
 function compactMarker(
   chunk: Uint8Array,
   at: number,
-  newest: NewestOffsets,
+  newest: LatestOffsetsByKey,
   { cleaner, now, deleteRetentionMs, tombstonesUpTo = newest.upTo }: Pass,
 ): CompactedBatch {
   const same = unchanged(chunk, at)
@@ -359,7 +359,7 @@ function expiryOf(
 }
 
 /** True if the batch may be one of its producer's last, so that its sequence must be retained. */
-function keepsSequence(bytes: Uint8Array, at: number, newest: NewestOffsets): boolean {
+function keepsSequence(bytes: Uint8Array, at: number, newest: LatestOffsetsByKey): boolean {
   const producerId = header.producerIdAt(bytes, at)
   if (producerId < 0) return false
   const oldest = newest.lastOfProducer.get(producerId)?.[0]

@@ -9,7 +9,13 @@ import { dataRecordsIn } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { CompactionResult } from './compaction.ts'
 import { Compactor } from './compactor.ts'
-import { append, COMPACTION_NOW, CompactionTestMachine, sealSegments, value } from '../testing/compactable.ts'
+import {
+  append,
+  COMPACTION_NOW,
+  CompactionTestMachine,
+  sealSegments,
+  paddedRecordValue,
+} from '../testing/compactable.ts'
 
 const CONFIG = {
   'delete.retention.ms': 1000,
@@ -64,7 +70,7 @@ async function rig(): Promise<Rig> {
 }
 
 async function write({ machine, log, replica }: Rig, count: number): Promise<void> {
-  for (let i = 0; i < count; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
+  for (let i = 0; i < count; i++) append(log, [{ key: `k${i % 3}`, value: paddedRecordValue(i) }])
   await sealSegments(machine, log)
   replica.highWatermark = log.end.offset
 }
@@ -96,7 +102,7 @@ test('compaction waits until enough of the sealed, committed segments is dirty',
 test('a dirty ratio below one half is not enough', async () => {
   const world = await rig()
   // Use distinct keys, so that compaction removes nothing.
-  for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: value(i) }])
+  for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: paddedRecordValue(i) }])
   await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal((await world.run())?.kind, 'compacted')
@@ -140,7 +146,7 @@ test('tombstones that another replica needs stay', async () => {
 test('tombstones stay while tiered storage may hold the values that they delete', async () => {
   for (const released of [0, 1]) {
     const world = await rig()
-    append(world.log, [{ key: 'gone', value: value(1), timestampMs: 1 }])
+    append(world.log, [{ key: 'gone', value: paddedRecordValue(1), timestampMs: 1 }])
     append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
     await write(world, 6)
     world.replica.released = asOffset(released)
@@ -152,13 +158,13 @@ test('tombstones stay while tiered storage may hold the values that they delete'
 test('recent records are not compacted, and exceeding the maximum compaction lag triggers compaction', async () => {
   const world = await rig()
   for (let i = 0; i < 40; i++) {
-    append(world.log, [{ key: `unique ${i}`, value: value(i), timestampMs: COMPACTION_NOW - 500 }])
+    append(world.log, [{ key: `unique ${i}`, value: paddedRecordValue(i), timestampMs: COMPACTION_NOW - 500 }])
   }
   await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run({ 'min.compaction.lag.ms': 501 }), undefined)
   assert.equal((await world.run({ 'min.compaction.lag.ms': 499 }))?.kind, 'compacted')
-  append(world.log, [{ key: 'one', value: value(1), timestampMs: COMPACTION_NOW - 100 }])
+  append(world.log, [{ key: 'one', value: paddedRecordValue(1), timestampMs: COMPACTION_NOW - 100 }])
   await sealSegments(world.machine, world.log)
   world.replica.highWatermark = world.log.end.offset
   assert.equal(await world.run(), undefined)

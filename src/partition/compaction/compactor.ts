@@ -9,13 +9,13 @@ import type { Env } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { compactOnce, type CompactableLog, type CompactionResult } from './compaction.ts'
-import type { CompactedTransactions } from '../transactions/cleaner.ts'
+import type { CompactionTransactionState } from '../transactions/cleaner.ts'
 
 /** The parts of a replica that the compactor uses. */
 type Replica = CompactableLog & Pick<ReplicatedLog, 'highWatermark' | 'tombstonesKeptFrom'>
 
 /** The transaction state that the compactor uses. */
-export interface CompactorTransactions extends CompactedTransactions {
+export interface CompactorTransactions extends CompactionTransactionState {
   /** Compaction stops here, at or below the last stable offset. Undefined if that is not known yet. */
   readonly cleanableEnd: Offset | undefined
   /** Reports that the only abort markers left below `end` are those at the offsets `abortsKept`. */

@@ -4,36 +4,40 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { stampBatches } from '../../records/batch-header.ts'
-import { expectAccepted, producer, refusal } from '../testing/partition-requests.ts'
-import { batchOf, fixture, request } from '../testing/fixture.ts'
+import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
+import { expectAccepted, idempotentProducerFields, produceExpectingError } from '../testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 
 test('a producer without state may start at any sequence, but not skip a rejected or lost batch', async () => {
-  const { log, clock, partition } = fixture()
-  const early = (sequence: number): number => refusal(partition, batchOf(['b'], producer(sequence)))
+  const { log, clock, partition } = createPartitionFixture()
+  const early = (sequence: number): number =>
+    produceExpectingError(partition, batchOf(['b'], idempotentProducerFields(sequence)))
   const tooFew = { inSyncReplicas: 0 }
-  assert.equal(refusal(partition, batchOf(['a'], producer(7)), tooFew), ErrorCode.NOT_ENOUGH_REPLICAS)
+  assert.equal(
+    produceExpectingError(partition, batchOf(['a'], idempotentProducerFields(7)), tooFew),
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+  )
   // This batch was sent before the producer saw the error. Accepting it would put it ahead of the rejected batch.
   assert.equal(early(8), ErrorCode.NOT_ENOUGH_REPLICAS)
   clock.stall(31_000)
   assert.equal(early(8), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   log.autoCommit = false
-  assert.equal(expectAccepted(partition, batchOf(['a'], producer(7))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['a'], idempotentProducerFields(7))).baseOffset, 0)
   log.loseLeadership()
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(0) })
   log.lead()
   await partition.producers.settled()
   assert.equal(early(8), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(31_000)
-  assert.equal(expectAccepted(partition, batchOf(['a'], producer(7))).baseOffset, 0)
-  assert.equal(expectAccepted(partition, batchOf(['b'], producer(8))).baseOffset, 1)
-  assert.equal(expectAccepted(partition, batchOf(['c'], producer(0, 1))).baseOffset, 2)
+  assert.equal(expectAccepted(partition, batchOf(['a'], idempotentProducerFields(7))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['b'], idempotentProducerFields(8))).baseOffset, 1)
+  assert.equal(expectAccepted(partition, batchOf(['c'], idempotentProducerFields(0, 1))).baseOffset, 2)
 })
 
 test('batches after a rejected one get the same error until it is appended or abandoned, or 30 s have passed', () => {
-  const { log, clock, partition } = fixture()
+  const { log, clock, partition } = createPartitionFixture()
   const send = (sequence: number, epoch = 0): number | undefined => {
-    const result = partition.produce(request(batchOf(['a'], producer(sequence, epoch))))
+    const result = partition.produce(acksAllProduceRequest(batchOf(['a'], idempotentProducerFields(sequence, epoch))))
     return result.kind === 'refused' ? result.error : undefined
   }
   assert.equal(send(0), undefined)
@@ -59,10 +63,10 @@ test('batches after a rejected one get the same error until it is appended or ab
 })
 
 test('batches wait in the same way across a sequence wraparound', () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const last = 2 ** 31 - 1
   const send = (sequence: number): number | undefined => {
-    const result = partition.produce(request(batchOf(['a'], producer(sequence))))
+    const result = partition.produce(acksAllProduceRequest(batchOf(['a'], idempotentProducerFields(sequence))))
     return result.kind === 'refused' ? result.error : undefined
   }
   assert.equal(send(last - 1), undefined)
@@ -74,11 +78,11 @@ test('batches wait in the same way across a sequence wraparound', () => {
 })
 
 test('a batch that a former leader rejected is awaited even if its successors arrive first', () => {
-  const { log, clock, partition } = fixture()
+  const { log, clock, partition } = createPartitionFixture()
   const send = (sequence: number, producerId = 7): number | undefined => {
     const stamp = { producerId, producerEpoch: 0, baseSequence: sequence }
     const batch = batchOf(['a'], { producer: stamp })
-    const result = partition.produce(request(batch))
+    const result = partition.produce(acksAllProduceRequest(batch))
     return result.kind === 'refused' ? result.error : undefined
   }
   assert.equal(send(0), undefined)
@@ -104,40 +108,46 @@ test('a batch that a former leader rejected is awaited even if its successors ar
 })
 
 test('an expired producer continues at once; another producer without state only after 30 s', () => {
-  const { log, clock, partition } = fixture()
-  expectAccepted(partition, batchOf(['a'], producer(0)))
+  const { log, clock, partition } = createPartitionFixture()
+  expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   log.loseLeadership()
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // An expired producer still may not skip a sequence, because another node may just have rejected that batch.
-  assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(expectAccepted(partition, batchOf(['b'], producer(1))).baseOffset, 1)
+  assert.equal(
+    produceExpectingError(partition, batchOf(['c'], idempotentProducerFields(2))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
+  assert.equal(expectAccepted(partition, batchOf(['b'], idempotentProducerFields(1))).baseOffset, 1)
   const stamp = { producerId: 6, producerEpoch: 0, baseSequence: 3 }
   const other = () => batchOf(['c'], { producer: stamp })
-  assert.equal(refusal(partition, other()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(produceExpectingError(partition, other()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   clock.stall(30_001)
   assert.equal(expectAccepted(partition, other()).baseOffset, 2)
 })
 
 test('an expired producer also continues at once after a restart', async () => {
-  const { log, clock, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, clock, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // From now on the producer is recorded only in a snapshot.
   assert.equal((await partition.deleteRecords(-1)).error, ErrorCode.NONE)
   log.loseLeadership()
   partition.close()
-  const { partition: next } = fixture({ log })
+  const { partition: next } = createPartitionFixture({ log })
   log.lead()
   await next.producers.settled()
-  assert.equal(refusal(next, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(expectAccepted(next, batchOf(['b'], producer(1))).baseOffset, 1)
+  assert.equal(
+    produceExpectingError(next, batchOf(['c'], idempotentProducerFields(2))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
+  assert.equal(expectAccepted(next, batchOf(['b'], idempotentProducerFields(1))).baseOffset, 1)
 })
 
 test('however many producers without state arrive at once, each is eventually accepted', () => {
-  const { log, clock, partition } = fixture()
+  const { log, clock, partition } = createPartitionFixture()
   log.loseLeadership()
   log.lead()
   const batches = Array.from({ length: 10_010 }, (_, producerId) =>
@@ -146,7 +156,7 @@ test('however many producers without state arrive at once, each is eventually ac
   const takenPerRound = Array.from({ length: 6 }, () => {
     const waiting = batches.splice(0)
     for (const batch of waiting) {
-      if (partition.produce(request(batch)).kind === 'refused') batches.push(batch)
+      if (partition.produce(acksAllProduceRequest(batch)).kind === 'refused') batches.push(batch)
     }
     clock.stall(15_001)
     return waiting.length - batches.length
@@ -155,28 +165,28 @@ test('however many producers without state arrive at once, each is eventually ac
 })
 
 test("a new epoch of an expired producer starts at 0, whatever the previous epoch's sequence", () => {
-  const { log, clock, partition } = fixture()
+  const { log, clock, partition } = createPartitionFixture()
   for (let sequence = 0; sequence < 9; sequence++) {
-    expectAccepted(partition, batchOf(['a'], producer(sequence)))
+    expectAccepted(partition, batchOf(['a'], idempotentProducerFields(sequence)))
   }
   log.loseLeadership()
   log.lead()
   clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // Another node rejected sequences 0 to 2.
-  const third = () => batchOf(['b'], producer(3, 1))
-  assert.equal(refusal(partition, third()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.equal(expectAccepted(partition, batchOf(['b'], producer(0, 1))).baseOffset, 9)
+  const third = () => batchOf(['b'], idempotentProducerFields(3, 1))
+  assert.equal(produceExpectingError(partition, third()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(expectAccepted(partition, batchOf(['b'], idempotentProducerFields(0, 1))).baseOffset, 9)
 })
 
 test('a batch that was rejected here but accepted by another leader is not missing', async () => {
-  const { log, partition } = fixture()
-  const batch = batchOf(['a'], producer(5))
-  assert.equal(refusal(partition, batch, { inSyncReplicas: 0 }), ErrorCode.NOT_ENOUGH_REPLICAS)
+  const { log, partition } = createPartitionFixture()
+  const batch = batchOf(['a'], idempotentProducerFields(5))
+  assert.equal(produceExpectingError(partition, batch, { inSyncReplicas: 0 }), ErrorCode.NOT_ENOUGH_REPLICAS)
   log.loseLeadership()
-  stampBatches(batch, asOffset(0), asLeaderEpoch(2))
+  assignBatchOffsetsAndEpoch(batch, asOffset(0), asLeaderEpoch(2))
   log.replicate(batch, asLeaderEpoch(2))
   log.lead()
   partition.producers.expire(0)
-  assert.equal(expectAccepted(partition, batchOf(['b'], producer(6))).baseOffset, 1)
+  assert.equal(expectAccepted(partition, batchOf(['b'], idempotentProducerFields(6))).baseOffset, 1)
 })

@@ -11,8 +11,8 @@ import { batchPositionsIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { BATCHES_PER_PRODUCER } from './producer-state.ts'
 import type { Partition } from '../partition.ts'
-import { completed } from '../testing/partition-requests.ts'
-import { batchOf, fixture, request } from '../testing/fixture.ts'
+import { awaitCommitErrorCode } from '../testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 
 const STEPS = [
   'send',
@@ -39,8 +39,8 @@ interface Sent {
 }
 
 class Producer {
-  readonly log = fixture().log
-  partition: Partition = fixture({ log: this.log }).partition
+  readonly log = createPartitionFixture().log
+  partition: Partition = createPartitionFixture({ log: this.log }).partition
   readonly #unanswered: Sent[] = []
   #next = 0
   #inSyncReplicas = 1
@@ -81,7 +81,7 @@ class Producer {
       case 'restarted':
         log.loseLeadership()
         this.partition.close()
-        this.partition = fixture({ log }).partition
+        this.partition = createPartitionFixture({ log }).partition
         log.lead()
         this.#isNew = true
         return nextTurns(3)
@@ -96,7 +96,7 @@ class Producer {
 
   #send(sent: Sent): void {
     const producer = { producerId: 5, producerEpoch: 0, baseSequence: sent.sequence }
-    const batch = request(batchOf([String(sent.sequence)], { producer }))
+    const batch = acksAllProduceRequest(batchOf([String(sent.sequence)], { producer }))
     const result = this.partition.produce({ ...batch, inSyncReplicas: this.#inSyncReplicas })
     if (result.kind === 'refused') {
       // Every rejection must be retriable, even for a pipelined batch, because librdkafka bumps its epoch on a sequence error.
@@ -107,7 +107,7 @@ class Producer {
     sent.state = 'waits'
     // The offset equals the sequence, because this is the only producer.
     assert.equal(result.baseOffset, sent.sequence)
-    void completed(this.partition, result).then((error) => {
+    void awaitCommitErrorCode(this.partition, result).then((error) => {
       if (error === ErrorCode.NONE) this.#unanswered.splice(this.#unanswered.indexOf(sent), 1)
       else sent.state = 'failed'
     })

@@ -25,7 +25,7 @@ const BATCH_BYTES_WITHOUT_TIMES = 28
 const BATCH_BYTES = 36
 const CRC_BYTES = 4
 
-export interface ProducerImage {
+export interface ProducerSnapshotContents {
   readonly entries: ProducerEntry[]
   /** Undefined: the log never had a transaction. */
   readonly ledger: TransactionLedgerSnapshot | undefined
@@ -71,11 +71,11 @@ export function encodeProducerSnapshot(state: ProducerState, level: number): Uin
 
 /** Decodes only the producer entries, without the transactions. */
 export function decodeProducerSnapshot(bytes: Uint8Array): ProducerEntry[] | undefined {
-  return decodeProducerImage(bytes)?.entries
+  return decodeFullProducerSnapshot(bytes)?.entries
 }
 
 /** Undefined when the bytes are damaged or of a version that this program does not know. */
-export function decodeProducerImage(bytes: Uint8Array): ProducerImage | undefined {
+export function decodeFullProducerSnapshot(bytes: Uint8Array): ProducerSnapshotContents | undefined {
   const end = bytes.length - CRC_BYTES
   const version = bytes[0] ?? 0
   const isKnown = version >= VERSION_WITHOUT_TIMES && version <= TRANSACTIONAL_SNAPSHOT_VERSION

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
-import { stampBatch } from '../../records/batch-header.ts'
+import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { batchOf, NOW_MS } from '../testing/fixture.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
 import { endOfBatch, ProducerState } from './producer-state.ts'
@@ -21,7 +21,7 @@ const batch = (baseSequence: number, count = 1, producerEpoch = 0, producerId = 
 function appender(state: ProducerState) {
   let next = 0
   return (bytes: Uint8Array, count = 1, leaderEpoch = 1): void => {
-    stampBatch(bytes, 0, asOffset(next), asLeaderEpoch(leaderEpoch))
+    setBatchOffsetAndEpoch(bytes, 0, asOffset(next), asLeaderEpoch(leaderEpoch))
     state.observe(bytes, 0, NOW_MS)
     next += count
   }

@@ -6,43 +6,50 @@ import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { stampBatches } from '../../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { soleVoterOf, standaloneLogHost } from '../../replicated-log/testing/standalone.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { MemoryStore } from '../../storage/testing/memory-store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { encodeProducerSnapshot } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
-import { at, completed, expectAccepted, producer, refusal, values } from '../testing/partition-requests.ts'
-import { batchOf, fixture, NOW_MS, request } from '../testing/fixture.ts'
+import {
+  fetchRequestAt,
+  awaitCommitErrorCode,
+  expectAccepted,
+  idempotentProducerFields,
+  produceExpectingError,
+  fetchedRecordValues,
+} from '../testing/partition-requests.ts'
+import { batchOf, createPartitionFixture, NOW_MS, acksAllProduceRequest } from '../testing/fixture.ts'
 
 test('producer state rolls back with the log', async () => {
-  const { log, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   log.autoCommit = false
-  expectAccepted(partition, batchOf(['b'], producer(1)))
+  expectAccepted(partition, batchOf(['b'], idempotentProducerFields(1)))
   log.loseLeadership()
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
   assert.equal(partition.producers.isLoaded, false)
   await partition.producers.settled()
   log.autoCommit = true
   log.lead()
-  const again = expectAccepted(partition, batchOf(['b'], producer(1)))
+  const again = expectAccepted(partition, batchOf(['b'], idempotentProducerFields(1)))
   assert.equal(again.baseOffset, 1)
   assert.equal(await again.completed, ErrorCode.NONE)
-  assert.deepEqual(await values(partition.fetch(at(0))), ['0:a', '1:b'])
+  assert.deepEqual(await fetchedRecordValues(partition.fetch(fetchRequestAt(0))), ['0:a', '1:b'])
 })
 
 test('the retry of a batch that is no longer cached waits for the commit, like other duplicates', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
-  for (let i = 0; i < 6; i++) expectAccepted(partition, batchOf([`${i}`], producer(i)))
-  const again = partition.produce(request(batchOf(['0'], producer(0))))
+  for (let i = 0; i < 6; i++) expectAccepted(partition, batchOf([`${i}`], idempotentProducerFields(i)))
+  const again = partition.produce(acksAllProduceRequest(batchOf(['0'], idempotentProducerFields(0))))
   assert.ok(again.kind === 'accepted')
   assert.equal(again.baseOffset, undefined)
   assert.equal(log.logEnd.offset, 6)
   let outcome: ErrorCode | undefined
-  const completing = completed(partition, again).then((error) => (outcome = error))
+  const completing = awaitCommitErrorCode(partition, again).then((error) => (outcome = error))
   await new Promise((resolve) => setImmediate(resolve))
   assert.equal(outcome, undefined)
   log.commit()
@@ -50,64 +57,67 @@ test('the retry of a batch that is no longer cached waits for the commit, like o
 })
 
 test('producer state follows batches that another leader appended', async () => {
-  const { log, partition } = fixture({ log: new ReplicatedLogDouble({ follower: true }) })
-  const foreign = batchOf(['a', 'b'], producer(0))
-  stampBatches(foreign, asOffset(0), asLeaderEpoch(1))
+  const { log, partition } = createPartitionFixture({ log: new ReplicatedLogDouble({ follower: true }) })
+  const foreign = batchOf(['a', 'b'], idempotentProducerFields(0))
+  assignBatchOffsetsAndEpoch(foreign, asOffset(0), asLeaderEpoch(1))
   log.replicate(foreign, asLeaderEpoch(1))
   log.lead()
-  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], producer(0)))
+  const duplicate = expectAccepted(partition, batchOf(['a', 'b'], idempotentProducerFields(0)))
   assert.equal(duplicate.baseOffset, 0)
   assert.equal(await duplicate.completed, ErrorCode.NONE)
-  assert.equal(expectAccepted(partition, batchOf(['c'], producer(2))).baseOffset, 2)
+  assert.equal(expectAccepted(partition, batchOf(['c'], idempotentProducerFields(2))).baseOffset, 2)
 })
 
 test('a restart rebuilds producer state from a snapshot and what came after it', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const filler = 'x'.repeat(900_000)
   let sequence = 0
   for (let i = 0; i < 20; i++) {
-    await expectAccepted(partition, batchOf([filler], producer(sequence++))).completed
+    await expectAccepted(partition, batchOf([filler], idempotentProducerFields(sequence++))).completed
   }
   const snapshot = await log.snapshots.latest(log.logEnd.offset)
   assert.ok(snapshot !== undefined && snapshot.at.offset >= 15 && snapshot.at.offset < 20)
-  const restarted = fixture({ log }).partition
-  assert.equal(refusal(restarted, batchOf(['y'], producer(sequence))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  const restarted = createPartitionFixture({ log }).partition
+  assert.equal(
+    produceExpectingError(restarted, batchOf(['y'], idempotentProducerFields(sequence))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
   await restarted.producers.settled()
-  const duplicate = expectAccepted(restarted, batchOf([filler], producer(sequence - 3)))
+  const duplicate = expectAccepted(restarted, batchOf([filler], idempotentProducerFields(sequence - 3)))
   assert.equal(duplicate.baseOffset, sequence - 3)
-  assert.equal(expectAccepted(restarted, batchOf(['y'], producer(sequence))).baseOffset, sequence)
+  assert.equal(expectAccepted(restarted, batchOf(['y'], idempotentProducerFields(sequence))).baseOffset, sequence)
 })
 
 test('the retry of a batch from before a snapshot returns its original log append time', async () => {
   const config = { 'message.timestamp.type': 'LogAppendTime' } as const
-  const { log, partition } = fixture({ config })
-  const original = expectAccepted(partition, batchOf(['a'], producer(0)))
+  const { log, partition } = createPartitionFixture({ config })
+  const original = expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0)))
   await original.completed
   assert.equal(original.logAppendTimeMs, NOW_MS)
   await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max))
-  const { partition: restarted, clock } = fixture({ log, config })
+  const { partition: restarted, clock } = createPartitionFixture({ log, config })
   clock.stall(1000)
   await restarted.producers.settled()
-  const retry = expectAccepted(restarted, batchOf(['a'], producer(0)))
+  const retry = expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(0)))
   assert.deepEqual([retry.baseOffset, retry.logAppendTimeMs], [0, NOW_MS])
 })
 
 test('without a usable snapshot the whole log is replayed', async () => {
-  const { log, partition } = fixture()
-  for (let i = 0; i < 7; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
+  const { log, partition } = createPartitionFixture()
+  for (let i = 0; i < 7; i++) await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(i))).completed
   await log.snapshots.save(log.logEnd, Uint8Array.of(9, 9, 9))
-  const { partition: restarted, logger } = fixture({ log })
+  const { partition: restarted, logger } = createPartitionFixture({ log })
   await restarted.producers.settled()
   assert.deepEqual(logger.messages, ['a corrupt producer snapshot was skipped'])
-  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(6))).baseOffset, 6)
-  assert.equal(expectAccepted(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(6))).baseOffset, 6)
+  assert.equal(expectAccepted(restarted, batchOf(['b'], idempotentProducerFields(7))).baseOffset, 7)
 })
 
 test('producer state is rebuilt once the damaged data is readable again', async () => {
-  const { log, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   partition.close()
-  const { partition: again, clock } = fixture({ log })
+  const { partition: again, clock } = createPartitionFixture({ log })
   const { read } = log
   log.read = () => {
     throw new StoreError('corrupt', 'a flipped bit')
@@ -115,18 +125,21 @@ test('producer state is rebuilt once the damaged data is readable again', async 
   await again.producers.settled()
   clock.stall(2_000)
   await again.producers.settled()
-  assert.equal(refusal(again, batchOf(['a'], producer(0))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(
+    produceExpectingError(again, batchOf(['a'], idempotentProducerFields(0))),
+    ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  )
   log.read = read
   clock.stall(2_000)
   await again.producers.settled()
-  assert.equal(expectAccepted(again, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(again, batchOf(['a'], idempotentProducerFields(0))).baseOffset, 0)
 })
 
 test('the log start can move past damage once a committed snapshot at or after it exists', async () => {
   const log = new ReplicatedLogDouble({ follower: true })
   for (let i = 0; i < 4; i++) {
-    const batch = batchOf(['a'], producer(i))
-    stampBatches(batch, asOffset(i), asLeaderEpoch(1))
+    const batch = batchOf(['a'], idempotentProducerFields(i))
+    assignBatchOffsetsAndEpoch(batch, asOffset(i), asLeaderEpoch(1))
     log.replicate(batch, asLeaderEpoch(1))
   }
   log.commit()
@@ -136,7 +149,7 @@ test('the log start can move past damage once a committed snapshot at or after i
     if (request.from < 3) throw new StoreError('corrupt', 'offsets 0 … 3 are damaged')
     return read.call(log, request)
   }
-  const { partition: again, clock } = fixture({ log })
+  const { partition: again, clock } = createPartitionFixture({ log })
   let isMoved = false
   const moved = log.beforeLogStart(asOffset(2))?.then(() => (isMoved = true))
   const nobody = encodeProducerSnapshot(new ProducerState(), SUPPORTED_FEATURE_LEVELS.max)
@@ -160,8 +173,8 @@ test('the log start can move past damage once a committed snapshot at or after i
 })
 
 test('a deletion interrupted by shutdown keeps the records, and with them the producer state', async () => {
-  const { log, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   const deleting = partition.deleteRecords(-1)
   partition.close()
   assert.equal((await deleting).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -177,8 +190,8 @@ test('the log start does not move once producer state can no longer be saved', a
     config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
     voters: soleVoterOf(store),
   })
-  const { partition } = fixture({ log: opened })
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { partition } = createPartitionFixture({ log: opened })
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   partition.close()
   void opened.advanceLogStart(asOffset(1))
   await new Promise((resolve) => setImmediate(resolve))
@@ -186,31 +199,31 @@ test('the log start does not move once producer state can no longer be saved', a
 })
 
 test('producers do not expire because the clock jumps forward', async () => {
-  const { log, clock, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, clock, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   clock.jump(10_000)
   partition.producers.expire(5_000)
-  assert.equal(expectAccepted(partition, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).baseOffset, 0)
   clock.stall(10_000)
   partition.producers.expire(5_000)
-  assert.equal(expectAccepted(partition, batchOf(['a'], producer(0))).baseOffset, log.highWatermark)
+  assert.equal(expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).baseOffset, log.highWatermark)
 })
 
 for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
   const when = new Date(lastSeenMs).getUTCFullYear()
   test(`a retry is recognised after a restart although the clock said ${when} before; later it expires`, async () => {
-    const { log, partition } = fixture()
-    await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+    const { log, partition } = createPartitionFixture()
+    await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
     for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
     await log.snapshots.save(
       log.logEnd,
       encodeProducerSnapshot(partition.producers.state, SUPPORTED_FEATURE_LEVELS.max),
     )
-    const { partition: restarted, clock } = fixture({ log })
+    const { partition: restarted, clock } = createPartitionFixture({ log })
     await restarted.producers.settled()
     clock.stall(60_000)
     restarted.producers.expire(86_400_000)
-    assert.equal(expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+    assert.equal(expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(0))).baseOffset, 0)
     clock.stall(86_400_000)
     restarted.producers.expire(86_400_000)
     assert.equal(restarted.producers.state.size, 0)
@@ -218,19 +231,19 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
 }
 
 test('a retry is recognised after its records were deleted and the node restarted', async () => {
-  const { log, partition } = fixture()
-  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
+  const { log, partition } = createPartitionFixture()
+  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(i))).completed
   await expectAccepted(partition, batchOf(['other'])).completed
   assert.deepEqual(await partition.deleteRecords(-1), { error: ErrorCode.NONE, logStart: 4 })
-  const { partition: restarted } = fixture({ log })
+  const { partition: restarted } = createPartitionFixture({ log })
   await restarted.producers.settled()
-  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(2))).baseOffset, 2)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(2))).baseOffset, 2)
   assert.equal(log.logEnd.offset, 4)
-  assert.equal(expectAccepted(restarted, batchOf(['b'], producer(3))).baseOffset, 4)
+  assert.equal(expectAccepted(restarted, batchOf(['b'], idempotentProducerFields(3))).baseOffset, 4)
 })
 
 test('an idle partition gets a snapshot, a busy one does not', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
   const append = () => expectAccepted(partition, batchOf(['x'.repeat(700_000)])).completed
   await append()
@@ -248,7 +261,7 @@ test('an idle partition gets a snapshot, a busy one does not', async () => {
 })
 
 test("the group coordinator's log also gets snapshots, so that a restart replays little of it", async () => {
-  const { log } = fixture()
+  const { log } = createPartitionFixture()
   const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
   const batch = batchOf(['offset'])
   for (const count of [9_999, 1]) {
@@ -259,28 +272,28 @@ test("the group coordinator's log also gets snapshots, so that a restart replays
 })
 
 test('a node limits its concurrent rebuilds', async () => {
-  const { log, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   const rebuilds = new Limiter(1)
   let release = (): void => {}
   rebuilds.run(() => (release = () => rebuilds.release()))
-  const { partition: restarted } = fixture({ log, rebuilds })
+  const { partition: restarted } = createPartitionFixture({ log, rebuilds })
   await Promise.resolve()
   assert.equal(restarted.producers.isLoaded, false)
   release()
   await restarted.producers.settled()
-  assert.equal(expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+  assert.equal(expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(0))).baseOffset, 0)
 })
 
 /** A follower with two batches of the producer, the first committed. Snapshots become durable only when `written` is called. */
 function followerWithSlowDisk() {
   const log = new ReplicatedLogDouble({ follower: true })
-  const { partition } = fixture({ log })
+  const { partition } = createPartitionFixture({ log })
   const replicate = (offset: number, epoch: number, batch: Uint8Array): void => {
-    stampBatches(batch, asOffset(offset), asLeaderEpoch(epoch))
+    assignBatchOffsetsAndEpoch(batch, asOffset(offset), asLeaderEpoch(epoch))
     log.replicate(batch, asLeaderEpoch(epoch))
   }
-  replicate(0, 1, batchOf(['a'], producer(0)))
+  replicate(0, 1, batchOf(['a'], idempotentProducerFields(0)))
   log.commit()
   // As in the real store, if snapshots arrive faster than they are written, only the last one is kept.
   const { save } = log.snapshots
@@ -303,9 +316,9 @@ async function retryAfterRestart(log: ReplicatedLogDouble): Promise<number> {
   await log.beforeLogStart(asOffset(1))
   log.lead()
   await log.advanceLogStart(asOffset(1))
-  const { partition: restarted } = fixture({ log })
+  const { partition: restarted } = createPartitionFixture({ log })
   await restarted.producers.settled()
-  return expectAccepted(restarted, batchOf(['a'], producer(0))).baseOffset
+  return expectAccepted(restarted, batchOf(['a'], idempotentProducerFields(0))).baseOffset
 }
 
 test('the log start waits for a new snapshot if the log was truncated while one was written', async () => {
@@ -357,8 +370,8 @@ test('the log start moves once the disk has space again, even without appends', 
     config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
     voters: soleVoterOf(store),
   })
-  const { partition } = fixture({ log })
-  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], producer(i))).completed
+  const { partition } = createPartitionFixture({ log })
+  for (let i = 0; i < 3; i++) await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(i))).completed
   const { snapshots } = log
   const save = snapshots.save.bind(snapshots)
   let isFull = true
@@ -383,11 +396,11 @@ test('log reads for moving the log start share the concurrency limit of rebuilds
   let most = 0
   const deletions: Promise<{ readonly error: ErrorCode }>[] = []
   for (let i = 0; i < 5; i++) {
-    const { log, partition } = fixture({ rebuilds })
-    await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+    const { log, partition } = createPartitionFixture({ rebuilds })
+    await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
     // Simulate load, under which some batch is always uncommitted.
     log.autoCommit = false
-    expectAccepted(partition, batchOf(['b'], producer(1)))
+    expectAccepted(partition, batchOf(['b'], idempotentProducerFields(1)))
     const read = log.read.bind(log)
     log.read = ((...request: Parameters<typeof read>) => {
       most = Math.max(most, ++reading)
@@ -403,8 +416,8 @@ test('log reads for moving the log start share the concurrency limit of rebuilds
 })
 
 test('a deletion writes one snapshot', async () => {
-  const { log, partition } = fixture()
-  await expectAccepted(partition, batchOf(['a'], producer(0))).completed
+  const { log, partition } = createPartitionFixture()
+  await expectAccepted(partition, batchOf(['a'], idempotentProducerFields(0))).completed
   const save = log.snapshots.save.bind(log.snapshots)
   let saved = 0
   log.snapshots.save = (...snapshot) => {

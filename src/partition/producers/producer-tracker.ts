@@ -18,7 +18,7 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { runWithLimiter } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
-import { readUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
+import { readBatchesUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
 /** A snapshot is saved after this many appended bytes, which limits how much a restart has to replay. */
@@ -370,7 +370,7 @@ export class ProducerTracker {
 
   async #replayFrom(from: Offset, rebuild: number): Promise<Offset> {
     const below = this.#log.logEnd.offset
-    const read = await readUnlessDeleted(this.#log, from, below)
+    const read = await readBatchesUnlessDeleted(this.#log, from, below)
     if (rebuild !== this.#rebuild) return from
     if (read === undefined) return asOffset(Math.max(from, this.#log.localStart))
     assert(read.next > from, () => `a read from ${from} below ${below} returned nothing`)

@@ -11,7 +11,7 @@ import type { ProducerState, SequenceCheck } from './producer-state.ts'
 /** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
 const FIRST_EPOCH = 1
 
-export type ProducerCheck =
+export type SequenceValidationResult =
   | SequenceCheck
   /** The batch follows one that was rejected and will be retried. */
   | { readonly kind: 'early'; readonly error: ErrorCode; readonly detail: string }
@@ -33,7 +33,7 @@ export class SequenceValidator {
   }
 
   /** Validates a batch with a producer id before its append. Requires `isLoaded`. For `startsAtZero`, see `ProducerState.check`. */
-  check(batch: Uint8Array, startsAtZero = false): ProducerCheck {
+  check(batch: Uint8Array, startsAtZero = false): SequenceValidationResult {
     const producerId = producerIdAt(batch, 0)
     const verdict = this.#options.state.check(batch, 0, startsAtZero)
     const isKnown = this.#options.state.knowsSequence(producerId, producerEpochAt(batch, 0))
@@ -103,7 +103,7 @@ export class SequenceValidator {
   }
 }
 
-function early(sequence: number, error: ErrorCode): ProducerCheck {
+function early(sequence: number, error: ErrorCode): SequenceValidationResult {
   return { kind: 'early', error, detail: whatIsMissing(sequence) }
 }
 

@@ -4,19 +4,19 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { Logger } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { StoreError, type StoredBytes } from '../../storage/store.ts'
+import { StoreError, type LogReadResult } from '../../storage/store.ts'
 import { eachBatch } from '../batches.ts'
 import {
-  decodeProducerImage,
+  decodeFullProducerSnapshot,
   decodeProducerSnapshot,
   encodeProducerSnapshot,
-  type ProducerImage,
+  type ProducerSnapshotContents,
 } from './producer-snapshot.ts'
 import { ProducerState } from './producer-state.ts'
 import { emptyTransactionLedger } from '../transactions/ledger.ts'
 
 export type ProducerSnapshotLookup =
-  | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
+  | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerSnapshotContents }
   | { readonly kind: 'awaited'; readonly at: Position }
   | { readonly kind: 'damaged' }
   /** No snapshot exists or is needed: no local records were deleted, or an older version deleted them while there were no producers. */
@@ -43,7 +43,7 @@ export class ProducerSnapshots {
     const { held, ahead, read } = await this.#log.snapshots.survey()
     for (const at of held.toReversed()) {
       const snapshot = await read(at)
-      const image = snapshot === undefined ? undefined : decodeProducerImage(snapshot.bytes)
+      const image = snapshot === undefined ? undefined : decodeFullProducerSnapshot(snapshot.bytes)
       if (image !== undefined) return { kind: 'found', at, image }
       this.#logger.warn('a corrupt producer snapshot was skipped', { offset: at.offset })
     }
@@ -53,7 +53,7 @@ export class ProducerSnapshots {
   }
 
   /** Fills an empty state from the snapshot at `offset`. Times are capped at `nowMs`, because the writer's clock may have been ahead. */
-  restore(state: ProducerState, image: ProducerImage, offset: Offset, nowMs: number): void {
+  restore(state: ProducerState, image: ProducerSnapshotContents, offset: Offset, nowMs: number): void {
     for (const entry of image.entries) {
       state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
     }
@@ -92,7 +92,7 @@ export class ProducerSnapshots {
   /** Rebuilds the state at a committed offset from the newest snapshot below it and the later batches. Undefined if unreadable. */
   async stateAt(end: Offset, nowMs: number): Promise<ProducerState | undefined> {
     const known = await this.#log.snapshots.latest(end)
-    const image = known === undefined ? undefined : decodeProducerImage(known.bytes)
+    const image = known === undefined ? undefined : decodeFullProducerSnapshot(known.bytes)
     if (image === undefined && this.#log.localStart > 0) return undefined
     const state = new ProducerState()
     const { tombstonesRemovedBelow } = this.#log
@@ -100,7 +100,7 @@ export class ProducerSnapshots {
     if (image !== undefined) this.restore(state, image, next, nowMs)
     try {
       while (next < end) {
-        const read = await readUnlessDeleted(this.#log, next, end)
+        const read = await readBatchesUnlessDeleted(this.#log, next, end)
         if (read === undefined) return undefined
         for (const bytes of read.chunks) eachBatch(bytes, (at) => state.observe(bytes, at, nowMs))
         next = read.next
@@ -118,11 +118,11 @@ export class ProducerSnapshots {
 }
 
 /** Reads complete batches from `from` up to `below`. Returns undefined if the local log start moved past `from` meanwhile. */
-export async function readUnlessDeleted(
+export async function readBatchesUnlessDeleted(
   log: ReplicatedLog,
   from: Offset,
   below: Offset,
-): Promise<StoredBytes | undefined> {
+): Promise<LogReadResult | undefined> {
   try {
     return await log.read({ from, below, maxBytes: READ_BYTES })
   } catch (error) {

@@ -9,7 +9,7 @@ import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { expectAccepted } from '../testing/partition-requests.ts'
-import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
+import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 
 const SECOND = 1000
 
@@ -55,7 +55,7 @@ class Bucket implements RemoteLog {
 /** Five segments of one record each, a second apart, and an empty one; the bucket has the first `copied`. */
 async function tiered(copied: number, config: Partial<TopicConfigs>) {
   const bucket = new Bucket()
-  const { log, clock, partition } = fixture({
+  const { log, clock, partition } = createPartitionFixture({
     older: bucket,
     config: { 'remote.storage.enable': true, 'retention.ms': -1, ...config },
   })

@@ -7,7 +7,7 @@ import * as header from '../../records/batch-header.ts'
 import { buildBatch, type BatchOptions } from '../../records/build.ts'
 import { openStore } from '../../storage/open-store.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import { SMALL_STORE } from '../../storage/testing/batches.ts'
+import { SMALL_STORE_OPTIONS } from '../../storage/testing/batches.ts'
 
 const CONFIG = { segmentBytes: 600, segmentMs: 1e12, indexIntervalBytes: 100 }
 /** Milliseconds since 1970, by the tests' clock. */
@@ -27,7 +27,7 @@ export class CompactionTestMachine {
   }
 
   async open(): Promise<StoredLog> {
-    const options = { ...SMALL_STORE, directory: '/data', writebackBytes: 300, directBytesMin: 300 }
+    const options = { ...SMALL_STORE_OPTIONS, directory: '/data', writebackBytes: 300, directBytesMin: 300 }
     const store = await this.do(openStore(this.host.boot(), options))
     const id = asLogId('a')
     this.flush = () => this.do(store.flush())
@@ -64,10 +64,10 @@ export function append(log: StoredLog, entries: readonly CompactionTestRecord[],
     })),
     options,
   )
-  log.append(bytes, header.stampBatches(bytes, log.end.offset, log.end.epoch))
+  log.append(bytes, header.assignBatchOffsetsAndEpoch(bytes, log.end.offset, log.end.epoch))
 }
 
-export const value = (i: number): string => `value ${i} `.padEnd(150, '.')
+export const paddedRecordValue = (i: number): string => `value ${i} `.padEnd(150, '.')
 
 /** Appends large records to seal the earlier segments, because the active segment is never compacted. */
 export async function sealSegments(machine: CompactionTestMachine, log: StoredLog): Promise<void> {

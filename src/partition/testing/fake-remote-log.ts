@@ -4,7 +4,7 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { type ReadRequest, type StoredBytes, StoreError } from '../../storage/store.ts'
+import { type ReadRequest, type LogReadResult, StoreError } from '../../storage/store.ts'
 
 /** Holds a copy of what a log had up to `end`. */
 export class FakeRemoteLog implements RemoteLog {
@@ -29,7 +29,7 @@ export class FakeRemoteLog implements RemoteLog {
     return { epoch: end.epoch, manifest: 'm', start: asOffset(0), end, segments: 1, bytes: 1 }
   }
 
-  async read(request: ReadRequest): Promise<StoredBytes> {
+  async read(request: ReadRequest): Promise<LogReadResult> {
     this.reads++
     if (this.bucket !== undefined) await this.bucket
     if (this.failure !== undefined) throw this.failure

@@ -18,7 +18,7 @@ export function configWith(changes: Partial<TopicConfigs> = {}): TopicConfigs {
   return { ...resolveTopicConfigs({ staticBroker: new Map() }), ...changes }
 }
 
-export function fixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
+export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
   options: {
     readonly log?: Log
     readonly config?: Partial<TopicConfigs>
@@ -59,6 +59,6 @@ export function batchOf(
 }
 
 /** Wraps the records in an acks=all produce request. */
-export function request(records: Uint8Array | null) {
+export function acksAllProduceRequest(records: Uint8Array | null) {
   return { records, acks: -1, inSyncReplicas: 1, zstdAllowed: true }
 }

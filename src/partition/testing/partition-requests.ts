@@ -8,10 +8,10 @@ import { recordsOf } from '../../records/read.ts'
 import { commitErrorCode } from '../errors.ts'
 import type { PartitionFetchResult, FetchRequest } from '../fetch.ts'
 import type { Partition } from '../partition.ts'
-import { onceAcknowledgeable, type ProduceAccepted } from '../produce.ts'
-import { request } from './fixture.ts'
+import { onProduceCommitOutcome, type ProduceAccepted } from '../produce.ts'
+import { acksAllProduceRequest } from './fixture.ts'
 
-export const producer = (baseSequence: number, producerEpoch = 0) => ({
+export const idempotentProducerFields = (baseSequence: number, producerEpoch = 0) => ({
   producer: { producerId: 5, producerEpoch, baseSequence },
 })
 
@@ -19,27 +19,27 @@ export function expectAccepted(
   partition: Partition,
   bytes: Uint8Array,
 ): ProduceAccepted & { readonly baseOffset: Offset; readonly completed: Promise<ErrorCode> } {
-  const result = partition.produce(request(bytes))
+  const result = partition.produce(acksAllProduceRequest(bytes))
   assert.ok(result.kind === 'accepted', `refused: ${JSON.stringify(result)}`)
   const { baseOffset } = result
   assert.ok(baseOffset !== undefined, 'its original is no longer remembered')
-  return { ...result, baseOffset, completed: completed(partition, result) }
+  return { ...result, baseOffset, completed: awaitCommitErrorCode(partition, result) }
 }
 
 /** Resolves with the error code of the batch's commit. */
-export function completed(partition: Partition, accepted: ProduceAccepted): Promise<ErrorCode> {
+export function awaitCommitErrorCode(partition: Partition, accepted: ProduceAccepted): Promise<ErrorCode> {
   return new Promise((settle) => {
-    onceAcknowledgeable(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))
+    onProduceCommitOutcome(partition.log, accepted, (outcome) => settle(commitErrorCode(outcome)))
   })
 }
 
-export function refusal(partition: Partition, bytes: Uint8Array | null, changes = {}): number {
-  const result = partition.produce({ ...request(bytes), ...changes })
+export function produceExpectingError(partition: Partition, bytes: Uint8Array | null, changes = {}): number {
+  const result = partition.produce({ ...acksAllProduceRequest(bytes), ...changes })
   assert.ok(result.kind === 'refused', 'it was accepted')
   return result.error
 }
 
-export const at = (fetchOffset: number, changes: Partial<FetchRequest> = {}): FetchRequest => ({
+export const fetchRequestAt = (fetchOffset: number, changes: Partial<FetchRequest> = {}): FetchRequest => ({
   fetchOffset: asOffset(fetchOffset),
   currentLeaderEpoch: -1,
   lastFetchedEpoch: -1,
@@ -48,7 +48,9 @@ export const at = (fetchOffset: number, changes: Partial<FetchRequest> = {}): Fe
   ...changes,
 })
 
-export async function values(answer: PartitionFetchResult | Promise<PartitionFetchResult>): Promise<string[]> {
+export async function fetchedRecordValues(
+  answer: PartitionFetchResult | Promise<PartitionFetchResult>,
+): Promise<string[]> {
   const { error, records } = await answer
   assert.equal(error, ErrorCode.NONE)
   const out: string[] = []

@@ -10,7 +10,7 @@ import type { TransactionMarker } from '../../replicated-log/transaction-ports.t
 import type { PartitionFetchResult } from '../fetch.ts'
 import type { Partition } from '../partition.ts'
 import type { TransactionVerificationResult } from '../produce.ts'
-import { batchOf, NOW_MS, request } from './fixture.ts'
+import { batchOf, NOW_MS, acksAllProduceRequest } from './fixture.ts'
 
 export const dataBatch = (producerId: number, value: string, baseSequence = 0, producerEpoch = 0) =>
   batchOf([value], { producer: { producerId, producerEpoch, baseSequence }, transactional: true })
@@ -30,7 +30,7 @@ export function addToTransactionAt(
 }
 
 export function sendBatch(partition: Partition, batch: Uint8Array, join?: TransactionVerificationResult): ErrorCode {
-  const result = partition.produce({ ...request(batch), join })
+  const result = partition.produce({ ...acksAllProduceRequest(batch), join })
   return result.kind === 'refused' ? result.error : ErrorCode.NONE
 }
 

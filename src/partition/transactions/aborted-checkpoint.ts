@@ -27,14 +27,14 @@ export interface TxnIndexSummary {
   crc: number
 }
 
-export interface AbortedCheckpoint {
+export interface TxnIndexCheckpoint {
   readonly at: Position
   /** By producer id, the first offset of each transaction that is open at `at`, ascending. */
   readonly open: ReadonlyMap<number, Offset>
   readonly files: readonly TxnIndexSummary[]
 }
 
-export function encodeAbortedCheckpoint({ at, open, files }: AbortedCheckpoint): Uint8Array {
+export function encodeTxnIndexCheckpoint({ at, open, files }: TxnIndexCheckpoint): Uint8Array {
   const out = new ByteWriter()
   out.u32(MAGIC)
   out.u16(VERSION)
@@ -59,7 +59,7 @@ export function encodeAbortedCheckpoint({ at, open, files }: AbortedCheckpoint):
 }
 
 /** Undefined if it is corrupt, or of an unknown version. */
-export function decodeAbortedCheckpoint(bytes: Uint8Array): AbortedCheckpoint | undefined {
+export function decodeTxnIndexCheckpoint(bytes: Uint8Array): TxnIndexCheckpoint | undefined {
   const end = bytes.length - CRC_BYTES
   if (end < 0 || int32At(bytes, end) >>> 0 !== crc32c(bytes.subarray(0, end))) return undefined
   const input = new ByteReader(bytes.subarray(0, end))

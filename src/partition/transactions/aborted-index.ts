@@ -19,9 +19,9 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import { runWithLimiter } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
-import { readUnlessDeleted } from '../producers/snapshot-store.ts'
-import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
-import { AbortedList, type AbortedListImage } from './aborted-list.ts'
+import { readBatchesUnlessDeleted } from '../producers/snapshot-store.ts'
+import { type TxnIndexCheckpoint, decodeTxnIndexCheckpoint, encodeTxnIndexCheckpoint } from './aborted-checkpoint.ts'
+import { AbortedTxnList, type AbortedTxnListSnapshot } from './aborted-list.ts'
 
 /** A checkpoint is saved after this many appended bytes, which limits how much a restart has to scan. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024
@@ -30,7 +30,7 @@ const CHECKPOINT_BATCHES = 20_000
 const IDLE_CHECKPOINT_BYTES = 256 * 1024
 const LOAD_RETRY_MS = 1_000
 
-export interface AbortedIndexOptions {
+export interface AbortedTxnIndexOptions {
   readonly log: ReplicatedLog
   readonly producers: Pick<ProducerTracker, 'isLoaded' | 'state'>
   readonly clock: Clock
@@ -40,12 +40,12 @@ export interface AbortedIndexOptions {
   readonly onLoaded: () => void
 }
 
-export class AbortedIndex {
-  readonly #options: AbortedIndexOptions
+export class AbortedTxnIndex {
+  readonly #options: AbortedTxnIndexOptions
   readonly #log: ReplicatedLog
   #status: 'unloaded' | 'loading' | 'loaded' | 'closed' = 'unloaded'
   /** Replaced by every load, which cancels any work on the previous list. */
-  #list: AbortedList
+  #list: AbortedTxnList
   /** By producer id, the first local offset of its open transaction, ascending. */
   #open = new Map<number, Offset>()
   /** The list covers the log up to here, exclusive. */
@@ -59,16 +59,16 @@ export class AbortedIndex {
   #isUsed = false
   #isSaveDue = false
   /** A checkpoint taken at the log end, to be written once that position is committed. */
-  #pending: (AbortedCheckpoint & AbortedListImage) | undefined
+  #pending: (TxnIndexCheckpoint & AbortedTxnListSnapshot) | undefined
   #isSaving = false
   #bytesSinceSave = 0
   #batchesSinceSave = 0
   #bytesWhenChecked = 0
 
-  constructor(options: AbortedIndexOptions) {
+  constructor(options: AbortedTxnIndexOptions) {
     this.#options = options
     this.#log = options.log
-    this.#list = new AbortedList(options.log.txnIndex)
+    this.#list = new AbortedTxnList(options.log.txnIndex)
   }
 
   get isLoaded(): boolean {
@@ -173,7 +173,7 @@ export class AbortedIndex {
     this.#status = 'closed'
   }
 
-  #checkCovers(list: AbortedList, from: Offset, to: Offset): void {
+  #checkCovers(list: AbortedTxnList, from: Offset, to: Offset): void {
     const isCurrent = this.isLoaded && list === this.#list
     if (isCurrent && from >= this.#log.localStart && to <= this.#next) return
     const range = `offsets ${from} to ${to} of ${this.#log.id}`
@@ -182,7 +182,7 @@ export class AbortedIndex {
 
   #reset(): void {
     this.#status = 'unloaded'
-    this.#list = new AbortedList(this.#log.txnIndex)
+    this.#list = new AbortedTxnList(this.#log.txnIndex)
     this.#open = new Map()
     this.#failedAtMs = undefined
     this.#pending = undefined
@@ -207,7 +207,7 @@ export class AbortedIndex {
     this.#options.onLoaded()
   }
 
-  async #rebuild(list: AbortedList): Promise<void> {
+  async #rebuild(list: AbortedTxnList): Promise<void> {
     const log = this.#log
     if (list !== this.#list) return
     this.#generation = log.txnIndex.generation
@@ -223,7 +223,7 @@ export class AbortedIndex {
       // If the scan skips deleted records, forget the open transactions, because their markers may have been among those records.
       if (this.#next < log.localStart) this.#open.clear()
       const from = asOffset(Math.max(this.#next, log.localStart))
-      const read = await readUnlessDeleted(log, from, log.logEnd.offset)
+      const read = await readBatchesUnlessDeleted(log, from, log.logEnd.offset)
       if (list !== this.#list) return
       if (read === undefined) continue
       assert(read.next > from || from === log.logEnd.offset, () => `nothing to read at ${from}`)
@@ -245,10 +245,10 @@ export class AbortedIndex {
     this.#next = this.#log.logEnd.offset
   }
 
-  async #restore(list: AbortedList): Promise<AbortedCheckpoint | undefined> {
+  async #restore(list: AbortedTxnList): Promise<TxnIndexCheckpoint | undefined> {
     const log = this.#log
     const bytes = await log.txnIndex.readCheckpoint()
-    const checkpoint = bytes === undefined ? undefined : decodeAbortedCheckpoint(bytes)
+    const checkpoint = bytes === undefined ? undefined : decodeTxnIndexCheckpoint(bytes)
     if (checkpoint === undefined) return undefined
     const { at, open, files } = checkpoint
     if (!log.epochs.holds(at, log.logEnd.offset) || at.offset < log.localStart) return undefined
@@ -308,13 +308,13 @@ export class AbortedIndex {
     void this.#write(this.#list, image)
   }
 
-  async #write(list: AbortedList, image: AbortedCheckpoint & AbortedListImage): Promise<void> {
+  async #write(list: AbortedTxnList, image: TxnIndexCheckpoint & AbortedTxnListSnapshot): Promise<void> {
     try {
       const isSaved = await this.#log.txnIndex.save({
         generation: this.#generation,
         changed: image.changed,
         kept: image.files.map(({ base }) => base),
-        checkpoint: encodeAbortedCheckpoint(image),
+        checkpoint: encodeTxnIndexCheckpoint(image),
       })
       if (isSaved) list.markSaved(image)
     } catch (error) {

@@ -1,7 +1,7 @@
 // The aborted transactions of one replica, in the order of their markers. They are kept in `.txnindex` files of a bounded size; memory
 // holds a summary of each, the entries that are not saved yet, and the files that were read last.
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -24,12 +24,12 @@ interface IndexFile extends TxnIndexSummary {
 }
 
 /** A snapshot of the list, to be saved later. */
-export interface AbortedListImage {
+export interface AbortedTxnListSnapshot {
   readonly files: readonly TxnIndexSummary[]
   readonly changed: TxnIndexUpdate['changed']
 }
 
-export class AbortedList {
+export class AbortedTxnList {
   readonly #store: Pick<TxnIndexStore, 'readFile'>
   /** All but the last are full. */
   #files: IndexFile[] = []
@@ -109,7 +109,7 @@ export class AbortedList {
     return true
   }
 
-  image(): AbortedListImage {
+  image(): AbortedTxnListSnapshot {
     const changed = this.#files.flatMap(({ base, buffer, length }) =>
       buffer === undefined || this.#savedBytes.get(base) === length
         ? []
@@ -119,7 +119,7 @@ export class AbortedList {
   }
 
   /** Call once the image is on disk. Its full files are then evicted from memory. */
-  markSaved({ changed }: AbortedListImage): void {
+  markSaved({ changed }: AbortedTxnListSnapshot): void {
     for (const { base, bytes } of changed) {
       const file = this.#files.findLast((one) => one.base === base)
       if (file === undefined) continue
@@ -131,7 +131,7 @@ export class AbortedList {
   }
 
   #overlapping(from: Offset, to: Offset): IndexFile[] {
-    const first = partitionPoint(this.#files.length, (i) => this.#files[i]!.lastMarker < from)
+    const first = binarySearchBoundary(this.#files.length, (i) => this.#files[i]!.lastMarker < from)
     const files: IndexFile[] = []
     for (let i = first; i < this.#files.length; i++) {
       const file = this.#files[i]!

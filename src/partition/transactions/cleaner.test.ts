@@ -26,10 +26,10 @@ test('aborted records are removed at once, and a marker one delete horizon after
     const producer = { producerId, producerEpoch: 0, baseSequence: 0 }
     append(log, [{ key, value: 'v' }], { producer, transactional: true })
     const marker = markerBatch(producerId, committed)
-    log.append(marker, header.stampBatches(marker, log.end.offset, log.end.epoch))
+    log.append(marker, header.assignBatchOffsetsAndEpoch(marker, log.end.offset, log.end.epoch))
   }
   const last = markerBatch(5, false)
-  log.append(last, header.stampBatches(last, log.end.offset, log.end.epoch))
+  log.append(last, header.assignBatchOffsetsAndEpoch(last, log.end.offset, log.end.epoch))
   await sealSegments(machine, log)
   let remembered = [4]
   const left = async (afterMs: number, other: Partial<CompactionOptions> = {}) => {

@@ -7,10 +7,10 @@ import * as header from '../../records/batch-header.ts'
 import { deleteHorizonAt } from '../../records/filter.ts'
 import { hasTransactionalBatch, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
-import type { StoredBytes } from '../../storage/store.ts'
+import type { LogReadResult } from '../../storage/store.ts'
 import { AbortedTransactionLookup } from './aborted-set.ts'
 
-export interface CompactedTransactions {
+export interface CompactionTransactionState {
   /** The aborted transactions that overlap [`from`, `to`). Fails with StoreError. */
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]>
   /** Whether a replay needs the batch or marker at this offset for the sequence and epochs of a producer that has not expired. */
@@ -21,7 +21,7 @@ export interface CompactedTransactions {
 export type MarkerCompactionVerdict = 'stays' | 'begins' | 'waits' | 'goes'
 
 export class TransactionCleaner {
-  readonly #transactions: CompactedTransactions
+  readonly #transactions: CompactionTransactionState
   #aborted = new AbortedTransactionLookup([])
   #lastMarkerOffset = -1
   /** By producer id, whether any batch of its current transaction was retained. Absent if no batch was seen. */
@@ -29,12 +29,12 @@ export class TransactionCleaner {
   /** The offsets of the retained abort markers, ascending. */
   readonly abortsKept: Offset[] = []
 
-  constructor(transactions: CompactedTransactions) {
+  constructor(transactions: CompactionTransactionState) {
     this.#transactions = transactions
   }
 
   /** Loads the aborted transactions for a read. Call it before examining that read's batches. */
-  async prepare(from: Offset, { chunks, next }: StoredBytes): Promise<void> {
+  async prepare(from: Offset, { chunks, next }: LogReadResult): Promise<void> {
     if (!chunks.some(hasTransactionalBatch)) return
     this.#aborted = new AbortedTransactionLookup(await this.#transactions.abortedIn(from, next))
   }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { batchOf, configWith, fixture, request } from '../testing/fixture.ts'
+import { batchOf, configWith, createPartitionFixture, acksAllProduceRequest } from '../testing/fixture.ts'
 import {
   dataBatch,
   writeCommitMarkerAt,
@@ -17,7 +17,7 @@ import {
 const { NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 
 test('only the first batch of a transaction needs a join, and only a committed marker moves the LSO', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   assert.equal(sendBatch(partition, dataBatch(1, 'a')), NOT_ENOUGH_REPLICAS)
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10)), NONE)
@@ -34,7 +34,7 @@ test('only the first batch of a transaction needs a join, and only a committed m
 })
 
 test("a join is invalidated by its own marker or a leader change, but not by the previous transaction's marker", async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   const overtaken = addToTransactionAt(partition, 10)
   await writeCommitMarkerAt(partition, 11)
   await writeCommitMarkerAt(partition, 5)
@@ -48,7 +48,7 @@ test("a join is invalidated by its own marker or a leader change, but not by the
 })
 
 test('a late marker does not end the next transaction', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   await writeCommitMarkerAt(partition, 11, { position: { coordinatorEpoch: 1, offset: 11 } })
   sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 20))
   const fenced = ErrorCode.TRANSACTION_COORDINATOR_FENCED
@@ -63,7 +63,7 @@ test('a late marker does not end the next transaction', async () => {
 })
 
 test('the retries of an uncommitted marker wait for it, but a new coordinator writes its own', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
   const results: ErrorCode[] = []
@@ -84,7 +84,7 @@ test('the retries of an uncommitted marker wait for it, but a new coordinator wr
 })
 
 test('a sequence from before the marker is no duplicate, and later batches do not overtake a failed join', async () => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), failed), NOT_ENOUGH_REPLICAS)
   assert.equal(sendBatch(partition, dataBatch(1, 'b', 1), addToTransactionAt(partition, 10)), NOT_ENOUGH_REPLICAS)
@@ -101,15 +101,15 @@ test('a sequence from before the marker is no duplicate, and later batches do no
 })
 
 test('an expired producer may continue at any sequence after a marker, but only at 0 in version 2', async () => {
-  const { partition } = fixture()
+  const { partition } = createPartitionFixture()
   await writeCommitMarkerAt(partition, 1)
-  const sent = { ...request(dataBatch(1, 'a', 9)), join: addToTransactionAt(partition, 2) }
+  const sent = { ...acksAllProduceRequest(dataBatch(1, 'a', 9)), join: addToTransactionAt(partition, 2) }
   assert.equal(partition.produce({ ...sent, hasEpochPerTransaction: true }).kind, 'refused')
   assert.equal(partition.produce(sent).kind, 'accepted')
 })
 
 test('an orphan is aborted only if unchanged since it was listed, and a later epoch never adopts its records', async () => {
-  const { clock, partition } = fixture()
+  const { clock, partition } = createPartitionFixture()
   const { transactions, producers } = partition
   sendBatch(partition, dataBatch(1, 'a'), addToTransactionAt(partition, 10))
   clock.stall(7_200_000)
@@ -126,7 +126,7 @@ test('an orphan is aborted only if unchanged since it was listed, and a later ep
 })
 
 test('a restore may leave a transaction open, and no marker is written until it is over', async () => {
-  const { partition } = fixture({ config: { 'chronik.restoring': true } })
+  const { partition } = createPartitionFixture({ config: { 'chronik.restoring': true } })
   assert.equal(partition.restore({ records: dataBatch(1, 'a'), at: 0 }).kind, 'accepted')
   const [open] = partition.transactions.unendedTransactions()
   assert.equal(await partition.transactions.abortOrphan(open!), NOT_ENOUGH_REPLICAS)
@@ -137,7 +137,7 @@ test('a restore may leave a transaction open, and no marker is written until it 
 })
 
 test('a second restore keeps a restored transaction apart from the next one of its producer', async () => {
-  const restoring = () => fixture({ config: { 'chronik.restoring': true } }).partition
+  const restoring = () => createPartitionFixture({ config: { 'chronik.restoring': true } }).partition
   for (const values of [['new'], []]) {
     const [first, second] = [restoring(), restoring()]
     first.restore({ records: dataBatch(1, 'orphan'), at: 0 })

@@ -13,8 +13,8 @@ import * as header from '../../records/batch-header.ts'
 import { buildMarker, type EndTransactionMarker } from '../../records/markers.ts'
 import type { AppendResult, ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import {
-  type CoordinatorPosition,
-  isPositionBelow,
+  type TxnCoordinatorLogPosition,
+  isTxnLogPositionBefore,
   type TransactionMarker,
   type TransactionParticipant,
   type OngoingTransaction,
@@ -23,7 +23,7 @@ import type {
   TxnVerificationGuard,
   ProducerAtEpoch,
   TransactionalAppender,
-  TransactionalRefusal,
+  TxnAppendRejection,
   TxnVerification,
 } from '../../replicated-log/transactional-appends.ts'
 import { commitErrorCode, rejectionErrorCode } from '../errors.ts'
@@ -36,7 +36,7 @@ const PRODUCER_EPOCH_MAX = 0x7fff
  * The position for abort markers that this partition writes itself. It sorts last, so in-flight coordinator confirmations become
  * invalid.
  */
-const AFTER_ALL_JOINS: CoordinatorPosition = { coordinatorEpoch: Infinity, offset: Infinity }
+const AFTER_ALL_JOINS: TxnCoordinatorLogPosition = { coordinatorEpoch: Infinity, offset: Infinity }
 /** Entries of expired producers are swept once the map exceeds twice the number of producers by this many. */
 const SWEEP_SLACK = 64
 
@@ -44,12 +44,12 @@ export const TRANSACTIONS_LEVEL_MESSAGE = `transactions need feature level ${Fea
 
 /** For one producer, the coordinator log position at which this partition was last added to a transaction, and the markers since then. */
 interface ProducerOrder {
-  readonly join: CoordinatorPosition | undefined
+  readonly join: TxnCoordinatorLogPosition | undefined
   /** The highest coordinator log position among those markers, and the partition offset of the last marker. */
-  readonly marker: { readonly position: CoordinatorPosition; readonly offset: Offset } | undefined
+  readonly marker: { readonly position: TxnCoordinatorLogPosition; readonly offset: Offset } | undefined
 }
 
-export interface ParticipantOptions {
+export interface PartitionTransactionsOptions {
   readonly log: ReplicatedLog
   readonly producers: ProducerTracker
   readonly clock: Clock
@@ -61,14 +61,14 @@ export interface ParticipantOptions {
 }
 
 export class PartitionTransactions implements TransactionParticipant, TransactionalAppender {
-  readonly #options: ParticipantOptions
+  readonly #options: PartitionTransactionsOptions
   readonly #log: ReplicatedLog
   readonly #producers: ProducerTracker
   /** By producer id. */
   #orders: Map<number, ProducerOrder> | undefined
   #ordersEpoch: LeaderEpoch | undefined
 
-  constructor(options: ParticipantOptions) {
+  constructor(options: PartitionTransactionsOptions) {
     this.#options = options
     this.#log = options.log
     this.#producers = options.producers
@@ -89,7 +89,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   /** Returns undefined if the transactional batch may be appended, which must then happen in the same event loop turn. */
-  admit(batch: Uint8Array, join: TxnVerification | undefined): TransactionalRefusal | undefined {
+  admit(batch: Uint8Array, join: TxnVerification | undefined): TxnAppendRejection | undefined {
     if (!this.isEnabled) return refusal(ErrorCode.NOT_ENOUGH_REPLICAS, TRANSACTIONS_LEVEL_MESSAGE)
     const unavailable = this.#unavailable()
     if (unavailable !== ErrorCode.NONE) {
@@ -117,7 +117,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   appendForCoordinator(
     batch: Uint8Array,
     { join, ...options }: Parameters<TransactionalAppender['appendForCoordinator']>[1],
-  ): AppendResult | TransactionalRefusal {
+  ): AppendResult | TxnAppendRejection {
     assert(header.isTransactionalAt(batch, 0), 'a batch without the transactional bit')
     return this.admit(batch, join) ?? this.#log.append(batch, options)
   }
@@ -174,9 +174,9 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const isOfBatch = guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
     if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
     const { join, marker } = this.#orderOf(producer.producerId) ?? {}
-    if (join !== undefined && isPositionBelow(position, join)) return false
+    if (join !== undefined && isTxnLogPositionBefore(position, join)) return false
     if (marker === undefined || marker.offset < guard.logEndOffset) return true
-    return isPositionBelow(marker.position, position)
+    return isTxnLogPositionBefore(marker.position, position)
   }
 
   #obsolete(marker: TransactionMarker): ErrorCode {
@@ -194,7 +194,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const join = this.#orderOf(producerId)?.join
     const isFenced =
       position.coordinatorEpoch < (entry.marker?.coordinatorEpoch ?? -1) ||
-      (join !== undefined && isPositionBelow(position, join))
+      (join !== undefined && isTxnLogPositionBefore(position, join))
     return isFenced ? ErrorCode.TRANSACTION_COORDINATOR_FENCED : ErrorCode.NONE
   }
 
@@ -219,13 +219,13 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
    * Aborts a restored transaction that is still open under this producer's retired id. A later backup and restore would map both ids
    * to the same one, and a single marker would then decide both transactions.
    */
-  #abortRestored(producerId: number): TransactionalRefusal | undefined {
+  #abortRestored(producerId: number): TxnAppendRejection | undefined {
     const { ledger } = this.#producers.state
     return this.#abortSuperseded(ledger.openOf(producerId + RESTORED_PRODUCER_ID_MIN))
   }
 
   /** Aborts a transaction that its producer has abandoned, so that its records do not become part of the producer's next transaction. */
-  #abortSuperseded(open: Readonly<OpenTransaction> | undefined): TransactionalRefusal | undefined {
+  #abortSuperseded(open: Readonly<OpenTransaction> | undefined): TxnAppendRejection | undefined {
     if (open === undefined) return undefined
     const { producerId, producerEpoch, firstOffset } = open
     const result = this.#abort(open)
@@ -248,11 +248,11 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     return this.#append(marker, AFTER_ALL_JOINS)
   }
 
-  #append(marker: EndTransactionMarker, position: CoordinatorPosition): AppendResult {
+  #append(marker: EndTransactionMarker, position: TxnCoordinatorLogPosition): AppendResult {
     const result = this.#log.append(buildMarker(marker, this.#options.clock.nowMs()))
     if (result.kind === 'rejected') return result
     const { join, marker: earlier } = this.#orderOf(marker.producerId) ?? {}
-    const isLate = earlier !== undefined && isPositionBelow(position, earlier.position)
+    const isLate = earlier !== undefined && isTxnLogPositionBefore(position, earlier.position)
     const highest = isLate ? earlier.position : position
     this.#setOrder(marker.producerId, { join, marker: { position: highest, offset: result.baseOffset } })
     return result
@@ -279,6 +279,6 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 }
 
-function refusal(error: ErrorCode, message: string): TransactionalRefusal {
+function refusal(error: ErrorCode, message: string): TxnAppendRejection {
   return { kind: 'refused', error, message }
 }

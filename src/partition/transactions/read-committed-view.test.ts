@@ -11,18 +11,18 @@ import { Prng } from '../../env/sim/prng.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { StoreError } from '../../storage/store.ts'
-import { decodeProducerImage, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
-import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
+import { decodeFullProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
+import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
-import { decodeAbortedCheckpoint } from './aborted-checkpoint.ts'
+import { decodeTxnIndexCheckpoint } from './aborted-checkpoint.ts'
 import { TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
 /** Offsets 0 and 2 are aborted at 3, 1 is committed at 4, 5 is open, and 6 is plain. */
 function mixed() {
-  const rig = fixture()
+  const rig = createPartitionFixture()
   for (const batch of [
     ...[dataBatch(1, 'aborted'), dataBatch(2, 'committed'), dataBatch(1, 'aborted', 1)],
     ...[markerBatch(1, false), markerBatch(2, true), dataBatch(3, 'open'), batchOf(['plain'])],
@@ -48,7 +48,7 @@ function expected(steps: readonly { producerId: number; step: string | boolean }
 test('exactly the committed records, through restarts, snapshots, truncations and DeleteRecords', async () => {
   for (let seed = 0; seed < 25; seed++) {
     const random = new Prng(`transactions ${seed}`)
-    let { log, partition } = fixture()
+    let { log, partition } = createPartitionFixture()
     log.autoCommit = false
     const steps: { producerId: number; step: string | boolean }[] = []
     for (let round = 0; round < 12; round++) {
@@ -68,7 +68,7 @@ test('exactly the committed records, through restarts, snapshots, truncations an
       }
       if (random.below(3) === 0) {
         partition.close()
-        ;({ log, partition } = fixture({ log }))
+        ;({ log, partition } = createPartitionFixture({ log }))
       }
       log.commit()
       const all = expected(steps)
@@ -87,7 +87,7 @@ test('nothing is returned while the state is loading, and listeners are woken on
   before.close()
   const rebuilds = new Limiter(1)
   rebuilds.run(() => {})
-  const { partition } = fixture({ log, rebuilds })
+  const { partition } = createPartitionFixture({ log, rebuilds })
   const { error, records, lastStableOffset } = await fetchCommitted(partition, 0)
   assert.deepEqual([error, records, lastStableOffset], [ErrorCode.NONE, undefined, -1])
   const asked = { timestampMs: -1, currentLeaderEpoch: -1, readCommitted: true }
@@ -110,7 +110,7 @@ test('an installed replica knows the aborts between its first batch and its snap
   const { chunks } = source.read({ from: asOffset(0), below: source.logEnd.offset, maxBytes: 1e6 })
   for (const chunk of chunks) log.replicate(chunk, asLeaderEpoch(1))
   log.lead()
-  assert.deepEqual(await readCommitted(fixture({ log }).partition), ['committed'])
+  assert.deepEqual(await readCommitted(createPartitionFixture({ log }).partition), ['committed'])
 })
 
 test('a snapshot below a removed marker does not leave its transaction open', async () => {
@@ -120,7 +120,7 @@ test('a snapshot below a removed marker does not leave its transaction open', as
   log.append(batchOf(['in the place of the marker']))
   log.commit()
   log.tombstonesRemovedBelow = asOffset(8)
-  const { partition: restarted } = fixture({ log })
+  const { partition: restarted } = createPartitionFixture({ log })
   await restarted.stable.load()
   assert.equal(restarted.lastStableOffset, 8)
 })
@@ -131,7 +131,7 @@ test('a marker that was uncommitted at the snapshot does not move the LSO after 
   log.append(markerBatch(3, true))
   partition.producers.snapshotWanted()
   partition.close()
-  const { partition: restarted } = fixture({ log })
+  const { partition: restarted } = createPartitionFixture({ log })
   await restarted.stable.load()
   assert.equal(restarted.lastStableOffset, 5)
   log.commit()
@@ -146,13 +146,13 @@ test('records from tiered storage come with their aborted transactions', async (
   assert.ok(await log.release(asOffset(2)))
   before.close()
   await log.txnIndex.discard()
-  const { partition } = fixture({ log, older })
+  const { partition } = createPartitionFixture({ log, older })
   assert.deepEqual(await readCommitted(partition), ['committed'])
   assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(5)), older.aborted)
 })
 
 test('a replica that lost its snapshots still gets aborted transactions from tiered storage', async () => {
-  const { log, partition: before } = fixture()
+  const { log, partition: before } = createPartitionFixture()
   for (const batch of [dataBatch(1, 'aborted'), markerBatch(1, false), batchOf(['plain'])]) {
     log.append(batch)
   }
@@ -165,7 +165,7 @@ test('a replica that lost its snapshots still gets aborted transactions from tie
     const snapshot = await log.snapshots.latest(at.offset)
     snapshot!.bytes.fill(0)
   }
-  const { partition } = fixture({ log, older })
+  const { partition } = createPartitionFixture({ log, older })
   assert.deepEqual(await readCommitted(partition), ['plain'])
   assert.deepEqual(await partition.abortedIn(asOffset(0), asOffset(3)), older.aborted)
 })
@@ -180,7 +180,7 @@ async function damaged(batches: readonly Uint8Array[]) {
     if (request.from === 1) throw new StoreError('corrupt', 'a flipped bit')
     return read(request.from === 0 ? { ...request, below: asOffset(1) } : request)
   }
-  const rig = fixture({ log })
+  const rig = createPartitionFixture({ log })
   await rig.partition.stable.load()
   const fetched = async (from: number) => {
     const { error, records } = await fetchCommitted(rig.partition, from, 1)
@@ -208,7 +208,7 @@ test('damage of the only replica leaves plain records readable, and no transacti
 })
 
 test('full index files leave memory, a corrupt one is rebuilt, and those below the log start are deleted', async () => {
-  const { log, partition } = fixture()
+  const { log, partition } = createPartitionFixture()
   log.autoCommit = false
   const [data, abort] = [dataBatch(1, 'x'.repeat(20)), markerBatch(1, false)]
   for (let i = 0; i <= TXNINDEX_ENTRIES_MAX; i++) log.append(Buffer.concat([data, abort]))
@@ -249,11 +249,11 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   await turn().then(() => partition.checkpoint())
   partition.close()
   await log.txnIndex.discard()
-  await fixture({ log }).partition.stable.load()
+  await createPartitionFixture({ log }).partition.stable.load()
   await turn()
   const { state } = partition.producers
   const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, FeatureLevel.TRANSACTIONS))
-  assert.deepEqual(decodeProducerImage(snapshot), {
+  assert.deepEqual(decodeFullProducerSnapshot(snapshot), {
     entries: [...state.entries()],
     ledger: {
       open: [{ producerId: 3, producerEpoch: 0, firstOffset: 5, lastOffset: 5, startedMs: NOW_MS }],
@@ -263,7 +263,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
     },
   })
   const checkpoint = fixtureFile('txnindex-checkpoint-v1', log.txnIndex.checkpoint!)
-  const { at, open, files } = decodeAbortedCheckpoint(checkpoint)!
+  const { at, open, files } = decodeTxnIndexCheckpoint(checkpoint)!
   assert.deepEqual([at.offset, [...open], files.map(({ base }) => base)], [7, [[3, 5]], [3]])
   // Kafka's layout: version, producer id, first offset, marker, last stable offset.
   const entry = ['0000', ...[1, 0, 3, 1].map((n) => String(n).padStart(16, '0'))].join('')

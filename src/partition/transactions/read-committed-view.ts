@@ -5,9 +5,9 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { type StoredBytes, StoreError } from '../../storage/store.ts'
+import { type LogReadResult, StoreError } from '../../storage/store.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
-import type { AbortedIndex } from './aborted-index.ts'
+import type { AbortedTxnIndex } from './aborted-index.ts'
 import { abortedTransactionsInChunks } from './aborted-set.ts'
 
 const NONE: readonly AbortedRange[] = []
@@ -16,7 +16,7 @@ export interface ReadCommittedViewOptions {
   readonly log: ReplicatedLog
   readonly older: RemoteLog | undefined
   readonly producers: ProducerTracker
-  readonly index: AbortedIndex
+  readonly index: AbortedTxnIndex
   readonly formatLevel: () => number
 }
 
@@ -82,7 +82,7 @@ export class ReadCommittedView {
   }
 
   /** The aborted transactions that have a batch in what was read at `from`, by first offset. Fails as `abortedIn` does. */
-  abortedOf(from: Offset, { chunks, next }: StoredBytes): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+  abortedOf(from: Offset, { chunks, next }: LogReadResult): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     if (this.#hasNoTransactionsFrom(from) || !chunks.some(hasTransactionalBatch)) return NONE
     if ((this.lastStableOffset ?? -1) < next) {
       void this.load()

@@ -2,7 +2,7 @@
 
 import { asOffset } from '../../base/brand.ts'
 import type { Partition } from '../partition.ts'
-import { countUndelivered } from './undelivered.ts'
+import { countMarkerAndAbortedOffsets } from './undelivered.ts'
 
 /** Counts the skipped offsets from `from` up to the high watermark. A lower bound, like `countUndelivered`. */
 export function countSkippedOffsets(partition: Partition, from: number, readCommitted: boolean): Promise<number> {
@@ -12,7 +12,7 @@ export function countSkippedOffsets(partition: Partition, from: number, readComm
   // A `read_uncommitted` reader skips only markers, so count as if every offset were stable and no transaction were aborted.
   const stable = { lastStableOffset: end, abortedIn: () => [] }
   const ledger = { isUnused: producers.state.ledger.isUnused, recordsEnd: end }
-  return countUndelivered({ log, stable, ledger }, asOffset(from), end)
+  return countMarkerAndAbortedOffsets({ log, stable, ledger }, asOffset(from), end)
 }
 
 /** The offset range from the last committed record to the last stable offset, which readers skip entirely. Needs no read. */

@@ -13,14 +13,18 @@ import type { TransactionLedger } from './ledger.ts'
 const EXACT_OFFSETS_MAX = 1_000
 const READ_BYTES_MAX = 256 * 1024
 
-export interface UndeliveredCountSource {
+export interface MarkerAndAbortedCountSource {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
   readonly stable: Pick<ReadCommittedView, 'lastStableOffset' | 'abortedIn'>
   readonly ledger: Pick<TransactionLedger, 'isUnused' | 'recordsEnd'>
 }
 
 /** Returns a lower bound. Offsets after the last record are always counted; earlier ones only if the range is small and local. */
-export async function countUndelivered(of: UndeliveredCountSource, from: Offset, to: Offset): Promise<number> {
+export async function countMarkerAndAbortedOffsets(
+  of: MarkerAndAbortedCountSource,
+  from: Offset,
+  to: Offset,
+): Promise<number> {
   const { log, stable, ledger } = of
   const end = Math.min(to, stable.lastStableOffset ?? from)
   if (ledger.isUnused || from >= end) return 0
@@ -36,7 +40,7 @@ export async function countUndelivered(of: UndeliveredCountSource, from: Offset,
   }
 }
 
-async function countByReading({ log, stable }: UndeliveredCountSource, from: Offset, to: Offset) {
+async function countByReading({ log, stable }: MarkerAndAbortedCountSource, from: Offset, to: Offset) {
   let count = 0
   for (let next = from, budget = READ_BYTES_MAX; next < to && budget > 0;) {
     const stored = await log.read({ from: next, below: to, maxBytes: budget })

@@ -5,11 +5,11 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
 import {
-  claimBytesMax,
+  leaderClaimBytesMax,
   decodeHeartbeat,
   encodeHeartbeat,
   HEARTBEAT_BYTES_MAX,
-  objectionBytesMax,
+  CLAIM_OBJECTION_BYTES_MAX,
   type LeaderClaimChange,
   type Heartbeat,
   type ListDelta,
@@ -79,9 +79,9 @@ test('the size bounds used for filling frames hold', () => {
       const bytesWith = (parts: Partial<Heartbeat>): number =>
         encodeHeartbeat({ ...message, claims: undefined, objections: undefined, ...parts }).length
       const alone = bytesWith({})
-      const claimBytes = someClaims.entries.reduce((sum, { group }) => sum + claimBytesMax(group), 24)
+      const claimBytes = someClaims.entries.reduce((sum, { group }) => sum + leaderClaimBytesMax(group), 24)
       assert.ok(bytesWith({ claims: someClaims }) - alone <= claimBytes)
-      const objectionBytes = someObjections.entries.length * objectionBytesMax + 24
+      const objectionBytes = someObjections.entries.length * CLAIM_OBJECTION_BYTES_MAX + 24
       assert.ok(bytesWith({ objections: someObjections }) - alone <= objectionBytes)
     }),
     { numRuns: 200 },

@@ -92,12 +92,12 @@ const FLAG = { urgent: 1, claims: 2, objections: 4, status: 8 } as const
 const FLAGS_ALL = 15
 
 /** An upper bound on the encoded size of one claim. */
-export function claimBytesMax(group: LogId): number {
+export function leaderClaimBytesMax(group: LogId): number {
   return Buffer.byteLength(group) + 1 + VARINT_BYTES_MAX + 5
 }
 
 /** An upper bound on the encoded size of one objection. */
-export const objectionBytesMax = 2 * VARINT_BYTES_MAX + 5
+export const CLAIM_OBJECTION_BYTES_MAX = 2 * VARINT_BYTES_MAX + 5
 
 export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
   const { claims, objections, status, urgent } = heartbeat

@@ -6,9 +6,9 @@ import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import {
   CLAIM_DELTA_BYTES_MAX,
-  claimBytesMax,
+  leaderClaimBytesMax,
   OBJECTION_DELTA_BYTES_MAX,
-  objectionBytesMax,
+  CLAIM_OBJECTION_BYTES_MAX,
   type LeaderClaimChange,
   type Heartbeat,
   type ListDelta,
@@ -275,7 +275,7 @@ export class PeerHeartbeatState {
   #claimDelta({ claims }: LocalHeartbeatState): ListDelta<LeaderClaimChange> | undefined {
     const after = this.pairing.sent.claims
     if (!this.#maySendDelta || after >= claims.version) return undefined
-    const { through, entries } = claims.after(after, CLAIM_DELTA_BYTES_MAX, claimBytesMax)
+    const { through, entries } = claims.after(after, CLAIM_DELTA_BYTES_MAX, leaderClaimBytesMax)
     return {
       after,
       through,
@@ -287,7 +287,7 @@ export class PeerHeartbeatState {
     const { sent, objections } = this.pairing
     const after = sent.objections
     if (!this.#maySendDelta || after >= objections.version) return undefined
-    const cost = (): number => objectionBytesMax
+    const cost = (): number => CLAIM_OBJECTION_BYTES_MAX
     const { through, entries } = objections.after(after, OBJECTION_DELTA_BYTES_MAX, cost)
     return {
       after,

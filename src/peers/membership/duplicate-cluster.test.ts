@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
-import { isDuplicateOf } from './duplicate-cluster.ts'
+import { isDuplicateCluster } from './duplicate-cluster.ts'
 import { type MemberList, memberOf, withRaisedAddressEpoch } from './member-list.ts'
 
 /** Members as `id@host:port`. */
@@ -16,7 +16,7 @@ function listOf(text: string, removed: readonly number[] = [], addressEpoch = 0)
 function judge(own: MemberList, founders: readonly number[], other: MemberList, shards = 1) {
   const self = { nodeId: asNodeId(1), list: own, shards, kafkaPorts: [9092] }
   const caller = { list: other, caller: other.members.at(-1)!, kafkaPorts: undefined }
-  return isDuplicateOf({ ...self, founders: founders.map(asNodeId) }, caller)
+  return isDuplicateCluster({ ...self, founders: founders.map(asNodeId) }, caller)
 }
 
 test("only a cluster that consists of the other one's ids and addresses is a duplicate", () => {

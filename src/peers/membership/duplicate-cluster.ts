@@ -23,7 +23,7 @@ export interface ForeignClusterInfo {
   readonly kafkaPorts: readonly number[] | undefined
 }
 
-export function isDuplicateOf(own: LocalClusterInfo, other: ForeignClusterInfo): boolean {
+export function isDuplicateCluster(own: LocalClusterInfo, other: ForeignClusterInfo): boolean {
   const self = memberOf(own.list, own.nodeId)
   const founders = own.list.members.filter(({ nodeId }) => own.founders.includes(nodeId))
   if (self === undefined || founders.length < own.founders.length) return false

@@ -7,7 +7,7 @@ import { asNodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { type Connection, type ConnectionHandlers, NetError, type NetAddress } from '../../env/network.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
-import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
+import { encryptedConnectionOptions, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { PeerAddress } from './transport.ts'
 
@@ -103,7 +103,7 @@ export class PostHandshakeConnection implements Connection {
 }
 
 /** Opens a Kafka client connection to a peer. Fails with NetError, with `HANDSHAKE_REFUSED_CODE` if the peer refuses. */
-export function dialClient(
+export function dialPeerAsKafkaClient(
   context: DialContext,
   to: PeerAddress,
   options: Omit<DialOptions, 'lane'>,
@@ -112,7 +112,11 @@ export function dialClient(
 }
 
 /** Opens a membership connection to whichever node listens at the address. Fails with NetError. */
-export function dialMember(context: DialContext, { host, port }: NetAddress, timeoutMs: number): Promise<Connection> {
+export function dialMembershipConnection(
+  context: DialContext,
+  { host, port }: NetAddress,
+  timeoutMs: number,
+): Promise<Connection> {
   const encrypts = context.encryption?.policy === 'required'
   return dial(context, { nodeId: asNodeId(0), host, port }, { timeoutMs, encrypts, lane: 'member' })
 }
@@ -127,7 +131,7 @@ async function dial(context: DialContext, to: PeerAddress, options: DialOptions)
   const { lane, timeoutMs, encrypts } = options
   const name = lane === 'client' ? `node ${to.nodeId}` : hostPort(to)
   const { env, self, secret, encryption } = context
-  const key = sharedKeyOptions(encryption, encrypts)
+  const key = encryptedConnectionOptions(encryption, encrypts)
   const connection = await env.network.connect(to, { timeoutMs, ...key })
   const { promise, resolve, reject } = Promise.withResolvers<Connection>()
   const nonce = context.nonce()

@@ -5,13 +5,13 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import type { Connection } from '../../env/network.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import type { Encryption } from './encryption.ts'
+import type { PeerEncryptionMode } from './encryption.ts'
 import { decodeHandshakeMessage, encodeHandshakeMessage, NONCE_BYTES } from './handshake-messages.ts'
 import { allUp, hostName, RAFT_PORT, SimNode } from './testing/sim-node.ts'
 
 const POLICIES = ['accepted', 'preferred', 'required'] as const
 
-async function meet(policies: readonly [Encryption, Encryption]) {
+async function meet(policies: readonly [PeerEncryptionMode, PeerEncryptionMode]) {
   const lines: string[] = []
   const simulation = new Simulation(1, { log: (line) => lines.push(line) })
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]

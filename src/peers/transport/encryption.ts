@@ -13,10 +13,10 @@ import { NONCE_BYTES } from './handshake-messages.ts'
  * `preferred`: it encrypts whenever the peer can.
  * `required`: it refuses plaintext connections.
  */
-export type Encryption = 'accepted' | 'preferred' | 'required'
+export type PeerEncryptionMode = 'accepted' | 'preferred' | 'required'
 
 export interface TransportEncryption {
-  readonly policy: Encryption
+  readonly policy: PeerEncryptionMode
   readonly key: Uint8Array
 }
 
@@ -29,7 +29,7 @@ const ENDING_BYTES = 8
 export type EncryptionOffer = keyof typeof ENDINGS
 
 export function transportEncryption(
-  policy: Encryption,
+  policy: PeerEncryptionMode,
   secret: Uint8Array | undefined,
 ): TransportEncryption | undefined {
   return secret === undefined ? undefined : { policy, key: hmacSha256(secret, [KEY_PURPOSE]) }
@@ -50,7 +50,7 @@ export function readEncryptionOffer(nonce: Uint8Array): EncryptionOffer | undefi
 }
 
 /** Returns the connection options that enable encryption, if it is wanted and possible. */
-export function sharedKeyOptions(
+export function encryptedConnectionOptions(
   encryption: TransportEncryption | undefined,
   encrypts: boolean,
 ): { readonly sharedKey?: Uint8Array } {

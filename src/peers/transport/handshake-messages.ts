@@ -20,7 +20,7 @@ const MAGIC_BYTES = [...'CHRN'].map((letter) => letter.charCodeAt(0))
 export const PROTOCOL_VERSION = 2
 export const NONCE_BYTES = 32
 /** The maximum UTF-8 length of `directoryId` and `bootId`. */
-export const ID_BYTES_MAX = 64
+export const HANDSHAKE_ID_BYTES_MAX = 64
 
 const HEADER_BYTES = 10
 const CRC_BYTES = 4
@@ -62,7 +62,7 @@ export interface HandshakeProof {
 }
 
 /** The acceptor's final message, after which the dialler may send frames. */
-export interface AcceptedMessage {
+export interface HandshakeAccepted {
   readonly kind: 'accepted'
 }
 
@@ -74,7 +74,7 @@ export interface HandshakeRefusal {
   readonly reason: string
 }
 
-export type HandshakeMessage = HandshakeHello | HandshakeWelcome | HandshakeProof | AcceptedMessage | HandshakeRefusal
+export type HandshakeMessage = HandshakeHello | HandshakeWelcome | HandshakeProof | HandshakeAccepted | HandshakeRefusal
 
 const KINDS = { hello: 1, welcome: 2, proof: 3, accepted: 4, refused: 5 } as const
 const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<ConnectionPurpose, number>
@@ -318,5 +318,5 @@ class BodyReader {
 /** Whether a directory id or boot id has a length that handshake messages can carry. */
 export function isValidHandshakeId(id: string): boolean {
   const { byteLength } = encoder.encode(id)
-  return byteLength > 0 && byteLength <= ID_BYTES_MAX
+  return byteLength > 0 && byteLength <= HANDSHAKE_ID_BYTES_MAX
 }

@@ -22,14 +22,14 @@ import type { Lane, NodeIdentity } from './transport.ts'
 /** The limit on client and membership connections from all nodes together. Each of 64 nodes needs a few. */
 const CLIENTS_MAX = 512
 
-export interface LinkRefusal {
+export interface IncomingLinkRefusal {
   readonly cause: RefusalCause
   readonly reason: string
 }
 
 export interface IncomingLinkOwner {
   /** Returns undefined to accept the connection, or a refusal, which is sent to the dialler. */
-  admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): LinkRefusal | undefined
+  admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): IncomingLinkRefusal | undefined
   /** Called after the acceptance was sent. The connection is not read until `release`. */
   onAdmitted(link: IncomingLink, identity: NodeIdentity, lane: Lane): void
   onFrame(identity: NodeIdentity, lane: Lane, frame: Uint8Array): void

@@ -3,7 +3,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
 import { NetError, NO_ENCRYPTION, OTHER_KEY, type Connection } from '../../env/network.ts'
-import { sharedKeyOptions, shouldEncrypt } from './encryption.ts'
+import { encryptedConnectionOptions, shouldEncrypt } from './encryption.ts'
 import type { FrameSendOptions } from './frames.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { type FrameEntryQueue, SendQueue } from './send-queue.ts'
@@ -70,7 +70,7 @@ export class OutgoingLink {
     this.isEncrypted = encrypts
     this.lane = lane
     this.#waitsSinceMs = context.env.clock.monotonicMs()
-    const key = sharedKeyOptions(context.encryption, encrypts)
+    const key = encryptedConnectionOptions(context.encryption, encrypts)
     context.env.network.connect(to, { timeoutMs: CONNECT_MS_MAX, ...key }).then(
       (connection) => this.#connected(connection),
       (error: unknown) => {

@@ -8,7 +8,7 @@ import type { LogFields } from '../../env/env.ts'
 import type { Lane, NodeIdentity, PeerAddress, PeerState } from './transport.ts'
 import { Dialler } from './dialler.ts'
 import type { FrameSendOptions } from './frames.ts'
-import type { IncomingLink, IncomingLinkOwner, LinkRefusal } from './incoming-link.ts'
+import type { IncomingLink, IncomingLinkOwner, IncomingLinkRefusal } from './incoming-link.ts'
 import type { DialFault, OutgoingLink, OutgoingLinkOwner } from './outgoing-link.ts'
 import type { FrameEntryQueue } from './send-queue.ts'
 import { hostPort } from '../../base/hosts.ts'
@@ -227,7 +227,7 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
 
   // Incoming connections.
 
-  admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): LinkRefusal | undefined {
+  admit(link: IncomingLink, identity: NodeIdentity, lane: Lane): IncomingLinkRefusal | undefined {
     const before = this.#session
     if (before !== undefined && !isSameProcess(before.identity, identity)) {
       if (before.outgoing.has('control')) {

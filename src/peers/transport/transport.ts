@@ -12,9 +12,9 @@ import type { Env, Timer } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError, type NetListener, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { HandshakeFailure } from './handshake.ts'
-import { dialClient, dialMember } from './client-lane.ts'
+import { dialPeerAsKafkaClient, dialMembershipConnection } from './client-lane.ts'
 import { withClusterMark } from './cluster-mark.ts'
-import { transportEncryption, type Encryption } from './encryption.ts'
+import { transportEncryption, type PeerEncryptionMode } from './encryption.ts'
 import type { FrameSendOptions } from './frames.ts'
 import { NONCE_BYTES } from './handshake-messages.ts'
 import { IncomingLink } from './incoming-link.ts'
@@ -50,7 +50,7 @@ export interface TransportOptions {
   /** The cluster secret. Required unless every address, including this node's, is a loopback address. */
   readonly secret?: Uint8Array
   /** Defaults to `accepted`. Has no effect without a secret. */
-  readonly encryption?: Encryption
+  readonly encryption?: PeerEncryptionMode
   /** Returns this node's cluster id, or undefined if it has none yet. Nodes of other clusters may only send membership requests. */
   readonly clusterId?: () => string | undefined
   /** The largest frame that is sent or accepted. */
@@ -252,19 +252,19 @@ export class Transport {
     for (const peer of this.#peers.values()) peer.queueOf(lane)?.flush()
   }
 
-  /** Opens a Kafka client connection to the peer. Fails with NetError (see `dialClient`). */
+  /** Opens a Kafka client connection to the peer. Fails with NetError (see `dialPeerAsKafkaClient`). */
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     const peer = this.#peers.get(to)
     if (peer === undefined) {
       return Promise.reject(new NetError('EHOSTUNREACH', `node ${to} is not a member of the cluster`))
     }
     const { encrypts } = peer
-    return dialClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })
+    return dialPeerAsKafkaClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })
   }
 
   /** Opens a connection for one membership request. Fails with NetError. */
   connectMember(address: NetAddress, timeoutMs: number): Promise<Connection> {
-    return dialMember(this.#context, address, timeoutMs)
+    return dialMembershipConnection(this.#context, address, timeoutMs)
   }
 
   pendingBytes(to: NodeId, lane: Lane): number {

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { asNodeId } from '../../base/brand.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import type { Encryption } from './encryption.ts'
+import type { PeerEncryptionMode } from './encryption.ts'
 import { Transport } from './transport.ts'
 
 const FRAME = Buffer.from('what nobody else may read')
@@ -40,7 +40,7 @@ for (const encryption of ['accepted', 'preferred', 'required'] as const) {
     const heard: Buffer[] = []
     const received: string[] = []
     const first = await freePorts(2)
-    const open = async (id: 1 | 2, policy: Encryption): Promise<Transport> => {
+    const open = async (id: 1 | 2, policy: PeerEncryptionMode): Promise<Transport> => {
       const other = id === 1 ? first + 1 : first
       const transport = await Transport.open({
         env: nodeEnv({ log: { level: 'silent' } }),

@@ -1,7 +1,7 @@
 // Generates random values of a message version from its schema. Every field of that version gets a legal value, biased towards edge
 // cases. The other fields keep their defaults, so that the value survives a round trip.
 
-import { fieldDefaultOf, sameValue } from '../defaults.ts'
+import { fieldDefaultOf, equalsFieldDefault } from '../defaults.ts'
 import type { MessageFormat } from '../message.ts'
 import { INT64_MAX } from '../reader.ts'
 import type { Field, ScalarKind, StructNode, TypeNode } from '../schema.ts'
@@ -59,7 +59,7 @@ function generateField(field: Field, version: number, random: Random, size: Gene
   }
   if (mayBeNull(field, version) && random() < 0.2) return null
   const value = generateType(field.type, version, random, size)
-  const isEmpty = sameValue(value, fieldDefaultOf({ type: field.type, options: {} }))
+  const isEmpty = equalsFieldDefault(value, fieldDefaultOf({ type: field.type, options: {} }))
   return field.options.writesNull === true && isEmpty ? null : value
 }
 

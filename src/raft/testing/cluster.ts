@@ -13,7 +13,7 @@ import { Invariants } from './invariants.ts'
 import { type Envelope, NetworkModel } from './network-model.ts'
 import { showMessage, showOperation } from './trace.ts'
 import { NO_VOTE, TestNode, TIMING, type PlantedRaftBug } from './test-node.ts'
-import { testDirectoryIdOf, firstVoters } from './voters.ts'
+import { testDirectoryIdOf, voterSetOfSize } from './voters.ts'
 
 /** `settle` fails if the group is still busy after this many rounds. */
 const ROUNDS_MAX = 10_000
@@ -55,7 +55,7 @@ export class Cluster {
     this.#timing = { ...TIMING, ...options.timing }
     const length = options.voters + (options.spares ?? 0)
     this.nodes = Array.from({ length }, (_, i) => new TestNode(asNodeId(i + 1)))
-    this.initialVoters = firstVoters(options.voters)
+    this.initialVoters = voterSetOfSize(options.voters)
     this.invariants = new Invariants(() => this.nodes, this.initialVoters)
     for (const { id } of this.nodes) this.start(id)
   }

@@ -109,7 +109,7 @@ export class Invariants {
   /** Leader completeness (thesis 3.6.3): what is committed is in every later leader's log. */
   #complete(node: ObservedReplica): void {
     check(
-      containsOrDeletedPosition(node.accepted, this.#commit),
+      holdsOrOnceHeldPosition(node.accepted, this.#commit),
       () => `${node.id} leads without the committed ${showLogPosition(this.#commit)}`,
     )
   }
@@ -138,7 +138,7 @@ export class Invariants {
         return
       case 'truncate':
         check(
-          !containsOrDeletedPosition(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
+          !holdsOrOnceHeldPosition(accepted, this.#commit) || comparePositions(op.to, this.#commit) >= 0,
           () => `${id} truncates to ${showLogPosition(op.to)}, below the committed ${showLogPosition(this.#commit)}`,
         )
         return
@@ -170,12 +170,12 @@ export class Invariants {
     check(
       accepted.hardState.suspect ||
         comparePositions(commit, EMPTY_LOG_POSITION) === 0 ||
-        !containsOrDeletedPosition(accepted, commit),
+        !holdsOrOnceHeldPosition(accepted, commit),
       () => `${id} begins anew, though it holds the committed ${showLogPosition(commit)}`,
     )
     const voters = this.#voters()
     const holders = voters.filter(
-      (voter) => voter.damaged || (voter.id !== id && containsOrDeletedPosition(voter.durable, commit)),
+      (voter) => voter.damaged || (voter.id !== id && holdsOrOnceHeldPosition(voter.durable, commit)),
     )
     check(
       comparePositions(commit, EMPTY_LOG_POSITION) === 0 || this.#isQuorum(holders, commit.epoch),
@@ -215,7 +215,7 @@ export class Invariants {
         )
         check(
           comparePositions(message.durable, EMPTY_LOG_POSITION) === 0 ||
-            containsOrDeletedPosition(durable, message.durable),
+            holdsOrOnceHeldPosition(durable, message.durable),
           () => `${id} acknowledges ${showLogPosition(message.durable)}, which is not durable`,
         )
         check(
@@ -240,7 +240,7 @@ export class Invariants {
   commitCounted(node: ObservedReplica, commit: Position, asLeader: boolean): void {
     const { id } = node
     check(
-      containsOrDeletedPosition(node.accepted, commit),
+      holdsOrOnceHeldPosition(node.accepted, commit),
       () => `${id} commits ${showLogPosition(commit)}, which it lacks`,
     )
     if (asLeader && comparePositions(commit, this.#commit) > 0) this.#decide(node, commit)
@@ -266,7 +266,7 @@ export class Invariants {
   #decide(node: ObservedReplica, commit: Position): void {
     this.#complete(node)
     const voters = this.#voters()
-    const durable = voters.filter((voter) => voter.damaged || containsOrDeletedPosition(voter.durable, commit))
+    const durable = voters.filter((voter) => voter.damaged || holdsOrOnceHeldPosition(voter.durable, commit))
     check(
       this.#isQuorum(durable, commit.epoch),
       () => `${node.id} commits ${showLogPosition(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
@@ -303,7 +303,7 @@ export class Invariants {
     const { commit, epochs, batches } = this.#beforeLoss
     const [longest] = voting.map(({ accepted }) => accepted).toSorted((a, b) => comparePositions(b.end, a.end))
     if (longest === undefined) return
-    const left = containsOrDeletedPosition(longest, commit) ? commit : heldOf(longest, epochs, commit)
+    const left = holdsOrOnceHeldPosition(longest, commit) ? commit : heldOf(longest, epochs, commit)
     this.#commit = left
     this.#committedEnd = left.offset
     this.#committedEpochs = new EpochTable(epochs.entries)
@@ -340,7 +340,7 @@ function isBelow(position: Position, { begin, epochs }: LogResetPoint): boolean 
 }
 
 /** Whether the log holds the position, or held it before its log start offset moved past it. */
-export function containsOrDeletedPosition(log: StoredReplica, position: Position): boolean {
+export function holdsOrOnceHeldPosition(log: StoredReplica, position: Position): boolean {
   if (comparePositions(position, EMPTY_LOG_POSITION) === 0) return true
   if (position.offset <= log.logStart) {
     const [first] = log.epochs.entries

@@ -3,13 +3,13 @@
 
 import type { LeaderEpoch } from '../../base/brand.ts'
 import { epochEraOf } from '../../base/era.ts'
-import { acceptLossEvents, decideDataLoss, lossStateOf, type LogDurabilityState } from '../accepted-loss.ts'
+import { buildDataLossAcceptEvents, decideDataLoss, lossStateOf, type LogDurabilityState } from '../accepted-loss.ts'
 import type { RaftEvent } from '../events.ts'
 import type { Cluster } from './cluster.ts'
 import type { TestNode } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
-export class RandomLossAcceptance {
+export class RandomDataLossOperator {
   readonly #cluster: Cluster
   readonly #random: () => number
   /** The replicas that have yet to accept the loss, each with its boot id at the time of the query. */
@@ -36,7 +36,7 @@ export class RandomLossAcceptance {
     if (node.core === undefined || node.boot !== boot) return false
     const { nowMs } = this.#cluster
     const term = this.#term
-    const events = acceptLossEvents(node.core, shapeOf(node), { term, nowMs })
+    const events = buildDataLossAcceptEvents(node.core, shapeOf(node), { term, nowMs })
     if (events.length === 0) return false
     this.#cluster.note(`${node.id}: what it forgot is accepted as lost`)
     // Update the invariants again, because more data may have been lost since the replicas were queried.

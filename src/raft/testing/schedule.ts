@@ -6,7 +6,7 @@ import { checkNoDeletedKeyReappears, checkNothingLost, describeNode, haveReplica
 import { Cluster } from './cluster.ts'
 import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import { Violation } from './invariants.ts'
-import { RandomLossAcceptance } from './random-loss-acceptance.ts'
+import { RandomDataLossOperator } from './random-loss-acceptance.ts'
 import { RandomVoterChanges } from './random-voter-changes.ts'
 
 /** Returns a seeded Mulberry32 generator of uniform numbers in [0, 1). */
@@ -67,10 +67,10 @@ const ACTIONS = [
   ['delete-replica', 0.5, 'changes'],
 ] as const
 
-export type ActionName = (typeof ACTIONS)[number][0]
+export type ScheduleActionName = (typeof ACTIONS)[number][0]
 
 /** Multipliers for the weights of selected actions. */
-export type ActionWeightFactors = { readonly [K in ActionName]?: number }
+export type ScheduleActionWeights = { readonly [K in ScheduleActionName]?: number }
 
 /** Performs one step. Returns false if there was nothing to do. */
 type Action = () => boolean
@@ -80,7 +80,7 @@ const ACCEPTED_MAX = 100
 
 class Schedule {
   readonly cluster: Cluster
-  readonly #losses: RandomLossAcceptance | undefined
+  readonly #losses: RandomDataLossOperator | undefined
   readonly #changes: RandomVoterChanges | undefined
   readonly #random: () => number
   readonly #actions: { readonly weight: number; readonly act: Action }[]
@@ -101,7 +101,7 @@ class Schedule {
       traced,
       ...(variant === undefined ? {} : { variant }),
     })
-    this.#losses = losses ? new RandomLossAcceptance(this.cluster, this.#random) : undefined
+    this.#losses = losses ? new RandomDataLossOperator(this.cluster, this.#random) : undefined
     this.#changes = changes ? new RandomVoterChanges(this.cluster, this.#random) : undefined
     this.#actions = this.#chosenActions(variant?.focus ?? {})
     this.#total = this.#actions.reduce((sum, { weight }) => sum + weight, 0)
@@ -149,7 +149,7 @@ class Schedule {
   }
 
   /** Enables each fault independently at random, and randomizes the rate of every action. */
-  #chosenActions(focus: ActionWeightFactors): { weight: number; act: Action }[] {
+  #chosenActions(focus: ScheduleActionWeights): { weight: number; act: Action }[] {
     const acts = this.#acts()
     const left = this.#releases ? 'compact' : 'release'
     const actions = ACTIONS.filter(
@@ -162,7 +162,7 @@ class Schedule {
     })
   }
 
-  #acts(): { readonly [K in ActionName]: Action } {
+  #acts(): { readonly [K in ScheduleActionName]: Action } {
     const reorder = this.#chance(0.5)
     const twice = this.#chance(0.5) ? 0.1 * this.#random() : 0
     return {

@@ -14,7 +14,7 @@ export function tickUntilLeader(cluster: Cluster, id: number, except: readonly n
 }
 
 /** Elects the node, then drops all in-flight messages so that no other node learns of the new leader. */
-export function electUnannounced(cluster: Cluster, id: number): void {
+export function electLeaderAndDropMessages(cluster: Cluster, id: number): void {
   for (let tries = 0; tries < 10 && cluster.core(id).role !== 'leader'; tries++) {
     cluster.tick(id)
     for (let i = 0; i < 100 && cluster.core(id).role !== 'leader'; i++) {
@@ -74,11 +74,11 @@ export function runThesisFigure37Scenario(cluster: Cluster): void {
   cluster.append(1)
   cluster.settle()
   crashAndNotifyPeers(cluster, 1)
-  electUnannounced(cluster, 5)
+  electLeaderAndDropMessages(cluster, 5)
   crashAndNotifyPeers(cluster, 5)
   cluster.start(1)
   for (const id of [2, 3, 4]) cluster.connect(1, id)
-  electUnannounced(cluster, 1)
+  electLeaderAndDropMessages(cluster, 1)
   // Deliver the entry of epoch 1 to node 3, but withhold the start of epoch 3.
   cluster.sync(1)
   for (let turns = 0; turns < 4; turns++) {

@@ -9,7 +9,7 @@ import type { RaftEffects, LocalLogBounds, RaftEvent, NextReplicationMessage } f
 import type { AppendAck, AppendRequest, BatchOffsetRange, InstallRequest, Message } from '../messages.ts'
 import { Raft } from '../raft.ts'
 import { TIMING } from './test-node.ts'
-import { testDirectoryIdOf, firstVoters } from './voters.ts'
+import { testDirectoryIdOf, voterSetOfSize } from './voters.ts'
 
 export const at = (epoch: number, offset: number): Position => ({
   epoch: asLeaderEpoch(epoch),
@@ -54,7 +54,7 @@ export class SingleReplicaHarness {
     this.raft = new Raft({
       self: asNodeId(self),
       directoryId: testDirectoryIdOf(self),
-      voters: firstVoters(voters),
+      voters: voterSetOfSize(voters),
       hardState: this.hardState,
       log: { logStart: asOffset(logStart), localStart, end: at(1, end), epochs },
       timing: TIMING,

@@ -8,7 +8,7 @@ import type { Message } from '../messages.ts'
 import type { Raft, RaftTiming } from '../raft.ts'
 import type { Cluster } from './cluster.ts'
 import { DiskModel, type JournalOp, type StoredReplica, type TestBatch } from './disk-model.ts'
-import type { ActionWeightFactors } from './schedule.ts'
+import type { ScheduleActionWeights } from './schedule.ts'
 import type { LastAck } from './variants.ts'
 
 export const TIMING: RaftTiming = {
@@ -29,7 +29,7 @@ export interface PlantedRaftBug {
   /** Disables the checks on outgoing messages, so that the bug must be detected by its consequences. */
   readonly blind?: boolean
   /** Weights that make random schedules more likely to trigger the bug. */
-  readonly focus?: ActionWeightFactors
+  readonly focus?: ScheduleActionWeights
   readonly voters?: number
   readonly incoming?: (node: TestNode, message: Message<TestBatch>) => Message<TestBatch>
   readonly outgoing?: (node: TestNode, to: NodeId, message: Message<TestBatch>) => Message<TestBatch>

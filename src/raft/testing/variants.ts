@@ -10,7 +10,7 @@ import type { Cluster } from './cluster.ts'
 import type { TestNode, PlantedRaftBug } from './test-node.ts'
 import type { TestBatch } from './disk-model.ts'
 
-/** A round number so high that a follower never rejects the `ClearSuspectRequest` as outdated. */
+/** A round number so high that a follower never rejects the `RestoreVotingRequest` as outdated. */
 const ALWAYS = 2 ** 32 - 1
 
 const before = ({ accepted }: TestNode, offset: Offset): Position => {
@@ -57,7 +57,7 @@ export const forgetsVotes: PlantedRaftBug = {
 }
 
 /** Violates thesis 3.6.1: compares logs by length instead of by epoch first. */
-export const votesByOffset: PlantedRaftBug = {
+export const votesByOffsetIgnoringEpoch: PlantedRaftBug = {
   name: 'votes by offset',
   focus: { crash: 3, time: 3, partition: 3, damage: 0, distrust: 0 },
   voters: 3,
@@ -148,13 +148,13 @@ const late = {
   },
 } satisfies Omit<PlantedRaftBug, 'name'>
 
-export const acknowledgesLate: PlantedRaftBug = { ...late, name: 'acknowledges after a change of term' }
+export const acksAfterTermChange: PlantedRaftBug = { ...late, name: 'acknowledges after a change of term' }
 
 /**
  * Acknowledges after a term change and also compares only durable log ends when voting. Each is safe alone, but together they lose
  * data.
  */
-export const acknowledgesLateVotesByDurableEnd: PlantedRaftBug = {
+export const acksLateAndVotesByDurableEnd: PlantedRaftBug = {
   ...late,
   name: 'acknowledges after a change of term, and votes by the durable end',
   blind: true,

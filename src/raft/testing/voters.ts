@@ -13,4 +13,4 @@ export const voterSetOf = (current: readonly number[], next?: readonly number[])
   new VoterSet(votersOf(current), next === undefined ? undefined : votersOf(next))
 
 /** The nodes 1 to `count`. */
-export const firstVoters = (count: number): VoterSet => voterSetOf(Array.from({ length: count }, (_, i) => i + 1))
+export const voterSetOfSize = (count: number): VoterSet => voterSetOf(Array.from({ length: count }, (_, i) => i + 1))

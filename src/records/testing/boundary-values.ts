@@ -102,4 +102,4 @@ export function boundaryValueBatch(choices: readonly number[]): UncheckedBatchSp
 }
 
 /** The array length constraints for generating the `choices` of `boundaryValueBatch`. */
-export const BOUNDARY_BATCH_INPUT_LENGTH = { minLength: 29, maxLength: 29 }
+export const BOUNDARY_BATCH_CHOICE_COUNT = { minLength: 29, maxLength: 29 }

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { leaderEpochAt, stampBatches } from '../../records/batch-header.ts'
+import { leaderEpochAt, assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { opaqueBatch } from './batches.ts'
 import { ReplicatedLogDouble } from './double.ts'
 
@@ -69,7 +69,7 @@ test('the double loses leadership, is truncated, follows, and leads again', asyn
   assert.deepEqual(log.append(opaqueBatch(1)), { kind: 'rejected', reason: 'not-leader' })
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(0) })
   const foreign = opaqueBatch(2)
-  stampBatches(foreign, asOffset(0), asLeaderEpoch(2))
+  assignBatchOffsetsAndEpoch(foreign, asOffset(0), asLeaderEpoch(2))
   log.replicate(foreign, asLeaderEpoch(2))
   log.commit()
   log.lead({ established: false })

@@ -18,8 +18,8 @@ import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
-import type { ReadRequest, SegmentInfo, Snapshots, StoredBytes } from '../../storage/store.ts'
+import { assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
+import type { ReadRequest, SegmentInfo, LogSnapshotStore, LogReadResult } from '../../storage/store.ts'
 import { COMMITTED, CommitWaiters } from '../commit-waiters.ts'
 import { LogObserverList } from '../observers.ts'
 import type {
@@ -28,7 +28,7 @@ import type {
   CatchUp,
   CommitOutcome,
   Leader,
-  LogHost,
+  ReplicatedLogHost,
   LogObserver,
   LogSpec,
   OnCommit,
@@ -202,7 +202,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.bytes
   }
 
-  get snapshots(): Snapshots {
+  get snapshots(): LogSnapshotStore {
     return this.#log.snapshots
   }
 
@@ -235,7 +235,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
       return { kind: 'rejected', reason: 'fenced-epoch' }
     }
     const baseOffset = this.#log.end.offset
-    this.#log.append(batches, stampBatches(batches, baseOffset, epoch))
+    this.#log.append(batches, assignBatchOffsetsAndEpoch(batches, baseOffset, epoch))
     const end = this.#log.end
     this.#observers.notify((observer) => observer.onAppended?.(batches))
     if (this.autoCommit) void Promise.resolve().then(() => this.#commitIfLeading(end))
@@ -266,7 +266,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return Promise.resolve(leading ? this.barrier : { kind: 'unknown', reason: 'leadership-lost' })
   }
 
-  read(request: ReadRequest): StoredBytes {
+  read(request: ReadRequest): LogReadResult {
     return this.#log.read(request)
   }
 
@@ -299,8 +299,8 @@ export class ReplicatedLogDouble implements ReplicatedLog {
 
 const minOf = (a: Offset, b: Offset): Offset => (a < b ? a : b)
 
-/** A `LogHost` of log doubles. Every log leads at once, and the test can look it up by id. */
-export class LogHostDouble implements LogHost {
+/** A `ReplicatedLogHost` of log doubles. Every log leads at once, and the test can look it up by id. */
+export class LogHostDouble implements ReplicatedLogHost {
   readonly nodeId: NodeId
   /** Empty by default, as for a node that had not registered its directory when the topics were created. */
   directoryId = ''

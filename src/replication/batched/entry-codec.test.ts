@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { AppendAck } from '../../raft/messages.ts'
-import { at, oneRecord } from '../testing/fake-log.ts'
-import { ackBytes, appendBytes, isBatchableAppend, putAck, putAppend, readEntry } from './entry-codec.ts'
+import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
+import { ackEntrySize, appendEntrySize, isBatchableAppend, putAck, putAppend, readEntry } from './entry-codec.ts'
 import { GroupIndex } from './group-index.ts'
 
 const fromHex = (text: string) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
@@ -21,13 +21,13 @@ const APPEND_HEAD = fromHex(
 const KEY = keyOf('t-0')
 const FAR = 2 ** 40
 const COMMON = { term: asLeaderEpoch(7), round: 2 ** 32 - 2, logStart: asOffset(5) }
-const BATCH = oneRecord(7, FAR, 20)
+const BATCH = buildSingleRecordBatch(7, FAR, 20)
 const APPEND = Uint8Array.of(...APPEND_HEAD, ...BATCH)
 
 test('an acknowledgement is written and read as its fixture', () => {
   const positions = { durable: at(7, FAR), accepted: at(7, FAR + 9) }
   const ack: AppendAck = { kind: 'ack', ...COMMON, ...positions, suspect: false, begunBelow: asOffset(0) }
-  const bytes = new Uint8Array(ackBytes(KEY))
+  const bytes = new Uint8Array(ackEntrySize(KEY))
   putAck({ bytes, at: 0 }, KEY, ack)
   assert.deepEqual(bytes, ACK)
   assert.deepEqual(readEntry(ACK, 0).message, ack)
@@ -35,7 +35,7 @@ test('an acknowledgement is written and read as its fixture', () => {
 
 test('an append is written and read as its fixture', () => {
   const fields = { ...COMMON, commit: at(7, 8) }
-  const bytes = new Uint8Array(appendBytes(KEY, BATCH.length))
+  const bytes = new Uint8Array(appendEntrySize(KEY, BATCH.length))
   putAppend({ bytes, at: 0 }, KEY, fields, { from: asOffset(FAR), chunks: [BATCH], bytes: BATCH.length })
   assert.deepEqual(bytes, APPEND)
   const frame = Uint8Array.of(...ACK, ...APPEND, ...ACK)

@@ -35,9 +35,10 @@ export const isBatchableAck = ({ term, durable, suspect, begunBelow }: AppendAck
   durable.epoch === term && !suspect && begunBelow === 0
 
 /** The encoded size of an acknowledgement. `key` is the group id in UTF-8. */
-export const ackBytes = (key: Uint8Array): number => KEY_AT + key.length + FIELDS_BYTES
+export const ackEntrySize = (key: Uint8Array): number => KEY_AT + key.length + FIELDS_BYTES
 
-export const appendBytes = (key: Uint8Array, batchBytes: number): number => ackBytes(key) + LENGTH_BYTES + batchBytes
+export const appendEntrySize = (key: Uint8Array, batchBytes: number): number =>
+  ackEntrySize(key) + LENGTH_BYTES + batchBytes
 
 export function putAck(space: FrameEntrySlot, key: Uint8Array, ack: AppendAck): void {
   const at = putHead(space, ACK, key, ack)
@@ -46,13 +47,13 @@ export function putAck(space: FrameEntrySlot, key: Uint8Array, ack: AppendAck): 
 }
 
 /** Consecutive complete record batches that start at the offset `from`. */
-export interface BatchRun {
+export interface ContiguousBatches {
   readonly from: Offset
   readonly chunks: readonly Uint8Array[]
   readonly bytes: number
 }
 
-export function putAppend(space: FrameEntrySlot, key: Uint8Array, fields: AppendFields, run: BatchRun): void {
+export function putAppend(space: FrameEntrySlot, key: Uint8Array, fields: AppendFields, run: ContiguousBatches): void {
   const { bytes } = space
   let at = putHead(space, APPEND, key, fields)
   putInt64(bytes, at + FIRST_AT, run.from)

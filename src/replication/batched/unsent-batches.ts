@@ -4,7 +4,7 @@
 import type { Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
-import type { BatchRun } from './entry-codec.ts'
+import type { ContiguousBatches } from './entry-codec.ts'
 
 /**
  * The most bytes that are copied into a batched frame. More are cheaper to send in a separate frame, which needs no copy and is
@@ -12,7 +12,7 @@ import type { BatchRun } from './entry-codec.ts'
  */
 const RUN_BYTES_MAX = 32 << 10
 
-export class UnsentBatches implements BatchRun {
+export class UnsentBatches implements ContiguousBatches {
   readonly from: Offset
   readonly chunks: Uint8Array[]
   bytes: number

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import type { CallHandler, RpcTransport } from '../../peers/rpc.ts'
+import type { RawRpcHandler, RpcTransport } from '../../peers/rpc.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
 import { LearnerProgressReporter } from './learner-progress.ts'
-import { TieredStartVerifier } from './remote-starts.ts'
+import { TieredRangeVerifier } from './remote-starts.ts'
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
 const log = asLogId('t-0')
@@ -15,7 +15,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 /** Creates an RPC transport that calls itself. `sent` records the method, request and response of each call. */
 function loopback() {
-  const handlers = new Map<number, CallHandler>()
+  const handlers = new Map<number, RawRpcHandler>()
   const sent: [number, string, string][] = []
   const calls: RpcTransport = {
     handle: (method, handler) => void handlers.set(method, handler),
@@ -84,7 +84,7 @@ test('a permit that is released unused returns its credit', async () => {
 test('VERIFY_REMOTE', async () => {
   const { calls, sent } = loopback()
   const range = { from: asOffset(7), to: asOffset(2 ** 40) }
-  const starts = new TieredStartVerifier({
+  const starts = new TieredRangeVerifier({
     calls,
     verify: (id, { to }) => (id === log ? Promise.resolve(asOffset(to - 1)) : undefined),
   })

@@ -69,7 +69,7 @@ export interface SegmentCopyProgress {
 export function estimateCopiedBytes(segments: readonly SegmentInfo[], end: Offset): SegmentCopyProgress {
   const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
   if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
-  const bytes = segment.bytes - bytesAbove([segment], end)
+  const bytes = segment.bytes - estimateLogBytesFromOffset([segment], end)
   return { baseOffset: segment.baseOffset, bytes, countedFrom: end }
 }
 
@@ -87,7 +87,11 @@ export function advanceCopyProgress(
  * Estimates the log's bytes above `from`. Within a segment, records are assumed equal in size, unless `copied` has a byte count for
  * that segment.
  */
-export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: SegmentCopyProgress): number {
+export function estimateLogBytesFromOffset(
+  segments: readonly SegmentInfo[],
+  from: Offset,
+  copied?: SegmentCopyProgress,
+): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {
     if (endOffset <= from) continue

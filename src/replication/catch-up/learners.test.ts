@@ -8,8 +8,8 @@ import { VoterSet } from '../../base/voter-set.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CatchUpThrottle, type CatchUpPermit, UNTHROTTLED } from './catch-up-throttle.ts'
 import { inSyncCountOf } from '../leader/in-sync.ts'
-import { judgeGroupLoss, type ReplicaReport } from '../loss/loss-verdicts.ts'
-import { tombstonesKeptFrom } from '../loss/spare.ts'
+import { judgeGroupLoss, type ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
+import { tombstoneRetentionOffset } from '../loss/spare.ts'
 import { at } from '../testing/fake-log.ts'
 import { APPEND, RaftGroupHarness } from '../testing/group-harness.ts'
 
@@ -94,7 +94,7 @@ test('a change that the new set could not commit does not pause appends', () => 
 test('R10: tombstones stay for a learner that is catching up', () => {
   const lone = withLearner()
   lone.ack(4, { durable: at(1, 2) })
-  assert.equal(tombstonesKeptFrom(lone.group), 2)
+  assert.equal(tombstoneRetentionOffset(lone.group), 2)
 })
 
 test('a learner whose node cannot read the bucket is not told to skip it', async () => {
@@ -166,7 +166,7 @@ test('partitions take turns within the window, which shrinks while producers wri
 })
 
 test('accepted loss takes the voters from the longest log', () => {
-  const state = (epoch: number, offset: number, more: Partial<ReplicaReport> = {}): ReplicaReport => ({
+  const state = (epoch: number, offset: number, more: Partial<ReplicaDataLossReport> = {}): ReplicaDataLossReport => ({
     term: asLeaderEpoch(9),
     suspect: false,
     led: false,
@@ -176,7 +176,7 @@ test('accepted loss takes the voters from the longest log', () => {
   })
   const lost = state(-1, 0, { suspect: true })
   const recorded = { epoch: asLeaderEpoch(5), voters: voters(4, 5, 6) }
-  const judged = (holders: number[], states: Record<number, ReplicaReport>) => {
+  const judged = (holders: number[], states: Record<number, ReplicaDataLossReport>) => {
     const map = new Map(Object.entries(states).map(([id, one]) => [asNodeId(Number(id)), one]))
     const { verdict, reconfigure } = judgeGroupLoss(map, {
       initial: nodes(1, 2, 3),

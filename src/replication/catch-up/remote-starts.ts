@@ -15,7 +15,7 @@ const TIMEOUT_MS = 60_000
 const NOT_OPEN = -1
 
 /** Asks a learner's node to verify a range in tiered storage. The response is the end of the verified part, or NOT_OPEN. */
-export const VERIFY_REMOTE_RPC = defineRpc({
+export const VERIFY_TIERED_RANGE_RPC = defineRpc({
   name: 'VERIFY_REMOTE',
   since: FeatureLevel.MEMBERSHIP,
   request: binaryBody(readLogRange, writeLogRange),
@@ -25,23 +25,24 @@ export const VERIFY_REMOTE_RPC = defineRpc({
   ),
 })
 
-export interface TieredStartVerifierOptions {
+export interface TieredRangeVerifierOptions {
   readonly calls: RpcTransport
   /** Resolves with the offset up to which this node can read the range from tiered storage. Undefined if its replica is not open yet. */
   readonly verify: (log: LogId, range: SegmentRange) => Promise<Offset> | undefined
 }
 
-export class TieredStartVerifier {
-  readonly #calls: TieredStartVerifierOptions['calls']
+export class TieredRangeVerifier {
+  readonly #calls: TieredRangeVerifierOptions['calls']
 
-  constructor({ calls, verify }: TieredStartVerifierOptions) {
+  constructor({ calls, verify }: TieredRangeVerifierOptions) {
     this.#calls = calls
-    VERIFY_REMOTE_RPC.serve(calls, async ({ log, ...range }) => (await verify(log, range)) ?? NOT_OPEN)
+    VERIFY_TIERED_RANGE_RPC.serve(calls, async ({ log, ...range }) => (await verify(log, range)) ?? NOT_OPEN)
   }
 
   /** Returns the offset within the range at which the learner's log may begin, or undefined if the caller should retry later. */
   async ask(learner: NodeId, log: LogId, { from, to }: SegmentRange): Promise<Offset | undefined> {
-    const verified = (await VERIFY_REMOTE_RPC.tryCall(this.#calls, learner, { log, from, to }, TIMEOUT_MS)) ?? from
+    const verified =
+      (await VERIFY_TIERED_RANGE_RPC.tryCall(this.#calls, learner, { log, from, to }, TIMEOUT_MS)) ?? from
     return verified === NOT_OPEN ? undefined : asOffset(Math.max(from, Math.min(verified, to)))
   }
 }

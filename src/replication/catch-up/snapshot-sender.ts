@@ -10,7 +10,7 @@ import { comparePositions } from '../../base/position.ts'
 import type { NextInstallSnapshot } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../../storage/store.ts'
-import { hasConfiguration } from '../epoch-starts-codec.ts'
+import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
 import { isTransactionalSnapshot } from '../group/transaction-level.ts'
@@ -52,7 +52,7 @@ export class SnapshotSender {
    * begins above the log start offset.
    */
   isReadable(to: NodeId, { begin, logStart, epochs }: NextInstallSnapshot): boolean {
-    if (hasConfiguration(epochs)) return this.#options.node.knowsLevel(to, FeatureLevel.MEMBERSHIP)
+    if (hasVoterConfiguration(epochs)) return this.#options.node.knowsLevel(to, FeatureLevel.MEMBERSHIP)
     return begin === logStart || this.#options.node.knowsLevel(to, FeatureLevel.TIERS)
   }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
-import { decodeDescriptor, encodeDescriptor } from './descriptor.ts'
+import { decodeRaftConfiguration, encodeRaftConfiguration } from './descriptor.ts'
 
 const voters = [
   { nodeId: asNodeId(2), directoryId: 'b' },
@@ -14,21 +14,24 @@ const bytesOf = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.st
 
 test('the voters round-trip in order, with the cluster id if there is one', () => {
   for (const descriptor of [{ voters }, { voters, clusterId: 'c' }]) {
-    assert.deepEqual(decodeDescriptor(encodeDescriptor(descriptor)), descriptor)
+    assert.deepEqual(decodeRaftConfiguration(encodeRaftConfiguration(descriptor)), descriptor)
   }
 })
 
 test('an old standalone replica has no descriptor', () => {
-  assert.equal(decodeDescriptor(new Uint8Array(0)), undefined)
+  assert.equal(decodeRaftConfiguration(new Uint8Array(0)), undefined)
 })
 
 test('a later version and a malformed descriptor are rejected', () => {
-  assert.throws(() => decodeDescriptor(bytesOf({ version: 2, voters: [] })), /version 2: written by a later version/)
+  assert.throws(
+    () => decodeRaftConfiguration(bytesOf({ version: 2, voters: [] })),
+    /version 2: written by a later version/,
+  )
   const pairs = [[1], [1, 'a', 2], ['1', 'a'], [1.5, 'a'], [1, 2], 'ab', null]
   const wrong = [7, null, {}, ...pairs.map((pair) => [[1, 'a'], pair])]
   for (const value of wrong) {
-    assert.throws(() => decodeDescriptor(bytesOf(value)))
-    assert.throws(() => decodeDescriptor(bytesOf({ version: 1, voters: value })))
+    assert.throws(() => decodeRaftConfiguration(bytesOf(value)))
+    assert.throws(() => decodeRaftConfiguration(bytesOf({ version: 1, voters: value })))
   }
-  assert.throws(() => decodeDescriptor(Uint8Array.of(0x22, 0xff, 0x22)))
+  assert.throws(() => decodeRaftConfiguration(Uint8Array.of(0x22, 0xff, 0x22)))
 })

@@ -13,7 +13,7 @@ export interface RaftConfiguration {
 
 const VERSION = 1
 
-export function encodeDescriptor({ voters, clusterId }: RaftConfiguration): Uint8Array {
+export function encodeRaftConfiguration({ voters, clusterId }: RaftConfiguration): Uint8Array {
   const text = JSON.stringify({
     version: VERSION,
     voters: voters.map(({ nodeId, directoryId }) => [nodeId, directoryId]),
@@ -23,7 +23,7 @@ export function encodeDescriptor({ voters, clusterId }: RaftConfiguration): Uint
 }
 
 /** Returns undefined for a standalone replica that was created before groups had descriptors. Throws on a later version. */
-export function decodeDescriptor(bytes: Uint8Array): RaftConfiguration | undefined {
+export function decodeRaftConfiguration(bytes: Uint8Array): RaftConfiguration | undefined {
   if (bytes.length === 0) return undefined
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes))
   if (!isRecord(value) || value['version'] !== VERSION) {

@@ -9,7 +9,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError } from '../../peers/rpc.ts'
 import { CatchUpThrottle, type ApplicableThrottles, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { RateMeter } from '../catch-up/learner-progress.ts'
-import { TieredStartVerifier } from '../catch-up/remote-starts.ts'
+import { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
@@ -87,7 +87,7 @@ for (const [name, end] of Object.entries(ENDS)) {
 }
 
 test('a learner whose node does not respond skips nothing', async () => {
-  const starts = new TieredStartVerifier({
+  const starts = new TieredRangeVerifier({
     calls: { handle: () => {}, call: () => Promise.reject(new CallError('no answer')) },
     verify: () => undefined,
   })

@@ -7,7 +7,7 @@ import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { ApplicableThrottles } from '../catch-up/catch-up-throttle.ts'
 import {
-  bytesAbove,
+  estimateLogBytesFromOffset,
   type LearnerProgress,
   type SegmentCopyProgress,
   estimateCopiedBytes,
@@ -126,14 +126,14 @@ export class GroupCatchUp {
     const learners = [...raft.followers].filter(([nodeId]) => followers.isLearner(nodeId))
     return learners.map(([nodeId, { match }]) => {
       const segments = stored.segments()
-      const bytesTotal = bytesAbove(segments, 0 as Offset)
+      const bytesTotal = estimateLogBytesFromOffset(segments, 0 as Offset)
       const { meter, copied } = this.#learners.get(nodeId) ?? {}
       return {
         log: group,
         leader: node.nodeId,
         nodeId,
         bytesTotal,
-        bytesDone: bytesTotal - bytesAbove(segments, match.offset, copied),
+        bytesDone: bytesTotal - estimateLogBytesFromOffset(segments, match.offset, copied),
         bytesPerSecond: meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0,
       }
     })

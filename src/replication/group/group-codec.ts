@@ -13,7 +13,7 @@ import type { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { BatchOffsetRange, Message, SnapshotPart } from '../../raft/messages.ts'
 import { summarizeBatch, completeBatchSizeAt, type BatchSummary } from '../../records/batch-header.ts'
-import { hasConfiguration, readEpochStarts, writeEpochStarts } from '../epoch-starts-codec.ts'
+import { hasVoterConfiguration, readEpochStarts, writeEpochStarts } from '../epoch-starts-codec.ts'
 import { readGroupId } from './group-id.ts'
 
 /** One batch inside the bytes of a message. */
@@ -65,9 +65,9 @@ const KIND_OF: ReadonlyMap<number, Message['kind']> = new Map<number, Message['k
 ])
 
 function numberOf(message: Message): number {
-  if (message.kind === 'append' && hasConfiguration(message.starts)) return APPEND_WITH_VOTERS
+  if (message.kind === 'append' && hasVoterConfiguration(message.starts)) return APPEND_WITH_VOTERS
   if (message.kind !== 'install') return KINDS[message.kind]
-  if (hasConfiguration(message.epochs)) return INSTALL_WITH_VOTERS
+  if (hasVoterConfiguration(message.epochs)) return INSTALL_WITH_VOTERS
   return message.begin > message.logStart ? INSTALL_ABOVE : KINDS.install
 }
 

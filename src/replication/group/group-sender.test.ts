@@ -6,7 +6,7 @@ import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { isBatchableAck } from '../batched/entry-codec.ts'
-import { at, oneRecord } from '../testing/fake-log.ts'
+import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const sentBy = (lone: RaftGroupHarness) => lone.takeSent().map(({ onTaken: _, ...sent }) => sent)
@@ -87,7 +87,7 @@ test('a follower sends the same acknowledgements as entries, unless an entry wou
     lone.batches = batches
     lone.append({ round: 7 })
     lone.sync()
-    lone.append({}, [oneRecord(2, 6, 20)])
+    lone.append({}, [buildSingleRecordBatch(2, 6, 20)])
     lone.sync()
     assert.equal(lone.entries, batches ? 3 : 0)
     return sentBy(lone)

@@ -21,7 +21,7 @@ export class GroupSender {
 
   sendControl(to: NodeId, message: Message): void {
     if (message.kind === 'ack' && entry.isBatchableAck(message)) {
-      const space = this.#node.addEntry(to, 'control', entry.ackBytes(this.key))
+      const space = this.#node.addEntry(to, 'control', entry.ackEntrySize(this.key))
       if (space !== undefined) return entry.putAck(space, this.key, message)
     }
     const frame = encodeGroupFrame(this.#group, message)
@@ -32,9 +32,9 @@ export class GroupSender {
    * Copies the append into the shared, batched frame. Returns false if that is not possible, and the caller must then send an
    * `AppendFrame`.
    */
-  batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
+  batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.ContiguousBatches): boolean {
     if (!entry.isBatchableAppend(plan, fields)) return false
-    const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))
+    const space = this.#node.addEntry(to, 'data', entry.appendEntrySize(this.key, run.bytes))
     if (space === undefined) return false
     entry.putAppend(space, this.key, fields, run)
     return true

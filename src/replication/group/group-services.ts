@@ -14,7 +14,7 @@ import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from '../observer.ts'
-import type { TieredStartVerifier } from '../catch-up/remote-starts.ts'
+import type { TieredRangeVerifier } from '../catch-up/remote-starts.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
 
 export interface RaftGroupServices {
@@ -28,7 +28,7 @@ export interface RaftGroupServices {
   /** Limits concurrent snapshot transfers, because each is held in memory. */
   readonly installs: Limiter
   readonly throttle: Pick<CatchUpThrottle, 'acquire' | 'config' | 'hasProduced'>
-  readonly remoteStarts: Pick<TieredStartVerifier, 'ask'>
+  readonly remoteStarts: Pick<TieredRangeVerifier, 'ask'>
   readonly observer: GroupObserver | undefined
   isUp(node: NodeId): boolean
   /** Whether the node's build supports this feature level. */

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { StoreError } from '../../storage/store.ts'
-import { at, oneRecord } from '../testing/fake-log.ts'
+import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 const term = asLeaderEpoch
@@ -16,7 +16,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 test('R2: a step saves the term, then its entries, then sends messages, then reports the role, then the commit', () => {
   const group = new RaftGroupHarness()
   group.takeTrace()
-  group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
+  group.append({ commit: at(2, 7) }, [buildSingleRecordBatch(2, 6)])
   assert.deepEqual(group.takeTrace(), [
     'save term 2, vote undefined',
     'term changed to 2',
@@ -29,7 +29,7 @@ test('R2: a step saves the term, then its entries, then sends messages, then rep
   group.sync()
   assert.deepEqual(group.takeTrace(), ['send ack to 2'])
   const next = { prev: at(2, 7), starts: [], commit: at(2, 8) }
-  group.append(next, [oneRecord(2, 7)])
+  group.append(next, [buildSingleRecordBatch(2, 7)])
   assert.deepEqual(group.takeTrace(), ['append 7', 'replicated 7', 'send ack to 2', 'committed (2, 8)'])
 })
 
@@ -104,7 +104,7 @@ test('a deposed leader reports its role change before a commit, which may not in
   group.write()
   group.takeTrace()
   const starts = [{ epoch: term(3), start: asOffset(6) }]
-  const batches = [oneRecord(3, 6), oneRecord(3, 7)]
+  const batches = [buildSingleRecordBatch(3, 6), buildSingleRecordBatch(3, 7)]
   group.append({ term: term(3), prev: at(2, 6), starts, commit: at(3, 8) }, batches)
   assert.deepEqual(group.takeTrace(), [
     'save term 3, vote undefined',
@@ -163,7 +163,7 @@ test('a closed group ignores all events', async () => {
   group.ack(2)
   group.append({ term: term(3) })
   group.admits = () => false
-  group.append({ term: term(2) }, [oneRecord(2, 6)])
+  group.append({ term: term(2) }, [buildSingleRecordBatch(2, 6)])
   group.comesUp(3)
   group.tick()
   group.group.pump()
@@ -296,12 +296,12 @@ test('R5: a leader does not discard its log', () => {
 test('a follower whose disk is full defers the append and stores none of its bytes', () => {
   const group = new RaftGroupHarness()
   group.admits = () => false
-  group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
+  group.append({ commit: at(2, 7) }, [buildSingleRecordBatch(2, 6)])
   assert.deepEqual(group.takeKinds(), ['deferred to 2'])
   assert.deepEqual([group.raft.leader, group.raft.term], [2, 2])
   assert.deepEqual(group.log.end, at(1, 6))
   group.admits = (bytes) => bytes < 100
-  group.append({ commit: at(2, 7) }, [oneRecord(2, 6)])
+  group.append({ commit: at(2, 7) }, [buildSingleRecordBatch(2, 6)])
   assert.deepEqual(group.log.end, at(2, 7))
 })
 
@@ -318,7 +318,7 @@ test('a follower with a full disk replies to a stale leader with only the higher
   group.append({ term: term(4) })
   group.takeSent()
   group.admits = () => false
-  group.receive(3, { ...APPEND_OF_3, term: term(3) }, [oneRecord(3, 6)])
+  group.receive(3, { ...APPEND_OF_3, term: term(3) }, [buildSingleRecordBatch(3, 6)])
   assert.deepEqual(group.takeKinds(), ['higher-term to 3'])
 })
 
@@ -339,9 +339,9 @@ test('appends are accepted only by a leader that is not transferring leadership,
   const group = new RaftGroupHarness()
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'not-leader' })
   group.established()
-  const fenced = group.group.append(oneRecord(-1, 0), term(1))
+  const fenced = group.group.append(buildSingleRecordBatch(-1, 0), term(1))
   assert.deepEqual(fenced, { kind: 'rejected', reason: 'fenced-epoch' })
-  const taken = group.group.append(oneRecord(-1, 0), term(2))
+  const taken = group.group.append(buildSingleRecordBatch(-1, 0), term(2))
   assert.deepEqual(taken, { kind: 'accepted', baseOffset: 6, end: at(2, 7) })
   assert.deepEqual(group.takeTrace(), ['append 6', 'dirty'])
   group.group.transfer(asNodeId(2))

@@ -9,7 +9,7 @@ import { VoterSet } from '../../base/voter-set.ts'
 import { Raft } from '../../raft/raft.ts'
 import type { RaftEffects, RaftEvent } from '../../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
-import { stampBatches } from '../../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import { type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
 import type { LearnerProgress } from '../catch-up/learner-progress.ts'
@@ -25,10 +25,10 @@ import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
 import { tieredDamageEndOffset, lastIntactPosition } from '../loss/healing.ts'
 import { SnapshotReceiver } from '../catch-up/snapshot-receiver.ts'
-import { assertConsistent } from './storage-consistency.ts'
+import { assertStorageMatchesRaft } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
-import type { ReplicaReport } from '../loss/loss-verdicts.ts'
+import type { ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
 import { Replicator } from '../leader/replicator.ts'
 import { hasQuorumWithout } from '../loss/spare.ts'
 import { canStoreFromLeader } from './storage-admission.ts'
@@ -225,7 +225,7 @@ export class RaftGroup {
   }
 
   /** This replica's state, as reported to an operator who decides whether to accept data loss. */
-  get lossState(): ReplicaReport {
+  get lossState(): ReplicaDataLossReport {
     return lossReportOf(this)
   }
 
@@ -342,7 +342,7 @@ export class RaftGroup {
       this.#node.throttle.hasProduced = true
     }
     const baseOffset = this.stored.end.offset
-    const summary = stampBatches(batches, baseOffset, epoch)
+    const summary = assignBatchOffsetsAndEpoch(batches, baseOffset, epoch)
     assert(summary.length > 0, 'an append without a batch')
     try {
       this.stored.append(batches, summary, JUST_CHECKED)
@@ -446,7 +446,7 @@ export class RaftGroup {
       this.#claims.publishEpoch(this.trustedEpoch)
     }
     for (const op of effects.log) this.#changes.apply(op)
-    assertConsistent(this.stored, this.#raft, effects.committed)
+    assertStorageMatchesRaft(this.stored, this.#raft, effects.committed)
     for (const { to, message } of effects.send) this.#send(to, message)
     if (effects.roleChanged) this.#roleChanged()
     if (effects.committed !== undefined) {

@@ -5,7 +5,7 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import type { StoredLog } from '../../storage/store.ts'
-import { hasConfiguration } from '../epoch-starts-codec.ts'
+import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { RaftGroupServices } from './group-services.ts'
 import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
@@ -20,7 +20,7 @@ export function canStoreFromLeader(
   const { store } = node
   const { level } = store
   const starts = message.kind === 'append' ? message.starts : message.epochs
-  if (level < FeatureLevel.MEMBERSHIP && hasConfiguration(starts)) {
+  if (level < FeatureLevel.MEMBERSHIP && hasVoterConfiguration(starts)) {
     // Raise the directory's level now instead of waiting for the metadata, because the metadata record that raises it cannot commit
     // until this append is accepted.
     node.raiseLevel(FeatureLevel.MEMBERSHIP)

@@ -5,7 +5,7 @@ import { comparePositions, type Position } from '../../base/position.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StoredLog } from '../../storage/store.ts'
 
-export function assertConsistent(
+export function assertStorageMatchesRaft(
   { id, end, hardState }: Pick<StoredLog, 'id' | 'end' | 'hardState'>,
   raft: Pick<Raft, 'end' | 'term'>,
   committed: Position | undefined,

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { stampBatch } from '../../records/batch-header.ts'
+import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
-import { at, oneRecord } from '../testing/fake-log.ts'
+import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
@@ -17,7 +17,7 @@ test('a directory below the feature level defers transactional batches and snaps
   for (const level of [FeatureLevel.TRANSACTIONS - 1, FeatureLevel.TRANSACTIONS]) {
     const group = new RaftGroupHarness({ level })
     const batch = marker()
-    stampBatch(batch, 0, asOffset(6), term)
+    setBatchOffsetAndEpoch(batch, 0, asOffset(6), term)
     group.append({}, [batch])
     assert.equal(group.log.end.offset, level === FeatureLevel.TRANSACTIONS ? 7 : 6)
     group.takeSent()
@@ -40,8 +40,8 @@ test('a follower whose disk is full stores markers from its reserve, but no reco
   const group = new RaftGroupHarness()
   group.admits = (_bytes, priority) => priority !== 'records'
   const batch = marker()
-  stampBatch(batch, 0, asOffset(6), term)
-  group.append({}, [batch, oneRecord(2, 7)])
+  setBatchOffsetAndEpoch(batch, 0, asOffset(6), term)
+  group.append({}, [batch, buildSingleRecordBatch(2, 7)])
   assert.deepEqual([group.takeKinds(), group.log.end.offset], [['deferred to 2'], 6])
   group.append({}, [batch])
   assert.equal(group.log.end.offset, 7)

@@ -7,8 +7,8 @@ import { payloadCrc } from '../../peers/transport/frames.ts'
 import type { NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
-import type { StoredBytes } from '../../storage/store.ts'
-import { hasConfiguration } from '../epoch-starts-codec.ts'
+import type { LogReadResult } from '../../storage/store.ts'
+import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, type WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
 
@@ -31,7 +31,7 @@ export class AppendFrame {
   constructor(
     of: { readonly node: RaftGroupServices; readonly group: LogId; readonly raft: Raft<WireBatch> },
     plan: AppendPlan,
-    read: StoredBytes | undefined,
+    read: LogReadResult | undefined,
   ) {
     const { prev, starts, probe } = plan
     const { term, commit, logStart, round } = of.raft.appendFields
@@ -61,7 +61,7 @@ export class AppendFrame {
 
   /** Whether the follower's build can decode this frame. Older builds support neither voter configurations nor transactional batches. */
   isReadableBy(follower: NodeId): boolean {
-    if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, FeatureLevel.MEMBERSHIP)
+    if (hasVoterConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, FeatureLevel.MEMBERSHIP)
     if (this.#node.knowsLevel(follower, FeatureLevel.TRANSACTIONS)) return true
     return !this.#batches.some(hasTransactionalBatch)
   }

@@ -7,7 +7,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
-import { encodeLagging, decodeLagging } from './in-sync.ts'
+import { encodeLaggingReplicas, decodeLaggingReplicas } from './in-sync.ts'
 import { InSyncView } from './in-sync-view.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
@@ -35,7 +35,7 @@ class View {
       send: (to, frame) => {
         const reader = new Reader(Buffer.concat(frame))
         assert.equal(reader.uint8(), FrameKind.LAGGING)
-        const lagging = [...decodeLagging(reader)].map(([id, nodes]) => `${id}: ${nodes.join(' ')}`)
+        const lagging = [...decodeLaggingReplicas(reader)].map(([id, nodes]) => `${id}: ${nodes.join(' ')}`)
         this.told.push(`${lagging.join(', ') || 'nobody'} to ${to}`)
       },
     })
@@ -47,7 +47,7 @@ class View {
 
   hears(from: NodeId, ...lagging: NodeId[]): void {
     const writer = new Writer(64)
-    encodeLagging(writer, new Map<LogId, NodeId[]>([[this.group.group.id, lagging]]))
+    encodeLaggingReplicas(writer, new Map<LogId, NodeId[]>([[this.group.group.id, lagging]]))
     this.view.receive(from, new Reader(Buffer.concat(writer.finish())))
   }
 }

@@ -7,7 +7,12 @@ import type { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import type { RaftGroup } from '../group/group.ts'
-import { decodeLagging, encodeLagging, type LaggingByGroup, sameLagging } from './in-sync.ts'
+import {
+  decodeLaggingReplicas,
+  encodeLaggingReplicas,
+  type LaggingReplicasByGroup,
+  areLaggingReplicasEqual,
+} from './in-sync.ts'
 
 const WATCH_MS = 500
 
@@ -24,8 +29,8 @@ export interface InSyncOptions {
 export class InSyncView {
   readonly #options: InSyncOptions
   /** The lagging followers, keyed by the leader that reported them. */
-  readonly #laggingAt = new Map<NodeId, LaggingByGroup>()
-  #lagging: LaggingByGroup = new Map()
+  readonly #laggingAt = new Map<NodeId, LaggingReplicasByGroup>()
+  #lagging: LaggingReplicasByGroup = new Map()
   #watching: Timer | undefined
   #lagMsMax = 30_000
 
@@ -79,7 +84,7 @@ export class InSyncView {
       const nodes = group.followers.lagging(this.#lagMsMax)
       if (nodes.length > 0) lagging.set(group.id, nodes)
     }
-    if (sameLagging(lagging, this.#lagging)) return false
+    if (areLaggingReplicasEqual(lagging, this.#lagging)) return false
     this.#lagging = lagging
     for (const node of peers()) this.#sendLagging(node)
     return true
@@ -99,7 +104,7 @@ export class InSyncView {
 
   /** Throws ProtocolError. */
   receive(from: NodeId, reader: Reader): void {
-    this.#laggingAt.set(from, decodeLagging(reader))
+    this.#laggingAt.set(from, decodeLaggingReplicas(reader))
   }
 
   close(): void {
@@ -109,7 +114,7 @@ export class InSyncView {
   #sendLagging(to: NodeId): void {
     const writer = new Writer(64)
     writer.int8(FrameKind.LAGGING)
-    encodeLagging(writer, this.#lagging)
+    encodeLaggingReplicas(writer, this.#lagging)
     this.#options.send(to, writer.finish())
   }
 }

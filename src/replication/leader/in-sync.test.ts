@@ -8,7 +8,13 @@ import type { Position } from '../../base/position.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
-import { decodeLagging, encodeLagging, FollowerLags, sameLagging, type LaggingByGroup } from './in-sync.ts'
+import {
+  decodeLaggingReplicas,
+  encodeLaggingReplicas,
+  FollowerLags,
+  areLaggingReplicasEqual,
+  type LaggingReplicasByGroup,
+} from './in-sync.ts'
 
 const node = asNodeId(2)
 const at = (offset: number): Position => ({ epoch: asLeaderEpoch(1), offset: asOffset(offset) })
@@ -99,33 +105,33 @@ const groups = fc
     ),
     { maxLength: 20 },
   )
-  .map((entries): LaggingByGroup => new Map(entries))
+  .map((entries): LaggingReplicasByGroup => new Map(entries))
 
-function bytesOf(lagging: LaggingByGroup): Uint8Array {
+function bytesOf(lagging: LaggingReplicasByGroup): Uint8Array {
   const writer = new Writer(64)
-  encodeLagging(writer, lagging)
+  encodeLaggingReplicas(writer, lagging)
   return Buffer.concat(writer.finish())
 }
 
 test('the list of lagging followers round-trips', () => {
   fc.assert(
     fc.property(groups, (lagging) => {
-      const read = decodeLagging(new Reader(bytesOf(lagging)))
+      const read = decodeLaggingReplicas(new Reader(bytesOf(lagging)))
       assert.deepEqual(read, lagging)
-      assert.equal(sameLagging(read, lagging), true)
+      assert.equal(areLaggingReplicasEqual(read, lagging), true)
     }),
   )
 })
 
 test('two lists differ by a group, a node or an order', () => {
-  const list = (...entries: readonly [string, number[]][]): LaggingByGroup =>
+  const list = (...entries: readonly [string, number[]][]): LaggingReplicasByGroup =>
     new Map(entries.map(([group, nodes]) => [asLogId(group), nodes.map(asNodeId)]))
   const one = list(['a', [1, 2]])
   for (const other of [list(), list(['a', [1]]), list(['b', [1, 2]]), list(['a', [2, 1]])]) {
-    assert.equal(sameLagging(one, other), false)
-    assert.equal(sameLagging(other, one), false)
+    assert.equal(areLaggingReplicasEqual(one, other), false)
+    assert.equal(areLaggingReplicasEqual(other, one), false)
   }
-  assert.equal(sameLagging(one, list(['a', [1, 2]], ['b', []])), false)
+  assert.equal(areLaggingReplicasEqual(one, list(['a', [1, 2]], ['b', []])), false)
 })
 
 test('arbitrary bytes are rejected, or decode to something no larger than they are', () => {
@@ -139,11 +145,11 @@ test('arbitrary bytes are rejected, or decode to something no larger than they a
         Uint8Array.of(byte, byte, byte, byte),
       ][kind]!
       try {
-        assert.ok(decodeLagging(new Reader(damaged)).size * 4 <= damaged.length)
+        assert.ok(decodeLaggingReplicas(new Reader(damaged)).size * 4 <= damaged.length)
       } catch (error) {
         assert.ok(error instanceof ProtocolError, String(error))
       }
     }),
   )
-  assert.throws(() => decodeLagging(new Reader(Uint8Array.of(0, 0, 0, 0, 7))), ProtocolError)
+  assert.throws(() => decodeLaggingReplicas(new Reader(Uint8Array.of(0, 0, 0, 0, 7))), ProtocolError)
 })

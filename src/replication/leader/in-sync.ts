@@ -95,16 +95,16 @@ export function inSyncCountOf({ nodes, sets }: VoterSet, test: (node: NodeId) =>
   return least
 }
 
-export type LaggingByGroup = ReadonlyMap<LogId, readonly NodeId[]>
+export type LaggingReplicasByGroup = ReadonlyMap<LogId, readonly NodeId[]>
 
-export function sameLagging(a: LaggingByGroup, b: LaggingByGroup): boolean {
+export function areLaggingReplicasEqual(a: LaggingReplicasByGroup, b: LaggingReplicasByGroup): boolean {
   if (a.size !== b.size) return false
   for (const [group, nodes] of a) if (b.get(group)?.join() !== nodes.join()) return false
   return true
 }
 
 /** Writes a u32 count, then for each group its id, a u16 count and the lagging nodes. */
-export function encodeLagging(writer: Writer, lagging: LaggingByGroup): void {
+export function encodeLaggingReplicas(writer: Writer, lagging: LaggingReplicasByGroup): void {
   writer.uint32(lagging.size)
   for (const [group, nodes] of lagging) {
     writer.string(group, false)
@@ -114,7 +114,7 @@ export function encodeLagging(writer: Writer, lagging: LaggingByGroup): void {
 }
 
 /** Throws ProtocolError. */
-export function decodeLagging(reader: Reader): LaggingByGroup {
+export function decodeLaggingReplicas(reader: Reader): LaggingReplicasByGroup {
   const count = reader.uint32()
   reader.claimElements(count, 5)
   const lagging = new Map<LogId, readonly NodeId[]>()

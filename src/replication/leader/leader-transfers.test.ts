@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LeaderEpoch, type NodeId } from '../../base/brand.ts'
 import { FakeClock, flushPromises } from '../../env/testing/fake-clock.ts'
 import { Writer } from '../../protocol/writer.ts'
-import { CallError, type CallHandler } from '../../peers/rpc.ts'
+import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
@@ -28,7 +28,7 @@ class Node {
   answer: () => Promise<Uint8Array> = () => Promise.resolve(Uint8Array.of(0))
   /** The leader of the groups that this node does not lead. */
   leader: Leader | undefined
-  handler: CallHandler | undefined
+  handler: RawRpcHandler | undefined
   readonly transfers: LeaderTransfers
 
   constructor(...groups: RaftGroupHarness[]) {

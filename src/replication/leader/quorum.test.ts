@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import { CallError, type CallHandler } from '../../peers/rpc.ts'
+import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import { QuorumDescriber } from './quorum.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
@@ -14,7 +14,7 @@ class Node {
   readonly group: RaftGroupHarness
   readonly time = new FakeClock()
   leader: NodeId | undefined
-  handler: CallHandler | undefined
+  handler: RawRpcHandler | undefined
   asked: string[] = []
   readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())

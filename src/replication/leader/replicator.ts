@@ -5,7 +5,7 @@ import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { NextInstallSnapshot, NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
-import type { StoredBytes, StoredLog } from '../../storage/store.ts'
+import type { LogReadResult, StoredLog } from '../../storage/store.ts'
 import { StoreError } from '../../storage/store.ts'
 import { AppendFrame, type AppendPlan } from './append-frame.ts'
 import { UnsentBatches } from '../batched/unsent-batches.ts'
@@ -201,7 +201,7 @@ export class Replicator {
     if (from === below) return this.#sendAppend(node, this.#frameOf(plan, undefined), permit)
     const maxBytes = permit?.maxBytes ?? MESSAGE_BYTES_MAX
     const read = () => this.#stored.read({ from, below, maxBytes })
-    let bytes: StoredBytes | Promise<StoredBytes>
+    let bytes: LogReadResult | Promise<LogReadResult>
     try {
       // Reads from disk are queued in the node's scheduler.
       bytes =
@@ -225,7 +225,7 @@ export class Replicator {
     node: NodeId,
     peer: Peer,
     { plan, permit }: { readonly plan: AppendPlan; readonly permit: CatchUpPermit | undefined },
-    bytes: StoredBytes,
+    bytes: LogReadResult,
   ): void {
     peer.reading = false
     if (this.#peers.get(node) !== peer) return permit?.release()
@@ -250,7 +250,7 @@ export class Replicator {
   }
 
   /** Builds an append frame, and keeps it for other followers until the current `pump` ends. */
-  #frameOf(plan: AppendPlan, read: StoredBytes | undefined): AppendFrame {
+  #frameOf(plan: AppendPlan, read: LogReadResult | undefined): AppendFrame {
     const of = { node: this.#node, group: this.#group, raft: this.#raft }
     const frame = new AppendFrame(of, plan, read)
     this.#frames.push(frame)

@@ -3,16 +3,16 @@
 import type { LeaderEpoch } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { acceptLossEvents, lossStateOf } from '../../raft/accepted-loss.ts'
+import { buildDataLossAcceptEvents, lossStateOf } from '../../raft/accepted-loss.ts'
 import type { RaftEvent } from '../../raft/events.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
-import type { ReplicaReport } from './loss-verdicts.ts'
+import type { ReplicaDataLossReport } from './loss-verdicts.ts'
 
 type Replica = Pick<RaftGroup, 'raft' | 'stored'>
 
-export function lossReportOf({ raft, stored }: Replica): ReplicaReport {
+export function lossReportOf({ raft, stored }: Replica): ReplicaDataLossReport {
   const state = lossStateOf(raft, stored)
   const sets = stored.epochs.entries.at(-1)?.voters?.sets
   return sets === undefined ? state : { ...state, sets }
@@ -27,6 +27,6 @@ export function lossAcceptanceEvents(
 ): readonly RaftEvent<WireBatch>[] {
   const alone = [{ nodeId, directoryId: store.directoryId }]
   const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
-  const events = acceptLossEvents(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
+  const events = buildDataLossAcceptEvents(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
   return events as readonly RaftEvent<WireBatch>[]
 }

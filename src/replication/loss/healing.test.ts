@@ -9,10 +9,10 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { StoreError } from '../../storage/store.ts'
-import { CallError, type CallHandler } from '../../peers/rpc.ts'
+import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import { tieredDamageEndOffset, ReplicaRepairer } from './healing.ts'
-import { CallMethod } from '../../peers/methods.ts'
-import { at, oneRecord } from '../testing/fake-log.ts'
+import { RpcMethodId } from '../../peers/methods.ts'
+import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
 
 /** The size of a response's header, before its batches. */
@@ -35,7 +35,7 @@ class Ward {
   handedOver = 0
   readonly log = new FakeLogger()
   readonly time = new FakeClock()
-  readonly handlers = new Map<number, CallHandler>()
+  readonly handlers = new Map<number, RawRpcHandler>()
 
   constructor(group: RaftGroupHarness) {
     this.group = group
@@ -46,7 +46,7 @@ class Ward {
       calls: {
         handle: (method, handler) => void this.handlers.set(method, handler),
         call: (to, method, body) => {
-          if (method === CallMethod.SNAPSHOT) return this.#snapshotAsked(to)
+          if (method === RpcMethodId.SNAPSHOT) return this.#snapshotAsked(to)
           const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
           const [from, until] = [view.getBigInt64(body.length - 16), view.getBigInt64(body.length - 8)]
           this.asked.push(`${from} to ${until} of ${to}`)
@@ -97,7 +97,7 @@ class Ward {
     const writer = new Writer(64)
     writer.string(this.group.group.id, false)
     const body = Buffer.concat(writer.finish())
-    await this.handlers.get(CallMethod.SNAPSHOT)!(asNodeId(from), body)
+    await this.handlers.get(RpcMethodId.SNAPSHOT)!(asNodeId(from), body)
   }
 
   #answerTo(from: number, to: number, more: number): Promise<Uint8Array> {
@@ -107,7 +107,7 @@ class Ward {
     writer.int64(to)
     for (let i = 0; i < more; i++) writer.int8(0)
     const body = Buffer.concat(writer.finish())
-    const answer = this.handlers.get(CallMethod.FETCH_RANGE)!(asNodeId(3), body)
+    const answer = this.handlers.get(RpcMethodId.FETCH_RANGE)!(asNodeId(3), body)
     return Promise.race([answer, nextTurns(3).then(() => assert.fail('it waits for the disk'))])
   }
 }
@@ -131,7 +131,7 @@ function leading(): Ward {
 }
 
 const records = (...offsets: number[]): Promise<Uint8Array> =>
-  Promise.resolve(Buffer.concat(offsets.map((offset) => oneRecord(1, offset))))
+  Promise.resolve(Buffer.concat(offsets.map((offset) => buildSingleRecordBatch(1, offset))))
 
 // Repair
 
@@ -424,7 +424,7 @@ test('a request with an invalid range is rejected', async () => {
 
 test('damage above the durable end does not lower the acknowledged position', () => {
   const group = new RaftGroupHarness()
-  group.append({}, [oneRecord(2, 6)])
+  group.append({}, [buildSingleRecordBatch(2, 6)])
   group.log.durable = at(2, 6)
   group.log.durableHardState = group.log.hardState
   group.takeSent()

@@ -43,7 +43,7 @@ export const FETCH_RANGE_RPC = defineRpc({
 })
 
 /** Asks the leader for its snapshot, because the caller's replica has lost its own. The snapshot arrives as an install. */
-export const SNAPSHOT_RPC = defineRpc({
+export const REQUEST_LEADER_SNAPSHOT_RPC = defineRpc({
   name: 'SNAPSHOT',
   since: FeatureLevel.FIRST,
   request: binaryBody(readGroupId, (writer, id) => writer.string(id, false)),
@@ -89,7 +89,7 @@ export class ReplicaRepairer {
   constructor(options: ReplicaRepairerOptions) {
     this.#options = options
     FETCH_RANGE_RPC.serve(options.calls, (range, from) => this.#serve(from, range))
-    SNAPSHOT_RPC.serve(options.calls, (id, from) => {
+    REQUEST_LEADER_SNAPSHOT_RPC.serve(options.calls, (id, from) => {
       options.groupOf(id)?.sendSnapshot(from)
       return null
     })
@@ -186,7 +186,7 @@ export class ReplicaRepairer {
   }
 
   async #askForSnapshot({ id }: RaftGroup, leader: NodeId): Promise<void> {
-    await SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
+    await REQUEST_LEADER_SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
   /** Discards the replica's log if the leader reports that the other voters can do without it. Returns whether the log was discarded. */

@@ -5,10 +5,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import { Prng } from '../../env/sim/prng.ts'
-import { CallError, type CallHandler } from '../../peers/rpc.ts'
+import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { LossAcceptance } from './loss-acceptance.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { RpcMethodId } from '../../peers/methods.ts'
 
 const GROUP = asLogId('g')
 const IDS = [1, 2, 3, 4, 5].map(asNodeId)
@@ -36,7 +36,7 @@ class Nodes {
   late = false
   /** Each node's `LossAcceptance`. Replacing one simulates a restart, which forgets earlier requests. */
   readonly acceptances = new Map<NodeId, LossAcceptance>()
-  readonly #handlers = new Map<string, CallHandler>()
+  readonly #handlers = new Map<string, RawRpcHandler>()
   readonly #chance: Prng
 
   constructor(seed = 1) {
@@ -102,7 +102,7 @@ class Nodes {
     if (this.silent.has(to) || (this.late && this.#chance.chance(0.1))) throw new CallError('silent')
     const answer = await this.#handlers.get(`${to} ${method}`)!(from, body)
     await this.#wait()
-    if (method === CallMethod.ACCEPT_LOSS && withinMs < WRITE_MS) throw new CallError('too late')
+    if (method === RpcMethodId.ACCEPT_LOSS && withinMs < WRITE_MS) throw new CallError('too late')
     return this.garbled.has(to) ? new Uint8Array(1) : answer
   }
 }

@@ -19,14 +19,14 @@ import {
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
-import type { Formation } from '../../peers/formation.ts'
+import type { ClusterFormation } from '../../peers/formation.ts'
 import type { RaftGroup } from '../group/group.ts'
 import {
   type GroupLossVerdict,
   judgeGroupLoss,
   type LossJudgement,
-  type KnownVoters,
-  type ReplicaReport,
+  type VotersKnownToMetadata,
+  type ReplicaDataLossReport,
 } from './loss-verdicts.ts'
 
 /** The timeout of `DESCRIBE_DATA_LOSS_RPC`, which is served from memory. */
@@ -43,27 +43,27 @@ export interface LossAcceptanceOptions {
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Resolves when all accepted writes on this node are durable. */
   readonly flush: () => Promise<void>
-  readonly formation: Pick<Formation, 'lacksMajority' | 'acceptLoss'>
+  readonly formation: Pick<ClusterFormation, 'lacksMajority' | 'acceptLoss'>
 }
 
 /**
  * The groups to examine for data loss. Each maps to its voters if they cannot have changed. Otherwise it maps to what the metadata
  * knows about the voters, and every node is queried.
  */
-export type LossCandidateGroups = ReadonlyMap<LogId, readonly NodeId[] | KnownVoters>
+export type GroupsToCheckForDataLoss = ReadonlyMap<LogId, readonly NodeId[] | VotersKnownToMetadata>
 
 export interface ReplicaLossReports {
   /** Nodes whose replacement disks are waiting for an intact majority. */
   readonly newDisks: readonly NodeId[]
   readonly silent: readonly NodeId[]
   /** The reports per group and queried node. Undefined if the node did not respond or has no replica. */
-  readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaReport | undefined>>
+  readonly groups: ReadonlyMap<LogId, ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>>
 }
 
 /** The result of accepting loss for one group. `unsure` means that some replica did not confirm; it is safe to retry. */
-export type AcceptedLoss = GroupLossVerdict | { readonly kind: 'unsure' }
+export type LossAcceptanceOutcome = GroupLossVerdict | { readonly kind: 'unsure' }
 
-const replicaReport: json.Type<ReplicaReport> = json.object({
+const replicaReport: json.Type<ReplicaDataLossReport> = json.object({
   term: json.leaderEpoch,
   suspect: json.boolean,
   led: json.boolean,
@@ -163,7 +163,7 @@ export class LossAcceptance {
     return typeof nodes === 'function' ? nodes() : nodes
   }
 
-  async look(groups: LossCandidateGroups): Promise<ReplicaLossReports> {
+  async look(groups: GroupsToCheckForDataLoss): Promise<ReplicaLossReports> {
     return lossSurveyOf(groups, await this.#ask(groups))
   }
 
@@ -176,14 +176,14 @@ export class LossAcceptance {
    * Accepts the data loss in each group that cannot elect a leader because of it. Resolves once the chosen replicas have durably
    * recorded that they may vote again.
    */
-  async accept(groups: LossCandidateGroups): Promise<ReadonlyMap<LogId, AcceptedLoss>> {
+  async accept(groups: GroupsToCheckForDataLoss): Promise<ReadonlyMap<LogId, LossAcceptanceOutcome>> {
     const known = [...(await this.#ask(groups)).values()].map((answer) => answer?.number ?? 0)
     const number = Math.floor(Math.max(...known)) + 1 + this.#options.random.float()
     const answers = await this.#ask(groups, number)
     for (const [node, answer] of answers) {
       if (answer?.number !== number) answers.set(node, undefined)
     }
-    const verdicts = new Map<LogId, AcceptedLoss>()
+    const verdicts = new Map<LogId, LossAcceptanceOutcome>()
     const orders = new Map<NodeId, Clearance[]>()
     for (const [id, states] of lossSurveyOf(groups, answers).groups) {
       const { verdict, reconfigure } = lossJudgementOf(groups, id, states)
@@ -204,7 +204,7 @@ export class LossAcceptance {
   }
 
   /** Queries each node about its replicas of the groups. A response lists them in request order. */
-  async #ask(groups: LossCandidateGroups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
+  async #ask(groups: GroupsToCheckForDataLoss, number?: number): Promise<Map<NodeId, Answer | undefined>> {
     const asked = this.nodes.map(async (node) => {
       return [node, await this.#askNode(node, { groups: groupsOn(node, groups), number })] as const
     })
@@ -230,23 +230,23 @@ export class LossAcceptance {
 }
 
 export const lossJudgementOf = (
-  groups: LossCandidateGroups,
+  groups: GroupsToCheckForDataLoss,
   id: LogId,
-  states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
+  states: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>,
 ): LossJudgement => judgeGroupLoss(states, knownOf(groups.get(id)!))
 
-const knownOf = (voters: readonly NodeId[] | KnownVoters): KnownVoters =>
+const knownOf = (voters: readonly NodeId[] | VotersKnownToMetadata): VotersKnownToMetadata =>
   'holders' in voters ? voters : { initial: voters, recorded: undefined, holders: voters }
 
-function groupsOn(node: NodeId, groups: LossCandidateGroups): readonly LogId[] {
+function groupsOn(node: NodeId, groups: GroupsToCheckForDataLoss): readonly LogId[] {
   return [...groups].flatMap(([id, voters]) => ('holders' in voters || voters.includes(node) ? [id] : []))
 }
 
 function lossSurveyOf(
-  groups: LossCandidateGroups,
+  groups: GroupsToCheckForDataLoss,
   answers: ReadonlyMap<NodeId, Answer | undefined>,
 ): ReplicaLossReports {
-  const states = new Map<LogId, Map<NodeId, ReplicaReport | undefined>>()
+  const states = new Map<LogId, Map<NodeId, ReplicaDataLossReport | undefined>>()
   for (const [id, voters] of groups) {
     states.set(id, new Map(knownOf(voters).holders.map((node) => [node, undefined])))
   }

@@ -7,13 +7,13 @@ import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
 import { decideDataLoss, type ReplicaLossState, type DataLossDecision } from '../../raft/accepted-loss.ts'
 
-export interface ReplicaReport extends ReplicaLossState {
+export interface ReplicaDataLossReport extends ReplicaLossState {
   /** The voter sets of the latest configuration in the replica's log. Absent if the voters have never changed. */
   readonly sets?: readonly (readonly NodeId[])[] | undefined
 }
 
 /** What the metadata knows of a group. */
-export interface KnownVoters {
+export interface VotersKnownToMetadata {
   readonly initial: readonly NodeId[]
   /** The last recorded configuration; undefined before the first. */
   readonly recorded: { readonly epoch: LeaderEpoch; readonly voters: readonly Voter[] } | undefined
@@ -29,7 +29,7 @@ export type GroupLossVerdict =
 export interface LossJudgement {
   readonly verdict: GroupLossVerdict
   /** The reports of the replicas that the verdict is about. Undefined for one that did not respond. */
-  readonly replicas: ReadonlyMap<NodeId, ReplicaReport | undefined>
+  readonly replicas: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>
   /**
    * Set if the replica with the longest log could not campaign under its own configuration. It then begins an epoch with these
    * voters, or as the sole voter if the list is empty.
@@ -42,8 +42,8 @@ export interface LossJudgement {
  * every node that was queried.
  */
 export function judgeGroupLoss(
-  states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
-  { initial, recorded, holders }: KnownVoters,
+  states: ReadonlyMap<NodeId, ReplicaDataLossReport | undefined>,
+  { initial, recorded, holders }: VotersKnownToMetadata,
 ): LossJudgement {
   const heard = [...states].flatMap(([node, state]) => (state ? [{ node, ...state }] : []))
   const longestFirst = heard.toSorted((a, b) => comparePositions(b.end, a.end))

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
-import { CallError, type CallHandler } from '../../peers/rpc.ts'
-import { encodeDescriptor } from '../group/descriptor.ts'
-import { LostGroupDetector } from './lost-groups.ts'
+import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
+import { encodeRaftConfiguration } from '../group/descriptor.ts'
+import { QuorumLossDetector } from './lost-groups.ts'
 import { FakeLog } from '../testing/fake-log.ts'
 
 /** Maps a group name to its voters, and to the voters that may have lost data. */
@@ -13,19 +13,19 @@ type Groups = Readonly<Record<string, readonly [voters: readonly number[], suspe
 
 /** Returns the lost groups as node 1 sees them. `failing` maps nodes to the error with which calls to them fail. */
 async function lostIn(groups: Groups, failing: ReadonlyMap<number, Error> = new Map()) {
-  const handlers = new Map<NodeId, CallHandler>()
+  const handlers = new Map<NodeId, RawRpcHandler>()
   const asked = new Map<NodeId, unknown>()
   const replicaOn = (node: number, id: string): FakeLog | undefined => {
     const [voters, suspects] = groups[id]!
     if (!voters.includes(node)) return undefined
-    const descriptor = encodeDescriptor({
+    const descriptor = encodeRaftConfiguration({
       voters: voters.map((voter) => ({ nodeId: asNodeId(voter), directoryId: 'd' })),
     })
     const log = new FakeLog({ suspect: suspects.includes(node) }, () => {})
     return Object.assign(log, { id: asLogId(id), descriptor })
   }
   const [one] = [1, 2, 3, 4, 5].map((node) => {
-    return new LostGroupDetector({
+    return new QuorumLossDetector({
       nodeId: asNodeId(node),
       store: { get: (id: LogId) => replicaOn(node, id) },
       calls: {

@@ -10,7 +10,7 @@ import { defineRpc } from '../../peers/define-rpc.ts'
 import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
-import { decodeDescriptor } from '../group/descriptor.ts'
+import { decodeRaftConfiguration } from '../group/descriptor.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 
 const ANSWER_MS_MAX = 1_000
@@ -25,17 +25,17 @@ export const LIST_SUSPECT_REPLICAS_RPC = defineRpc({
   response: logIds,
 })
 
-export interface LostGroupDetectorOptions {
+export interface QuorumLossDetectorOptions {
   readonly nodeId: NodeId
   readonly calls: RpcTransport
   readonly store: Pick<Store, 'get'>
 }
 
-export class LostGroupDetector {
-  readonly #options: LostGroupDetectorOptions
+export class QuorumLossDetector {
+  readonly #options: QuorumLossDetectorOptions
 
   /** Starts serving `LIST_SUSPECT_REPLICAS_RPC`. */
-  constructor(options: LostGroupDetectorOptions) {
+  constructor(options: QuorumLossDetectorOptions) {
     this.#options = options
     LIST_SUSPECT_REPLICAS_RPC.serve(options.calls, (ids) =>
       ids.filter((id) => options.store.get(id)?.hardState.suspect === true),
@@ -52,7 +52,7 @@ export class LostGroupDetector {
   ): Promise<ReadonlySet<LogId>> {
     const { nodeId, calls } = this.#options
     const groups = suspects.flatMap(({ id, descriptor }) => {
-      const voters = recorded(id) ?? decodeDescriptor(descriptor)?.voters
+      const voters = recorded(id) ?? decodeRaftConfiguration(descriptor)?.voters
       return voters === undefined ? [] : [{ id, voters: new VoterSet(voters) }]
     })
     const others = new Set(groups.flatMap(({ voters }) => voters.nodes))

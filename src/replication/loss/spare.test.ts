@@ -5,28 +5,28 @@ import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { at } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
-import { mayDiscardReplicaLog, tombstonesKeptFrom } from './spare.ts'
+import { mayDiscardReplicaLog, tombstoneRetentionOffset } from './spare.ts'
 
 const two = asNodeId(2)
 
 test('R10: tombstones that a follower has yet to receive are kept, and those committed everywhere may be removed', () => {
   const { group } = new RaftGroupHarness().established()
-  assert.equal(tombstonesKeptFrom(group), 6)
+  assert.equal(tombstoneRetentionOffset(group), 6)
   const ahead = new RaftGroupHarness().established()
   ahead.write()
   ahead.group.pump()
   ahead.ack(3)
-  assert.equal(tombstonesKeptFrom(ahead.group), 6)
+  assert.equal(tombstoneRetentionOffset(ahead.group), 6)
   ahead.sync()
   assert.deepEqual(ahead.raft.commit, at(2, 7))
-  assert.equal(tombstonesKeptFrom(ahead.group), 6)
+  assert.equal(tombstoneRetentionOffset(ahead.group), 6)
   ahead.goesDown(2)
-  assert.equal(tombstonesKeptFrom(ahead.group), 7)
+  assert.equal(tombstoneRetentionOffset(ahead.group), 7)
 })
 
 test('R10: a group of two voters keeps all tombstones', () => {
   const { group } = new RaftGroupHarness({ voters: 2, up: [2] }).established()
-  assert.equal(tombstonesKeptFrom(group), 0)
+  assert.equal(tombstoneRetentionOffset(group), 0)
 })
 
 test('R5: a replica can be spared while all others are intact, have responded and have the committed records', () => {

@@ -10,7 +10,7 @@ import type { RaftGroup } from '../group/group.ts'
  * yet and would otherwise have to reset its log. A group of two voters keeps all tombstones, so that either replica can be repaired
  * from the other.
  */
-export function tombstonesKeptFrom({ raft }: Pick<RaftGroup, 'raft'>): Offset {
+export function tombstoneRetentionOffset({ raft }: Pick<RaftGroup, 'raft'>): Offset {
   if (raft.voters.sets.some(({ length }) => length === 2)) return asOffset(0)
   let kept = raft.commit.offset
   for (const { state, match } of raft.followers.values()) {

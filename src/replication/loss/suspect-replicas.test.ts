@@ -3,19 +3,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId } from '../../base/brand.ts'
-import { JournalDamage } from '../../storage/store.ts'
-import { encodeDescriptor } from '../group/descriptor.ts'
+import { JournalDamageError } from '../../storage/store.ts'
+import { encodeRaftConfiguration } from '../group/descriptor.ts'
 import { whyJournalDamageIsFatal, isStoreIntact } from './suspect-replicas.ts'
 import { FakeLog } from '../testing/fake-log.ts'
 
 function descriptorOf(voters: number): Uint8Array {
   const all = Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: 'd' }))
-  return encodeDescriptor({ voters: all })
+  return encodeRaftConfiguration({ voters: all })
 }
 
 /** Journal damage with one replica per directory, each in a group of this many voters. */
-const damaged = (directories: readonly string[], voters: number): JournalDamage =>
-  new JournalDamage(
+const damaged = (directories: readonly string[], voters: number): JournalDamageError =>
+  new JournalDamageError(
     'a flipped bit',
     directories.map((directory) => {
       return { id: asLogId(directory), directory, descriptor: descriptorOf(voters) }

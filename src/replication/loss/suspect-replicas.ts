@@ -3,14 +3,14 @@
 
 import { comparePositions } from '../../base/position.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import type { JournalDamage, Store, StoredLog } from '../../storage/store.ts'
-import { decodeDescriptor } from '../group/descriptor.ts'
+import type { JournalDamageError, Store, StoredLog } from '../../storage/store.ts'
+import { decodeRaftConfiguration } from '../group/descriptor.ts'
 
 /** A replica that has lost data can recover only if its group has two other voters. */
 const VOTERS_MIN = 3
 
 /** Returns why a node with a damaged journal cannot start over and recover from its peers, or undefined if it can. */
-export function whyJournalDamageIsFatal({ logs }: JournalDamage, nodesOfCluster: number): string | undefined {
+export function whyJournalDamageIsFatal({ logs }: JournalDamageError, nodesOfCluster: number): string | undefined {
   if (nodesOfCluster < VOTERS_MIN) {
     return nodesOfCluster === 1
       ? 'a single node has no replica to recover its data from. Restore the ' +
@@ -31,7 +31,7 @@ export function whyJournalDamageIsFatal({ logs }: JournalDamage, nodesOfCluster:
 
 /** Undefined for a standalone replica that predates descriptors. */
 function initialVoters(descriptor: Uint8Array): VoterSet | undefined {
-  const initial = decodeDescriptor(descriptor)
+  const initial = decodeRaftConfiguration(descriptor)
   return initial && new VoterSet(initial.voters)
 }
 

@@ -11,8 +11,8 @@ import { MemoryStore, MemoryStoredLog } from '../../storage/testing/memory-store
 import type {
   ReadRequest,
   Snapshot,
-  Snapshots,
-  StoredBytes,
+  LogSnapshotStore,
+  LogReadResult,
   StoredHardState,
   LogInstallState,
 } from '../../storage/store.ts'
@@ -26,13 +26,13 @@ export const at = (epoch: number, offset: number): Position => ({
 export const formatLogPosition = ({ epoch, offset }: Position): string => `(${epoch}, ${offset})`
 
 /** A batch of one record with the given epoch and base offset. */
-export const oneRecord = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
+export const buildSingleRecordBatch = (epoch: number, offset: number, payloadBytes = 20): Uint8Array =>
   testBatch({ epoch, baseOffset: offset, payloadBytes, seed: offset })
 
 interface Read {
   readonly request: ReadRequest
-  readonly found: StoredBytes
-  readonly resolve: (found: StoredBytes) => void
+  readonly found: LogReadResult
+  readonly resolve: (found: LogReadResult) => void
   readonly reject: (error: unknown) => void
 }
 
@@ -68,7 +68,7 @@ export class FakeLog extends MemoryStoredLog {
     this.#tell = tell
     super.startEpoch(asLeaderEpoch(1))
     for (let offset = 0; offset < end; offset++) {
-      const batch = oneRecord(1, offset)
+      const batch = buildSingleRecordBatch(1, offset)
       super.append(batch, summarizeBatches(batch))
     }
     super.advanceLogStart(asOffset(logStart))
@@ -140,7 +140,7 @@ export class FakeLog extends MemoryStoredLog {
     super.release(to)
   }
 
-  override read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+  override read(request: ReadRequest): LogReadResult | Promise<LogReadResult> {
     const found = this.readNow(request)
     if (request.from >= this.memoryStart) return this.#lend(found)
     return new Promise((resolve, reject) => this.reads.push({ request, found, resolve, reject }))
@@ -154,7 +154,7 @@ export class FakeLog extends MemoryStoredLog {
     return Promise.resolve(this.damage.from)
   }
 
-  override get snapshots(): Snapshots {
+  override get snapshots(): LogSnapshotStore {
     const keep = (at: Position, bytes: Uint8Array): void => void this.saved.push({ at, bytes })
     return {
       save: (at, bytes) => Promise.resolve(keep(at, bytes)).then(() => true),
@@ -176,7 +176,7 @@ export class FakeLog extends MemoryStoredLog {
     }
   }
 
-  #lend(found: StoredBytes): StoredBytes {
+  #lend(found: LogReadResult): LogReadResult {
     this.lent++
     return { ...found, release: () => void this.lent-- }
   }

@@ -20,7 +20,7 @@ import type { RaftGroupServices } from '../group/group-services.ts'
 import { DEFAULT_TIMING } from '../options.ts'
 import { type FrameSendOptions, payloadCrc } from '../../peers/transport/frames.ts'
 import type { Lane } from '../../peers/transport/transport.ts'
-import { at, FakeLog, type FakeLogOptions, oneRecord, formatLogPosition } from './fake-log.ts'
+import { at, FakeLog, type FakeLogOptions, buildSingleRecordBatch, formatLogPosition } from './fake-log.ts'
 
 export interface RaftGroupHarnessOptions extends FakeLogOptions {
   readonly voters?: number
@@ -197,7 +197,7 @@ export class RaftGroupHarness {
 
   /** Appends one batch of one record as leader. */
   write(payloadBytes = 20): ReturnType<RaftGroup['append']> {
-    return this.group.append(oneRecord(-1, 0, payloadBytes), undefined)
+    return this.group.append(buildSingleRecordBatch(-1, 0, payloadBytes), undefined)
   }
 
   /** The result of the listener's `snapshotWanted`. */

@@ -6,7 +6,7 @@ import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { openStore } from '../../storage/open-store.ts'
 import type { Store } from '../../storage/store.ts'
-import { Formation, type FormationOptions } from '../../peers/formation.ts'
+import { ClusterFormation, type ClusterFormationOptions } from '../../peers/formation.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { MultiRaft } from '../multiraft.ts'
 import { DEFAULT_TIMING } from '../options.ts'
@@ -90,10 +90,10 @@ export class ScriptedCluster {
   }
 
   /** Starts cluster formation on node 1. */
-  form(options: Pick<FormationOptions, 'adopt'> & Partial<FormationOptions>): Promise<unknown> {
+  form(options: Pick<ClusterFormationOptions, 'adopt'> & Partial<ClusterFormationOptions>): Promise<unknown> {
     const { env, node, store } = this
     const ids = [1, ...this.peers.map(({ nodeId }) => nodeId)].map(asNodeId)
-    const formation = new Formation({
+    const formation = new ClusterFormation({
       ...env,
       self: { nodeId: one, directoryId: store.directoryId, presentId: store.presentId },
       store,

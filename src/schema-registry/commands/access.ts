@@ -43,7 +43,7 @@ const OPERATIONS: Readonly<Record<RegistryCommandKind, AclOperation | null>> = {
   reserveIds: alterConfigs,
 }
 
-export class RegistryAccess {
+export class RegistryAuthorizer {
   readonly #authorizer: Authorizer
   readonly #requester: Requester
 

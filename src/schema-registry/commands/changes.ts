@@ -5,7 +5,7 @@ import { contentDigest } from '../content.ts'
 import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryRecord } from '../state/records.ts'
-import { entryBytes, type RegistryTable } from '../state/table.ts'
+import { estimateRegistryEntryBytes, type RegistryTable } from '../state/table.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE, joinSubject, splitSubject } from '../subjects.ts'
 import { LATEST_VERSION, type RegistryChangeKind, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
@@ -112,7 +112,8 @@ const CHANGES: Changes = {
       return { records: old === undefined ? [] : [tombstone], result: null }
     }
     const value = Object.fromEntries(settings)
-    const growth = entryBytes(scope, value) - (old === undefined ? 0 : entryBytes(scope, old))
+    const growth =
+      estimateRegistryEntryBytes(scope, value) - (old === undefined ? 0 : estimateRegistryEntryBytes(scope, old))
     if (growth > 0) checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + growth)
     return { records: [{ keytype: 'CONFIG', key: { subject: scope }, value }], result: null }
   },
@@ -135,7 +136,7 @@ const CHANGES: Changes = {
     }
     const value = { mode }
     if (table.mode(scope) === undefined && scope !== GLOBAL_SCOPE) {
-      checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + entryBytes(scope, value))
+      checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + estimateRegistryEntryBytes(scope, value))
     }
     return { records: [{ keytype: 'MODE', key: { subject: scope }, value }], result: null }
   },

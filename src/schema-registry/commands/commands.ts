@@ -1,7 +1,7 @@
 // The registry's commands and their results. Commands travel between nodes as JSON, so a change to them needs a feature level.
 
 import { json } from '../../protocol/json.ts'
-import { contentFields, REGISTRY_MODES, registryConfig, versionFields } from '../model.ts'
+import { schemaContentJsonFields, REGISTRY_MODES, registryConfig, subjectVersionJsonFields } from '../model.ts'
 
 const { array, boolean, nullable, number, object, oneOf, optional, string } = json
 
@@ -13,7 +13,7 @@ export const LATEST_VERSION = -1
  * version.
  */
 const schemaInput = object({
-  ...contentFields,
+  ...schemaContentJsonFields,
   /** In a registration: the number that the new version must get, or LATEST_VERSION if only the latest version counts as a duplicate. */
   version: optional(number),
   /** The remaining fields need IMPORT mode. */
@@ -21,10 +21,10 @@ const schemaInput = object({
   guid: optional(string),
   deleted: optional(boolean),
 })
-export type SchemaInput = json.Infer<typeof schemaInput>
+export type SubmittedSchema = json.Infer<typeof schemaInput>
 
 const deletedFilter = oneOf('without', 'with', 'only')
-export type DeletedFilter = json.Infer<typeof deletedFilter>
+export type SoftDeletedFilter = json.Infer<typeof deletedFilter>
 
 const ofVersion = { subject: string, version: number }
 const ofInput = { subject: string, input: schemaInput, normalize: boolean }
@@ -88,7 +88,7 @@ const importVerdict = object({
 })
 export type ImportCheckResult = json.Infer<typeof importVerdict>
 
-const subjectVersion = object(versionFields)
+const subjectVersion = object(subjectVersionJsonFields)
 const mode = oneOf(...REGISTRY_MODES)
 
 function command<const Fields extends Readonly<Record<string, json.Type>>, Result>(
@@ -110,7 +110,7 @@ const QUERIES = {
   referrers: command({ ...ofVersion, ...sliced, deleted: optional(boolean) }, array(number)),
   byId: command(
     { ...ofId, ...formatted, withMaxId: optional(boolean) },
-    object({ ...versionFields, maxId: optional(number) }),
+    object({ ...subjectVersionJsonFields, maxId: optional(number) }),
   ),
   byGuid: command({ ...formatted, guid: string }, subjectVersion),
   idsOfGuid: command({ guid: string }, array(object({ context: string, id: number }))),

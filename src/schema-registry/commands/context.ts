@@ -7,12 +7,12 @@ import type { SchemaContent, SubjectVersion } from '../model.ts'
 import type { MinimumSchemaIds, RegistryRecord } from '../state/records.ts'
 import type { RegistryTable } from '../state/table.ts'
 import { contextOfSubject, GLOBAL_SCOPE, qualifySubject } from '../subjects.ts'
-import type { RegistryAccess } from './access.ts'
+import type { RegistryAuthorizer } from './access.ts'
 import { LATEST_VERSION, type RegistryCommand } from './commands.ts'
 
 export interface RegistryQueryContext {
   readonly table: RegistryTable
-  readonly access: RegistryAccess
+  readonly access: RegistryAuthorizer
   readonly formats: SchemaFormats
   readonly configs: BrokerConfigs
   /** Caches digests for lookups. A version's text and references never change, so each is parsed only once. */

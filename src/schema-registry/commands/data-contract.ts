@@ -3,7 +3,7 @@
 import { isSameJson, mergeMetadata, mergeRuleSets } from '../content.ts'
 import type { RegistryConfig, SchemaContent, SchemaMetadata, SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
-import type { SchemaInput } from './commands.ts'
+import type { SubmittedSchema } from './commands.ts'
 import { isLiveVersion } from './context.ts'
 
 /** The metadata property that holds a version's own number. It makes the content unique, so a re-registered schema gets a new id. */
@@ -13,7 +13,7 @@ export type DataContract = Pick<SchemaContent, 'metadata' | 'ruleSet'>
 
 interface ContractRequest {
   readonly subject: string
-  readonly input: SchemaInput
+  readonly input: SubmittedSchema
 }
 
 export const confluentVersionProperty = ({ metadata }: DataContract): string | undefined =>
@@ -57,7 +57,7 @@ export function isSameContract(a: DataContract, b: DataContract): boolean {
 }
 
 /** Whether the config's defaults and overrides would add nothing to the version. */
-export const contractIncludesConfigDefaults = (config: RegistryConfig, version: SubjectVersion): boolean =>
+export const hasConfiguredContractDefaults = (config: RegistryConfig, version: SubjectVersion): boolean =>
   isSameContract(version, configured(config, version))
 
 /**

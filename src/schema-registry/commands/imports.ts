@@ -8,7 +8,7 @@ import type { ImportedVersionSummary, RegistryCommand, RegistryResult } from './
 import type { RegistryChangeContext, RegistryDecision, RegistryQueryContext } from './context.ts'
 
 /** Judges each version and config as if the command's scope were in IMPORT mode. */
-export function checkImport(
+export function dryRunSchemaImport(
   { table, access, configs }: RegistryQueryContext,
   command: RegistryCommand<'checkImport'>,
 ): RegistryResult<'checkImport'> {

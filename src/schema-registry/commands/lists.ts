@@ -3,7 +3,7 @@
 import { AclOperation } from '../../security/acl-operations.ts'
 import type { SubjectVersion } from '../model.ts'
 import { ANY_CONTEXT, isQualified, splitSubject } from '../subjects.ts'
-import type { DeletedFilter, ListCursor, ListPage, SubjectListRequest } from './commands.ts'
+import type { SoftDeletedFilter, ListCursor, ListPage, SubjectListRequest } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 
 const PAGE_STEPS = 2000
@@ -12,7 +12,7 @@ const PAGE_CHARACTERS = 128 * 1024
 /** Each step is a cursor position and the item there, or undefined if the item is filtered out. */
 type Steps<Item> = Iterable<readonly [ListCursor, Item | undefined]>
 
-export const passesDeletedFilter = (filter: DeletedFilter, isDeleted: boolean): boolean =>
+export const passesDeletedFilter = (filter: SoftDeletedFilter, isDeleted: boolean): boolean =>
   filter === 'with' || isDeleted === (filter === 'only')
 
 export function listSubjects(context: RegistryQueryContext, request: SubjectListRequest): ListPage<string> {

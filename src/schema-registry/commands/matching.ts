@@ -4,10 +4,10 @@ import { isProtoDescriptor } from '../../schemas/schema.ts'
 import { isSameJson, isSameSchema, textDigest } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SubjectVersion } from '../model.ts'
-import { LATEST_VERSION, type RegistryCommand, type SchemaInput } from './commands.ts'
+import { LATEST_VERSION, type RegistryCommand, type SubmittedSchema } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 import {
-  contractIncludesConfigDefaults,
+  hasConfiguredContractDefaults,
   dataContractMatcher,
   isSameContract,
   confluentVersionProperty,
@@ -16,7 +16,7 @@ import { canonicalizeSchema, schemaSourceOf, sortedByName } from './schemas.ts'
 
 interface Search {
   readonly subject: string
-  readonly input: SchemaInput
+  readonly input: SubmittedSchema
   readonly schema: SchemaContent
   /** Oldest first. */
   readonly candidates: readonly SubjectVersion[]
@@ -56,7 +56,7 @@ export async function findDuplicateVersion(
   const live = table.versions(subject).filter(isLiveVersion)
   const among = (candidates: readonly SubjectVersion[]) =>
     search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) =>
-      contractIncludesConfigDefaults(config, one),
+      hasConfiguredContractDefaults(config, one),
     )
   const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
   const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
@@ -68,7 +68,7 @@ export async function findDuplicateVersion(
   return among(live.slice(-1).filter((one) => hasNumberOf({ version: input.version }, one)))
 }
 
-function hasNumberOf(input: Pick<SchemaInput, 'version' | 'metadata'>, one: SubjectVersion): boolean {
+function hasNumberOf(input: Pick<SubmittedSchema, 'version' | 'metadata'>, one: SubjectVersion): boolean {
   const { version = LATEST_VERSION } = input
   const stated = confluentVersionProperty(input)
   return (

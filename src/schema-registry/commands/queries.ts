@@ -4,15 +4,21 @@ import { AclOperation } from '../../security/acl-operations.ts'
 import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
-import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE, joinSubject, isIdContextUnambiguous } from '../subjects.ts'
+import {
+  contextOfSubject,
+  DEFAULT_CONTEXT,
+  GLOBAL_SCOPE,
+  joinSubject,
+  canIdLookupSkipOtherContexts,
+} from '../subjects.ts'
 import { schemaIdProblem } from '../validation/subject-names.ts'
 import { LATEST_VERSION, type RegistryCommand, type RegistryQueryKind, type RegistryResult } from './commands.ts'
 import { followAlias, isLiveVersion, type RegistryQueryContext, requireVersion, requireVersions } from './context.ts'
 import { requestedContract } from './data-contract.ts'
-import { checkImport } from './imports.ts'
+import { dryRunSchemaImport } from './imports.ts'
 import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
 import { lookUpVersion } from './matching.ts'
-import { canonicalizeSchema, compatibilityProblems, applySchemaFormat } from './schemas.ts'
+import { canonicalizeSchema, compatibilityProblems, applySchemaOutputFormat } from './schemas.ts'
 
 /** The most subjects, versions or referrers returned for one id or version, because the response is not paged. */
 const USAGES_MAX = 5000
@@ -35,14 +41,14 @@ const QUERIES: Queries = {
   },
 
   version: (context, command) =>
-    applySchemaFormat(context, requireVersion(context.table, command, command.deleted), command.format),
+    applySchemaOutputFormat(context, requireVersion(context.table, command, command.deleted), command.format),
 
   withMetadata: (context, { subject, properties, deleted, format }) => {
     const found = requireVersions(context.table, subject, deleted).findLast(({ metadata }) =>
       properties.every(([key, value]) => metadata?.properties?.[key] === value),
     )
     if (found === undefined) throw schemaNotFound()
-    return applySchemaFormat(context, found, format)
+    return applySchemaOutputFormat(context, found, format)
   },
 
   referrers: ({ table, access }, command) => {
@@ -60,11 +66,11 @@ const QUERIES: Queries = {
   byId: (context, command) => {
     const found = context.access.firstReadable(versionsWithId(context.table, command))
     const maxId = context.table.highestIds.get(contextOfSubject(found.subject))?.highest ?? 0
-    return applySchemaFormat(context, command.withMaxId === true ? { ...found, maxId } : found, command.format)
+    return applySchemaOutputFormat(context, command.withMaxId === true ? { ...found, maxId } : found, command.format)
   },
 
   byGuid: (context, { guid, format }) =>
-    applySchemaFormat(context, context.access.firstReadable(versionsWithGuid(context.table, guid)), format),
+    applySchemaOutputFormat(context, context.access.firstReadable(versionsWithGuid(context.table, guid)), format),
 
   idsOfGuid: ({ table, access }, { guid }) => {
     const versions = versionsWithGuid(table, guid)
@@ -85,7 +91,7 @@ const QUERIES: Queries = {
     requireVersions(context.table, command.subject, command.deleted)
     const found = await lookUpVersion(context, command)
     if (found === undefined) throw schemaNotFound()
-    return applySchemaFormat(context, found, command.format)
+    return applySchemaOutputFormat(context, found, command.format)
   },
 
   check: async (context, command) => {
@@ -125,7 +131,7 @@ const QUERIES: Queries = {
 
   validateId: ({ table }, question) => schemaIdProblem(table, question) ?? null,
 
-  checkImport,
+  checkImport: dryRunSchemaImport,
 }
 
 export async function runRegistryQuery(
@@ -155,7 +161,7 @@ function versionsWithId(
   { id, scope }: { readonly id: number; readonly scope: string },
 ): readonly SubjectVersion[] {
   const versions = table.withId(contextOfSubject(scope), id)
-  for (const context of isIdContextUnambiguous(versions, scope) ? [] : table.contexts) {
+  for (const context of canIdLookupSkipOtherContexts(versions, scope) ? [] : table.contexts) {
     const elsewhere = table.withId(context, id)
     if (elsewhere.some(({ subject }) => subject === joinSubject(context, scope))) return elsewhere
   }

@@ -5,7 +5,7 @@ import { RegistryError } from '../errors.ts'
 import { SCHEMA_ID_MAX, type SchemaContent, type SubjectVersion } from '../model.ts'
 import { nextSchemaId } from '../state/ids.ts'
 import type { RegistryRecord } from '../state/records.ts'
-import { entryBytes, type RegistryTable } from '../state/table.ts'
+import { estimateRegistryEntryBytes, type RegistryTable } from '../state/table.ts'
 import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT } from '../subjects.ts'
 import { LATEST_VERSION, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
@@ -17,7 +17,7 @@ import {
 } from './context.ts'
 import { contractOfNewVersion, confluentVersionProperty } from './data-contract.ts'
 import { findDuplicateVersion } from './matching.ts'
-import { canonicalizeSchema, compatibilityProblems, applySchemaFormat } from './schemas.ts'
+import { canonicalizeSchema, compatibilityProblems, applySchemaOutputFormat } from './schemas.ts'
 
 type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
@@ -43,11 +43,11 @@ export async function findExistingRegistration(
   const schema = await canonicalizeSchema(context, { ...command, lenient: true })
   const found = await findDuplicateVersion(context, command, schema)
   if (found !== undefined) requireNoImportFields(command, found)
-  return found && { registered: await applySchemaFormat(context, found, command.format), isNew: false }
+  return found && { registered: await applySchemaOutputFormat(context, found, command.format), isNew: false }
 }
 
 /** Whether the registration is idempotent. A `confluent:version` below 1 asks for a new version each time. */
-export const isRepeatableRegistration = ({ input }: Register): boolean =>
+export const isIdempotentRegistration = ({ input }: Register): boolean =>
   input.id !== undefined || Number(confluentVersionProperty(input) ?? 1) > 0
 
 /** Outside IMPORT mode, a client can neither choose a GUID nor register a version as deleted. */
@@ -76,7 +76,7 @@ export async function decideRegister(
     throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
   }
   const records = isNew ? recordsOfVersion(context, version) : []
-  return { records, result: { registered: await applySchemaFormat(context, version, command.format), isNew } }
+  return { records, result: { registered: await applySchemaOutputFormat(context, version, command.format), isNew } }
 }
 
 async function nextVersion(context: RegistryChangeContext, command: Register) {
@@ -198,7 +198,7 @@ function recordsOfVersion({ table, checkLimit }: RegistryChangeContext, value: S
   const { subject, version } = value
   const context = contextOfSubject(subject)
   checkLimit('chronik.schema.registry.versions.max', table.versions(subject).length + 1)
-  checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + entryBytes(subject, value))
+  checkLimit('chronik.schema.registry.bytes.max', table.counts.bytes + estimateRegistryEntryBytes(subject, value))
   if (!table.highestIds.has(context) && context !== DEFAULT_CONTEXT) {
     const others = table.highestIds.size - (table.highestIds.has(DEFAULT_CONTEXT) ? 1 : 0)
     checkLimit('chronik.schema.registry.contexts.max', others + 1)

@@ -1,13 +1,13 @@
 // The steps of commands that need a schema format: resolving references, canonical text, compatibility, and other output formats.
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
-import type { ReferencedSchema, SchemaResult, SchemaSource } from '../../schemas/schema.ts'
+import type { ReferencedSchema, SchemaResult, SchemaWithReferences } from '../../schemas/schema.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { isSameSchema } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import type { SchemaContent, SchemaReference, SubjectVersion } from '../model.ts'
 import { referencedSubject, type RegistryTable } from '../state/table.ts'
-import { LATEST_VERSION, type SchemaInput } from './commands.ts'
+import { LATEST_VERSION, type SubmittedSchema } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 
 const invalid = (message: string): RegistryError => new RegistryError('invalidSchema', `Invalid schema: ${message}`)
@@ -28,7 +28,7 @@ export function schemaSourceOf(
   subject: string,
   content: SchemaContent,
   onSubject?: (referenced: string) => void,
-): SchemaSource {
+): SchemaWithReferences {
   const references: ReferencedSchema[] = []
   const names = new Set<string>()
   const visit = (referrer: string, { references: direct }: SchemaContent): void => {
@@ -53,7 +53,7 @@ export function schemaSourceOf(
 
 export interface CanonicalizeOptions {
   readonly subject: string
-  readonly input: SchemaInput
+  readonly input: SubmittedSchema
   readonly normalize: boolean
   /** If true, accepts soft-deleted references and invalid schemas that other registries accept. Used for imports and lookups. */
   readonly lenient: boolean
@@ -130,7 +130,7 @@ export async function compatibilityProblems(
 const VERSIONS_PER_CHECK = 50
 
 /** Applies the `format` parameter. Throws RegistryError. */
-export async function applySchemaFormat<Version extends SubjectVersion>(
+export async function applySchemaOutputFormat<Version extends SubjectVersion>(
   { table, access, formats }: RegistryQueryContext,
   version: Version,
   format: string | undefined,

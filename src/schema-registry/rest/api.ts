@@ -8,7 +8,7 @@ import { RegistryError } from '../errors.ts'
 import { isUnknownOutcome, type SchemaRegistry } from '../registry.ts'
 import { DEFAULT_CONTEXT, parseContext } from '../subjects.ts'
 import { auditRegistryChange } from './audit.ts'
-import { runAtFeatureLevel } from './feature-level.ts'
+import { runIfFeatureLevelAllows } from './feature-level.ts'
 import { RestRequest } from './request.ts'
 import { REGISTRY_MEDIA_TYPE, registryErrorResponse } from './responses.ts'
 import { RawBody, REGISTRY_ROUTES, type RunRegistryCommand } from './routes.ts'
@@ -71,7 +71,7 @@ export class RegistryApi {
     })
     const audited = (command: RegistryCommand) => this.#run(command, requester)
     const run = (command: RegistryCommand) =>
-      runAtFeatureLevel(this.#options.cluster, audited as RunRegistryCommand, command)
+      runIfFeatureLevelAllows(this.#options.cluster, audited as RunRegistryCommand, command)
     return found.route(request, run as RunRegistryCommand)
   }
 

@@ -2,7 +2,7 @@
 
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
 import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from '../../schemas/schema.ts'
-import { type ImportPlan, LATEST_VERSION, type SchemaInput } from '../commands/commands.ts'
+import { type ImportPlan, LATEST_VERSION, type SubmittedSchema } from '../commands/commands.ts'
 import { RegistryError, type RegistryErrorCode } from '../errors.ts'
 import {
   REGISTRY_MODES,
@@ -149,7 +149,7 @@ function present<Value extends object>(value: Value): Value {
 }
 
 /** Throws RegistryError, as do the other parsers. */
-export function parseSchemaBody(body: string, schemaBytesMax: number): SchemaInput {
+export function parseSchemaBody(body: string, schemaBytesMax: number): SubmittedSchema {
   const fields = bodyFields(body, 'invalidSchema')
   const schema = fields.string('schema') ?? ''
   if (Buffer.byteLength(schema) > schemaBytesMax) {
@@ -318,7 +318,7 @@ export function parseImportPlanBody(body: string): ImportPlan {
   return plan
 }
 
-export function parseReservationBody(body: string): { context: string; upTo: number } {
+export function parseSchemaIdReservationBody(body: string): { context: string; upTo: number } {
   const fields = bodyFields(body, 'unprocessable')
   const [context, upTo] = [parseContext(fields.string('context') ?? ''), fields.integer('upTo')]
   fields.refuseOthers()

@@ -2,7 +2,7 @@
 // success.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
-import type { RegistryCluster } from '../cluster.ts'
+import type { RegistryNodeServices } from '../cluster.ts'
 import { LATEST_VERSION, type RegistryCommand } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
 import { SCHEMA_ID_MAX } from '../model.ts'
@@ -29,8 +29,8 @@ function newOptionOf(command: RegistryCommand): string | undefined {
 }
 
 /** Throws RegistryError. */
-export async function runAtFeatureLevel(
-  cluster: RegistryCluster,
+export async function runIfFeatureLevelAllows(
+  cluster: RegistryNodeServices,
   run: RunRegistryCommand,
   command: RegistryCommand,
 ): Promise<unknown> {

@@ -1,6 +1,6 @@
 // One request's path parameters, query and body, as the arguments of commands. Every accessor may throw RegistryError.
 
-import { type DeletedFilter, LATEST_VERSION, type SchemaInput } from '../commands/commands.ts'
+import { type SoftDeletedFilter, LATEST_VERSION, type SubmittedSchema } from '../commands/commands.ts'
 import { RegistryError, schemaNotFound } from '../errors.ts'
 import { SCHEMA_ID_MAX } from '../model.ts'
 import {
@@ -112,7 +112,7 @@ export class RestRequest {
     throw new RegistryError('badRequest', 'The only referenceFormat is "qualified".')
   }
 
-  get deletedFilter(): DeletedFilter {
+  get deletedFilter(): SoftDeletedFilter {
     if (this.flag('deletedOnly') || this.flag('deleted_only')) return 'only'
     return this.flag('deleted') ? 'with' : 'without'
   }
@@ -134,7 +134,7 @@ export class RestRequest {
 
   get schemaArguments(): {
     readonly subject: string
-    readonly input: SchemaInput
+    readonly input: SubmittedSchema
     readonly normalize: boolean
     readonly format: string | undefined
   } {

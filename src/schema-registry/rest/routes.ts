@@ -14,7 +14,7 @@ import { RegistryError } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import { referencedSubject } from '../state/table.ts'
 import { ANY_CONTEXT, DEFAULT_CONTEXT, parseContext, splitSubject } from '../subjects.ts'
-import { parseConfigBody, parseImportPlanBody, parseModeBody, parseReservationBody } from './bodies.ts'
+import { parseConfigBody, parseImportPlanBody, parseModeBody, parseSchemaIdReservationBody } from './bodies.ts'
 import type { RestRequest } from './request.ts'
 
 export type RunRegistryCommand = <Kind extends RegistryCommandKind>(
@@ -159,7 +159,7 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   'GET /v1/metadata/version': async () => ({ version: VERSION, commitId: 'unknown' }),
   'POST /v1/import/check': ({ body }, run) => run({ kind: 'checkImport', ...parseImportPlanBody(body) }),
   'PUT /v1/import/reserved-ids': async ({ body }, run) => {
-    const reservation = parseReservationBody(body)
+    const reservation = parseSchemaIdReservationBody(body)
     await run({ kind: 'reserveIds', ...reservation })
     return reservation
   },

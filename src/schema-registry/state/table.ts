@@ -1,7 +1,7 @@
 // The registry's state and its indexes. Only `apply` changes it. Schemas are kept as text, so a replay parses none.
 
 import { assert, unreachable } from '../../base/assert.ts'
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
@@ -22,7 +22,7 @@ const RETIRED_ID_BYTES = 150
 const NONE: readonly never[] = []
 
 /** An estimate of the memory that a version, config or mode takes. */
-export function entryBytes(subject: string, value: object): number {
+export function estimateRegistryEntryBytes(subject: string, value: object): number {
   const { schema = '', ...rest } = value as { readonly schema?: string }
   return ENTRY_BYTES + subject.length + schema.length + JSON.stringify(rest).length
 }
@@ -159,10 +159,10 @@ export class RegistryTable {
 
   #set<Value extends object>(map: Map<string, Value>, scope: string, value: Value | null): void {
     const old = map.get(scope)
-    if (old !== undefined) this.#bytes -= entryBytes(scope, old)
+    if (old !== undefined) this.#bytes -= estimateRegistryEntryBytes(scope, old)
     if (value === null) return void map.delete(scope)
     map.set(scope, value)
-    this.#bytes += entryBytes(scope, value)
+    this.#bytes += estimateRegistryEntryBytes(scope, value)
   }
 
   #noteId(context: string, id: number): ContextIds {
@@ -172,9 +172,9 @@ export class RegistryTable {
   }
 
   #softDelete(version: Version): void {
-    this.#bytes -= entryBytes(version.subject, version)
+    this.#bytes -= estimateRegistryEntryBytes(version.subject, version)
     version.deleted = true
-    this.#bytes += entryBytes(version.subject, version)
+    this.#bytes += estimateRegistryEntryBytes(version.subject, version)
   }
 
   #add(version: Version): void {
@@ -189,7 +189,7 @@ export class RegistryTable {
     }
     this.#index(version, addTo)
     this.#versionCount++
-    this.#bytes += entryBytes(subject, version)
+    this.#bytes += estimateRegistryEntryBytes(subject, version)
   }
 
   #remove(subject: string, number: number): void {
@@ -199,7 +199,7 @@ export class RegistryTable {
     if (!this.#subjects.has(subject)) this.#sorted?.splice(this.#sortedIndex(subject), 1)
     this.#index(version, removeFrom)
     this.#versionCount--
-    this.#bytes -= entryBytes(subject, version)
+    this.#bytes -= estimateRegistryEntryBytes(subject, version)
   }
 
   #sortedIndex(subject: string): number {
@@ -239,5 +239,5 @@ function removeFrom<Key>(index: Map<Key, Version[]>, key: Key, version: Version)
 
 /** Binary search: `holds` is false for a prefix of the items, and true for the rest. */
 function firstIndex<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  return partitionPoint(items.length, (i) => !holds(items[i]!))
+  return binarySearchBoundary(items.length, (i) => !holds(items[i]!))
 }

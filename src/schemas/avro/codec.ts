@@ -2,13 +2,13 @@
 
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { RecordCodec } from '../records/codec.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { decodeAvro } from './decode.ts'
 import { encodeAvro } from './encode.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
 import { parseAvro } from './parse.ts'
 
-export function avroCodec(source: SchemaSource): RecordCodec {
+export function avroCodec(source: SchemaWithReferences): RecordCodec {
   const { root } = parseAvro(source, { lenient: true })
   const bare = new UnwrappedUnionBranches()
   const alternatives = root.kind === 'union' ? root.branches : [root]

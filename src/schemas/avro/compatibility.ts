@@ -2,17 +2,17 @@
 // Apache Avro's Java checker, against which test/compat/schemas compares them.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import { StepBudget } from '../errors.ts'
+import { SchemaTraversalBudget } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
 import {
   type AvroEnum,
-  type AvroNamed,
+  type AvroNamedType,
   type AvroRecord,
   type AvroType,
   avroTypeName,
   type AvroUnion,
-  isAvroNamed,
+  isAvroNamedType,
 } from './types.ts'
 
 /** For each reader type, the writer types that can be promoted to it. */
@@ -25,7 +25,7 @@ const PROMOTIONS: Partial<Record<AvroType['kind'], readonly AvroType['kind'][]>>
 }
 
 export function avroDifferences(reader: AvroType, writer: AvroType): SchemaDifference[] {
-  const root = isAvroNamed(reader) ? reader.name : `(${reader.kind})`
+  const root = isAvroNamedType(reader) ? reader.name : `(${reader.kind})`
   return under(root, new Resolution().compare(reader, writer))
 }
 
@@ -33,7 +33,7 @@ export function avroDifferences(reader: AvroType, writer: AvroType): SchemaDiffe
 type Differences = readonly SchemaDifference[]
 
 class Resolution {
-  readonly #budget = new StepBudget()
+  readonly #budget = new SchemaTraversalBudget()
   readonly #records = new Map<AvroRecord, Map<AvroRecord, Differences>>()
 
   compare(reader: AvroType, writer: AvroType): Differences {
@@ -51,7 +51,7 @@ class Resolution {
         const step = reader.kind === 'array' ? '[]' : '{}'
         return under(step, this.compare(reader.element, writer.element))
       }
-      return isAvroNamed(reader) && isAvroNamed(writer) ? this.#named(reader, writer) : []
+      return isAvroNamedType(reader) && isAvroNamedType(writer) ? this.#named(reader, writer) : []
     })
   }
 
@@ -59,7 +59,7 @@ class Resolution {
     let nearest: Differences | undefined
     for (const branch of reader.branches) {
       this.#budget.spend()
-      if (isAvroNamed(branch) && !(isAvroNamed(writer) && namesMatch(branch, writer))) continue
+      if (isAvroNamedType(branch) && !(isAvroNamedType(writer) && namesMatch(branch, writer))) continue
       const differences = this.compare(branch, writer)
       if (differences.length === 0) return []
       if (branch.kind === writer.kind) nearest ??= differences
@@ -69,7 +69,7 @@ class Resolution {
     return nearest ?? [here('MISSING_UNION_BRANCH', description)]
   }
 
-  #named(reader: AvroNamed, writer: AvroNamed): Differences {
+  #named(reader: AvroNamedType, writer: AvroNamedType): Differences {
     this.#budget.spend(reader.aliases.length)
     if (!namesMatch(reader, writer)) {
       const description = `the reader's ${describe(reader)} has neither the name of the writer's ${describe(writer)} nor an alias for it`
@@ -126,12 +126,12 @@ class Resolution {
 }
 
 /** Whether the simple names are equal, ignoring namespaces, or one of the reader's aliases equals the writer's full name. */
-function namesMatch(reader: AvroNamed, writer: AvroNamed): boolean {
+function namesMatch(reader: AvroNamedType, writer: AvroNamedType): boolean {
   return reader.name === writer.name || reader.aliases.some((alias) => alias.fullName === writer.fullName)
 }
 
 function describe(type: AvroType): string {
-  return isAvroNamed(type) ? `${type.kind} ${avroTypeName(type)}` : type.kind
+  return isAvroNamedType(type) ? `${type.kind} ${avroTypeName(type)}` : type.kind
 }
 
 function here(rule: string, description: string): SchemaDifference {

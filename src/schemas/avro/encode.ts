@@ -1,12 +1,12 @@
 // Encodes JSON in Avro's binary encoding. It accepts what `decode.ts` prints, and also unions that are always wrapped or never wrapped.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
-import { quoteExcerpt, StepBudget } from '../errors.ts'
-import { jsonIntegerAsBigInt, type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
+import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
+import { jsonIntegerAsBigInt, type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
 import { avroJsonKinds, type UnwrappedUnionBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
-import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamed } from './types.ts'
+import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamedType } from './types.ts'
 
 /**
  * A function that writes one encoded value. Protobuf's `BinaryWriter` is used because its sint64, float and double encodings match
@@ -32,7 +32,7 @@ export function encodeAvro(type: AvroType, value: ExactJson, bare: UnwrappedUnio
  */
 class AvroEncoder {
   readonly #bare: UnwrappedUnionBranches
-  readonly #budget = new StepBudget()
+  readonly #budget = new SchemaTraversalBudget()
 
   constructor(bare: UnwrappedUnionBranches) {
     this.#bare = bare
@@ -51,12 +51,12 @@ class AvroEncoder {
       case 'union':
         return this.#union(type, value, place)
       case 'record':
-        return value instanceof ExactObject ? this.#record(type, value, place) : undefined
+        return value instanceof ExactJsonObject ? this.#record(type, value, place) : undefined
       case 'array':
         if (!Array.isArray(value)) return undefined
         return block(value.map((item, i) => this.plan(type.element, item, at(`[${i}]`))))
       case 'map':
-        if (!(value instanceof ExactObject)) return undefined
+        if (!(value instanceof ExactJsonObject)) return undefined
         return block(
           [...value].map(([key, item]) =>
             sequence([sized(Buffer.from(key)), this.plan(type.element, item, at(`.${key}`))]),
@@ -67,7 +67,7 @@ class AvroEncoder {
     }
   }
 
-  #record(type: AvroRecord, value: ExactObject, place: Place): Write {
+  #record(type: AvroRecord, value: ExactJsonObject, place: Place): Write {
     const names = new Set(type.fields.map(({ name }) => name))
     this.#budget.spend(names.size)
     const unknown = place.isDefault ? undefined : [...value.keys()].find((key) => !names.has(key))
@@ -109,7 +109,7 @@ class AvroEncoder {
     if (isDefault) return unwrapped
     const kind = jsonKindOf(value)
     const bare = this.#bare.of(union, kind)
-    const wrapped = (value instanceof ExactObject && value.size === 1 ? [...value] : []).flatMap(([key, inner]) =>
+    const wrapped = (value instanceof ExactJsonObject && value.size === 1 ? [...value] : []).flatMap(([key, inner]) =>
       union.branches.filter((branch) => avroTypeName(branch) === key).map((branch) => [branch, inner] as const),
     )
     const fits = ([branch]: readonly [AvroType, ExactJson]): number => Number(avroJsonKinds(branch).includes(kind))
@@ -127,16 +127,17 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
     case 'long': {
       const bits = type.kind === 'int' ? 32 : 64
       // Many programs write 64-bit integers as strings.
-      const number = text === undefined ? value : new ExactNumber(String(integerLogicalType(type)?.parse(text) ?? text))
+      const number =
+        text === undefined ? value : new ExactJsonNumber(String(integerLogicalType(type)?.parse(text) ?? text))
       const integer = jsonIntegerAsBigInt(number, bits)
       return integer === undefined ? undefined : (writer) => writer.sint64(integer)
     }
     case 'float':
     case 'double': {
       const { kind } = type
-      const number = value instanceof ExactNumber ? Number(value.text) : Number(text)
+      const number = value instanceof ExactJsonNumber ? Number(value.text) : Number(text)
       const fits =
-        value instanceof ExactNumber
+        value instanceof ExactJsonNumber
           ? Number.isFinite(kind === 'float' ? Math.fround(number) : number)
           : /^(NaN|-?Infinity)$/.test(text ?? '')
       if (!fits && !(isDefault && Number.isFinite(number))) return undefined
@@ -153,7 +154,7 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
       const logical = isDefault ? undefined : bytesLogicalType(type)
       const latin1 = text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
       const raw =
-        logical === undefined ? latin1 : logical.parse(value instanceof ExactNumber ? value.text : (text ?? ''))
+        logical === undefined ? latin1 : logical.parse(value instanceof ExactJsonNumber ? value.text : (text ?? ''))
       if (raw === undefined || type.kind !== 'fixed') return raw && sized(raw)
       return raw.length === type.size ? (writer) => writer.raw(raw) : undefined
     }
@@ -169,7 +170,7 @@ function expectation(type: AvroType): string {
   if (type.kind === 'enum') return `one of ${type.symbols.slice(0, 20).join(', ')}`
   if (type.kind === 'fixed') return `a string of ${type.size} characters up to U+00FF`
   if (type.kind === 'bytes') return 'a string of characters up to U+00FF'
-  return isAvroNamed(type) ? `an object (${type.fullName})` : type.kind
+  return isAvroNamedType(type) ? `an object (${type.fullName})` : type.kind
 }
 
 function sized(bytes: Uint8Array): Write {

@@ -1,14 +1,14 @@
 // Parses and validates an Avro schema (Avro specification 1.12, "Schema Declaration").
 
-import { withReferenceContext, InvalidSchemaError, quoteExcerpt, StepBudget } from '../errors.ts'
-import { jsonIntegerAsBigInt, type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
-import type { SchemaParseOptions, SchemaSource } from '../schema.ts'
+import { withReferenceNameInErrors, InvalidSchemaError, quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
+import { jsonIntegerAsBigInt, type ExactJson, ExactJsonObject, parseExactJson } from '../exact-json.ts'
+import type { SchemaParseOptions, SchemaWithReferences } from '../schema.ts'
 import { isValidAvroDefault } from './defaults.ts'
 import { printAvroDefinition } from './print.ts'
 import {
   type AvroField,
   type AvroName,
-  type AvroNamed,
+  type AvroNamedType,
   type AvroRecord,
   type AvroSchema,
   type AvroType,
@@ -23,10 +23,10 @@ const ORDERS = ['ascending', 'descending', 'ignore']
 /** Apache Avro's Java library accepts letters of any script. */
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u
 
-export function parseAvro(source: SchemaSource, options: SchemaParseOptions = {}): AvroSchema {
-  const names = new Map<string, AvroNamed>()
+export function parseAvro(source: SchemaWithReferences, options: SchemaParseOptions = {}): AvroSchema {
+  const names = new Map<string, AvroNamedType>()
   for (const { name, text } of source.references) {
-    withReferenceContext(name, () => new AvroParser(text, names, true).document())
+    withReferenceNameInErrors(name, () => new AvroParser(text, names, true).document())
   }
   const imported = new Set(names.values())
   const root = new AvroParser(source.text, names, options.lenient ?? false).document()
@@ -36,12 +36,12 @@ export function parseAvro(source: SchemaSource, options: SchemaParseOptions = {}
 class AvroParser {
   readonly #text: string
   /** The named types by full name, including those from previously parsed references. */
-  readonly #names: Map<string, AvroNamed>
+  readonly #names: Map<string, AvroNamedType>
   readonly #lenient: boolean
   readonly #definedHere = new Set<string>()
   readonly #defaults: { field: AvroField; value: ExactJson; offset: number }[] = []
 
-  constructor(text: string, names: Map<string, AvroNamed>, lenient: boolean) {
+  constructor(text: string, names: Map<string, AvroNamedType>, lenient: boolean) {
     this.#text = text
     this.#names = names
     this.#lenient = lenient
@@ -50,7 +50,7 @@ class AvroParser {
   document(): AvroType {
     const root = this.#type(parseExactJson(this.#text, { comments: true }), '', 0)
     // Validate defaults last, because a default's record type may have been incomplete when the default was parsed.
-    const budget = new StepBudget()
+    const budget = new SchemaTraversalBudget()
     for (const { field, value, offset } of this.#lenient ? [] : this.#defaults) {
       if (isValidAvroDefault(field.type, value, budget)) continue
       const type = avroTypeName(field.type)
@@ -62,7 +62,7 @@ class AvroParser {
   #type(json: ExactJson, namespace: string, offset: number): AvroType {
     if (typeof json === 'string') return this.#lookUp(json, namespace, offset)
     if (Array.isArray(json)) return this.#union(json, namespace, offset)
-    if (!(json instanceof ExactObject)) {
+    if (!(json instanceof ExactJsonObject)) {
       return this.#fail('a type must be a name, an object or an array', offset)
     }
     const kind = this.#string(json, 'type')
@@ -89,14 +89,14 @@ class AvroParser {
     }
   }
 
-  #member(json: ExactObject, key: string, namespace: string): AvroType {
+  #member(json: ExactJsonObject, key: string, namespace: string): AvroType {
     const member = json.get(key)
     if (member === undefined) this.#fail(`"${key}" is missing`, json.offset)
     return this.#type(member, namespace, json.offsetOf(key))
   }
 
   #lookUp(name: string, namespace: string, offset: number): AvroType {
-    if (isAvroPrimitive(name)) return { kind: name, properties: new ExactObject() }
+    if (isAvroPrimitive(name)) return { kind: name, properties: new ExactJsonObject() }
     return (
       this.#names.get(qualify(name, namespace).fullName) ??
       this.#names.get(name) ??
@@ -113,11 +113,11 @@ class AvroParser {
     return { kind: 'union', branches }
   }
 
-  #record(json: ExactObject, namespace: string, isError: boolean): AvroType {
+  #record(json: ExactJsonObject, namespace: string, isError: boolean): AvroType {
     const named = this.#named(json, namespace, TYPE_KEYS)
     const record: AvroRecord = { kind: 'record', ...named, isError, fields: [] }
     const fields = json.get('fields')
-    if (!Array.isArray(fields) || !fields.every((field) => field instanceof ExactObject)) {
+    if (!Array.isArray(fields) || !fields.every((field) => field instanceof ExactJsonObject)) {
       return this.#fail('"fields" must be an array of objects', json.offsetOf('fields'))
     }
     return this.#define(json, record, () => {
@@ -127,7 +127,7 @@ class AvroParser {
     })
   }
 
-  #field(json: ExactObject, namespace: string): AvroField {
+  #field(json: ExactJsonObject, namespace: string): AvroField {
     const name = this.#string(json, 'name')
     this.#checkName(name, json.offsetOf('name'))
     const order = json.has('order') ? this.#string(json, 'order').toLowerCase() : 'ascending'
@@ -149,7 +149,7 @@ class AvroParser {
     return field
   }
 
-  #enum(json: ExactObject, namespace: string): AvroType {
+  #enum(json: ExactJsonObject, namespace: string): AvroType {
     const named = this.#named(json, namespace, ENUM_KEYS)
     const symbols = this.#strings(json, 'symbols')
     for (const symbol of symbols) this.#checkName(symbol, json.offsetOf('symbols'))
@@ -162,7 +162,7 @@ class AvroParser {
   }
 
   #named(
-    json: ExactObject,
+    json: ExactJsonObject,
     enclosing: string,
     reserved: readonly string[],
   ): Omit<AvroRecord, 'kind' | 'isError' | 'fields'> {
@@ -184,7 +184,7 @@ class AvroParser {
    * Registers a named type. A referenced schema may already define the same name, as generated schemas often do, but the definitions
    * must be equal.
    */
-  #define(json: ExactObject, type: AvroNamed, complete?: () => void): AvroNamed {
+  #define(json: ExactJsonObject, type: AvroNamedType, complete?: () => void): AvroNamedType {
     const { fullName } = type
     const offset = json.offsetOf('name')
     if (this.#definedHere.has(fullName)) this.#fail(`${quoteExcerpt(fullName)} is defined twice`, offset)
@@ -198,16 +198,16 @@ class AvroParser {
     return type
   }
 
-  #aliases(json: ExactObject): string[] {
+  #aliases(json: ExactJsonObject): string[] {
     return json.has('aliases') ? [...new Set(this.#strings(json, 'aliases'))] : []
   }
 
-  #string(json: ExactObject, key: string): string {
+  #string(json: ExactJsonObject, key: string): string {
     const problem = json.has(key) ? 'must be a string' : 'is missing'
     return optionalString(json, key) ?? this.#fail(`"${key}" ${problem}`, json.offsetOf(key))
   }
 
-  #strings(json: ExactObject, key: string): string[] {
+  #strings(json: ExactJsonObject, key: string): string[] {
     const value = json.get(key)
     if (Array.isArray(value) && value.every((item) => typeof item === 'string')) return value
     return this.#fail(`"${key}" must be an array of strings`, json.offsetOf(key))
@@ -241,11 +241,11 @@ function qualify(written: string, enclosing: string): AvroName {
   return { name, namespace, fullName: namespace === '' ? name : `${namespace}.${name}` }
 }
 
-function optionalString(json: ExactObject, key: string): string | undefined {
+function optionalString(json: ExactJsonObject, key: string): string | undefined {
   const value = json.get(key)
   return typeof value === 'string' ? value : undefined
 }
 
-function otherKeys(json: ExactObject, reserved: readonly string[]): ExactObject {
-  return new ExactObject([...json].filter(([key]) => !reserved.includes(key)))
+function otherKeys(json: ExactJsonObject, reserved: readonly string[]): ExactJsonObject {
+  return new ExactJsonObject([...json].filter(([key]) => !reserved.includes(key)))
 }

@@ -1,15 +1,15 @@
 // Prints an Avro schema as Apache Avro's Java library does, which is the form that Confluent's registry stores. It is not Avro's
 // Parsing Canonical Form, which would drop docs, defaults and logical types.
 
-import { StepBudget } from '../errors.ts'
-import { type ExactJson, ExactNumber, ExactObject, printExactJson, sortedByKey } from '../exact-json.ts'
+import { SchemaTraversalBudget } from '../errors.ts'
+import { type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson, sortedByKey } from '../exact-json.ts'
 import {
   type AvroField,
   type AvroName,
-  type AvroNamed,
+  type AvroNamedType,
   type AvroSchema,
   type AvroType,
-  isAvroNamed,
+  isAvroNamedType,
   isAvroPrimitive,
 } from './types.ts'
 
@@ -21,14 +21,14 @@ export interface AvroPrintOptions {
 }
 
 export function printAvro(schema: AvroSchema, options: AvroPrintOptions = {}): string {
-  const isElsewhere = (type: AvroNamed): boolean => !options.resolve && schema.imported.has(type)
+  const isElsewhere = (type: AvroNamedType): boolean => !options.resolve && schema.imported.has(type)
   const printer = new AvroPrinter(options.normalize ?? false, isElsewhere)
   if (!options.resolve) for (const { fullName } of schema.imported) printer.known.add(fullName)
   return printer.type(schema.root, '')
 }
 
 /** Prints one named type in normalized form, referring to nested named types by name only. */
-export function printAvroDefinition(type: AvroNamed): string {
+export function printAvroDefinition(type: AvroNamedType): string {
   return new AvroPrinter(true, (other) => other !== type).type(type, '')
 }
 
@@ -41,17 +41,17 @@ class AvroPrinter {
   readonly known = new Set<string>()
   readonly #printed = new Set<string>()
   readonly #normalize: boolean
-  readonly #isElsewhere: (type: AvroNamed) => boolean
-  readonly #budget = new StepBudget()
+  readonly #isElsewhere: (type: AvroNamedType) => boolean
+  readonly #budget = new SchemaTraversalBudget()
 
-  constructor(normalize: boolean, isElsewhere: (type: AvroNamed) => boolean) {
+  constructor(normalize: boolean, isElsewhere: (type: AvroNamedType) => boolean) {
     this.#normalize = normalize
     this.#isElsewhere = isElsewhere
   }
 
   type(type: AvroType, namespace: string): string {
     const inner = (child: AvroType): string => this.#budget.descend(() => this.type(child, namespace))
-    if (isAvroNamed(type)) return this.#named(type, namespace)
+    if (isAvroNamedType(type)) return this.#named(type, namespace)
     if (type.kind === 'union') return `[${type.branches.map(inner).join()}]`
     const members: Member[] = [['type', quote(type.kind)]]
     if ('element' in type) {
@@ -60,7 +60,7 @@ class AvroPrinter {
     return object([...members, ...this.#properties(type.properties)])
   }
 
-  #named(type: AvroNamed, enclosing: string): string {
+  #named(type: AvroNamedType, enclosing: string): string {
     if (this.#isElsewhere(type) || this.#printed.has(type.fullName)) {
       const isShadowed = this.known.has(`${enclosing}.${type.name}`)
       return JSON.stringify(relativeName(type, enclosing, isShadowed))
@@ -79,7 +79,7 @@ class AvroPrinter {
     ])
   }
 
-  #body(type: AvroNamed): Member[] {
+  #body(type: AvroNamedType): Member[] {
     switch (type.kind) {
       case 'record':
         return [['fields', `[${type.fields.map((field) => this.#field(field, type.namespace)).join()}]`]]
@@ -110,7 +110,7 @@ class AvroPrinter {
     return ['aliases', JSON.stringify(this.#normalize ? aliases.toSorted() : aliases)]
   }
 
-  #properties(properties: ExactObject): Member[] {
+  #properties(properties: ExactJsonObject): Member[] {
     const entries = this.#normalize ? sortedByKey(properties) : [...properties]
     return entries.map(([key, value]) => [key, this.#value(value)])
   }
@@ -137,10 +137,10 @@ function object(members: readonly Member[]): string {
 /** Java reads a number with a fraction or an exponent as a double, so 1.50 and 15e-1 both become 1.5. */
 function withJavaDoubles(value: ExactJson): ExactJson {
   if (Array.isArray(value)) return value.map(withJavaDoubles)
-  if (value instanceof ExactObject) {
-    return new ExactObject([...value].map(([key, member]) => [key, withJavaDoubles(member)]))
+  if (value instanceof ExactJsonObject) {
+    return new ExactJsonObject([...value].map(([key, member]) => [key, withJavaDoubles(member)]))
   }
-  if (!(value instanceof ExactNumber) || !/[.eE]/.test(value.text)) return value
+  if (!(value instanceof ExactJsonNumber) || !/[.eE]/.test(value.text)) return value
   const double = Number(value.text)
   if (!Number.isFinite(double)) return value
   const magnitude = Math.abs(double)
@@ -148,5 +148,5 @@ function withJavaDoubles(value: ExactJson): ExactJson {
   const [digits = '', exponent] = (isPlain ? String(magnitude) : magnitude.toExponential()).split('e')
   const sign = value.text.startsWith('-') ? '-' : ''
   const fraction = digits.includes('.') ? '' : '.0'
-  return new ExactNumber(sign + digits + fraction + (isPlain ? '' : `E${Number(exponent)}`))
+  return new ExactJsonNumber(sign + digits + fraction + (isPlain ? '' : `E${Number(exponent)}`))
 }

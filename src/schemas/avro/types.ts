@@ -1,13 +1,13 @@
 // A parsed Avro schema. A reference to a named type is the type's own object, so the graph may have cycles.
 
-import type { ExactJson, ExactObject } from '../exact-json.ts'
+import type { ExactJson, ExactJsonObject } from '../exact-json.ts'
 
 export const AVRO_PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 export type AvroPrimitiveKind = (typeof AVRO_PRIMITIVES)[number]
 
 interface Annotated {
   /** Attributes that the specification does not reserve, including `logicalType`. */
-  readonly properties: ExactObject
+  readonly properties: ExactJsonObject
 }
 
 export interface AvroName {
@@ -62,16 +62,16 @@ export interface AvroCollection extends Annotated {
   readonly element: AvroType
 }
 
-export type AvroNamed = AvroRecord | AvroEnum | AvroFixed
-export type AvroType = AvroPrimitive | AvroCollection | AvroUnion | AvroNamed
+export type AvroNamedType = AvroRecord | AvroEnum | AvroFixed
+export type AvroType = AvroPrimitive | AvroCollection | AvroUnion | AvroNamedType
 
 export interface AvroSchema {
   readonly root: AvroType
   /** The named types that are defined in referenced schemas. */
-  readonly imported: ReadonlySet<AvroNamed>
+  readonly imported: ReadonlySet<AvroNamedType>
 }
 
-export function isAvroNamed(type: AvroType): type is AvroNamed {
+export function isAvroNamedType(type: AvroType): type is AvroNamedType {
   return 'fullName' in type
 }
 
@@ -81,5 +81,5 @@ export function isAvroPrimitive(name: string): name is AvroPrimitiveKind {
 
 /** The name that identifies a type as a union branch. */
 export function avroTypeName(type: AvroType): string {
-  return isAvroNamed(type) ? type.fullName : type.kind
+  return isAvroNamedType(type) ? type.fullName : type.kind
 }

@@ -1,12 +1,12 @@
 // The compatibility rules for JSON arrays.
 
-import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactJsonNumber, ExactJsonObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { keywordList } from './keywords.ts'
+import { readArrayKeyword } from './keywords.ts'
 import {
   minMaxDifferences,
   jsonDifference,
-  type JsonSchemaRuleInput,
+  type ReaderAndWriterSchemas,
   changedKeywordDifferences,
   keywordValues,
 } from './rules.ts'
@@ -20,15 +20,20 @@ interface Items {
 }
 
 /** Draft 2020-12 has `prefixItems` and `items` where earlier drafts have `items` and `additionalItems`. */
-function itemsOf(schema: ExactObject, withUnevaluated: boolean): Items {
+function itemsOf(schema: ExactJsonObject, withUnevaluated: boolean): Items {
   const isOldTuple = Array.isArray(schema.get('items'))
   const tupleKeyword = isOldTuple ? 'items' : 'prefixItems'
   const own = isOldTuple ? 'additionalItems' : 'items'
   const restKeyword = schema.has(own) || !withUnevaluated ? own : 'unevaluatedItems'
-  return { tupleKeyword, tuple: keywordList(schema, tupleKeyword), restKeyword, rest: schema.get(restKeyword) ?? true }
+  return {
+    tupleKeyword,
+    tuple: readArrayKeyword(schema, tupleKeyword),
+    restKeyword,
+    rest: schema.get(restKeyword) ?? true,
+  }
 }
 
-export function arrayDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
+export function arrayDifferences(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
   const read = itemsOf(reader, true)
   // Use the writer's `unevaluatedItems` only if there is a single writer schema. With several, it does not apply to items that
@@ -78,12 +83,12 @@ export function arrayDifferences(input: JsonSchemaRuleInput): SchemaDifference[]
 }
 
 /** `minContains` and `maxContains` are compared only if the `contains` schemas are the same. */
-function containsDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
+function containsDifferences(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader } = input
   const changed = changedKeywordDifferences(input, ['contains'])
   if (changed.length > 0 || !reader.has('contains')) return changed
-  const withDefault = (schema: ExactObject): ExactObject =>
-    new ExactObject([['minContains', new ExactNumber('1')], ...schema])
+  const withDefault = (schema: ExactJsonObject): ExactJsonObject =>
+    new ExactJsonObject([['minContains', new ExactJsonNumber('1')], ...schema])
   const writers = input.writers
     .filter((writer) => input.same(reader.get('contains'), writer.get('contains')))
     .map(withDefault)
@@ -94,7 +99,7 @@ function containsDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
  * Compares `additionalItems` when no schema has `items`. Validators ignore the keyword in that case, but Confluent's registry
  * compares it, and Chronik gives the same verdict.
  */
-function additionalItemsWithoutTuple(input: JsonSchemaRuleInput): SchemaDifference[] {
+function additionalItemsWithoutTuple(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
   if ([reader, ...writers].some((one) => one.has('items') || one.has('prefixItems'))) return []
   const read = reader.get('additionalItems') ?? true

@@ -2,16 +2,16 @@
 
 import type { AnySchema, ValidateFunction } from 'ajv'
 import { InvalidSchemaError } from '../errors.ts'
-import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
+import { type ExactJson, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { type JsonKind, jsonKindOf, parseRecordJson, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { createAjv, draftOf } from './drafts.ts'
-import { keywordList, keywordMap, pointerKeys } from './keywords.ts'
+import { readArrayKeyword, readObjectKeyword, parseJsonPointer } from './keywords.ts'
 import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
 
 const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
 
-export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
+export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
   const graph = loadJsonSchema(source, true)
   const objects = alternativesOf(graph, [graph.root])
   let validate: ValidateFunction | undefined
@@ -23,14 +23,14 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
       if (passes(validate, text)) return Buffer.from(text)
       const error = validate.errors?.at(-1)
       const extra: unknown = error?.params['additionalProperty'] ?? error?.params['unevaluatedProperty']
-      const path = [...pointerKeys(error?.instancePath ?? ''), ...(typeof extra === 'string' ? [extra] : [])]
+      const path = [...parseJsonPointer(error?.instancePath ?? ''), ...(typeof extra === 'string' ? [extra] : [])]
       throw new InvalidRecordError(error?.message ?? 'does not match the schema', path.join('.'))
     },
     fieldKinds(name) {
-      const declared = objects.map((schema) => keywordMap(schema, 'properties').get(name) ?? true)
+      const declared = objects.map((schema) => readObjectKeyword(schema, 'properties').get(name) ?? true)
       const kinds = alternativesOf(graph, declared).flatMap((schema) => {
         const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
-        return [...KINDS.filter((kind) => types.includes(kind)), ...keywordList(schema, 'enum').map(jsonKindOf)]
+        return [...KINDS.filter((kind) => types.includes(kind)), ...readArrayKeyword(schema, 'enum').map(jsonKindOf)]
       })
       return kinds.length === 0 ? undefined : kinds
     },
@@ -38,21 +38,21 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
 }
 
 /** Returns the given schemas and every subschema reachable from them through `$ref`, `allOf`, `anyOf` and `oneOf`. */
-function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactObject[] {
+function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactJsonObject[] {
   const all = new Set(schemas)
   for (const schema of all) {
-    if (!(schema instanceof ExactObject)) continue
-    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => keywordList(schema, keyword))
+    if (!(schema instanceof ExactJsonObject)) continue
+    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => readArrayKeyword(schema, keyword))
     for (const next of [...(refs.get(schema)?.targets ?? []), ...members]) all.add(next)
   }
-  return [...all].filter((schema) => schema instanceof ExactObject)
+  return [...all].filter((schema) => schema instanceof ExactJsonObject)
 }
 
-function compile({ text, references }: SchemaSource, root: ExactJson): ValidateFunction {
+function compile({ text, references }: SchemaWithReferences, root: ExactJson): ValidateFunction {
   // Strip `$async`, which would make Ajv return a promise.
   const plain = (json: string): AnySchema =>
     JSON.parse(json, (key, value: unknown) => (key === '$async' && value === true ? undefined : value)) as AnySchema
-  const id = root instanceof ExactObject ? (root.get('$id') ?? root.get('id')) : undefined
+  const id = root instanceof ExactJsonObject ? (root.get('$id') ?? root.get('id')) : undefined
   const ajv = createAjv(draftOf(root))
   try {
     for (const reference of references) {

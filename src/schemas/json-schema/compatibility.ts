@@ -4,19 +4,19 @@
 
 import { RE2JS, RE2JSException } from 're2js'
 import { getOrInsert } from '../../base/get-or-insert.ts'
-import { StepBudget } from '../errors.ts'
-import { type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
+import { SchemaTraversalBudget } from '../errors.ts'
+import { type ExactJson, ExactJsonNumber, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { arrayDifferences } from './array-rules.ts'
 import { SchemaEquivalence } from './equivalence.ts'
-import { keywordList } from './keywords.ts'
+import { readArrayKeyword } from './keywords.ts'
 import { flattenRefsAndAllOf, type JsonSchemaGraph, type ResolvedRef } from './load.ts'
 import { objectDifferences } from './object-rules.ts'
 import {
   jsonDifference,
   numberDifferences,
-  type JsonSchemaRuleInput,
+  type ReaderAndWriterSchemas,
   stringDifferences,
   changedKeywordDifferences,
   keywordValues,
@@ -28,7 +28,7 @@ const CHOICES = ['anyOf', 'oneOf']
 
 /** The writer's values of one type that satisfy all `schemas`. */
 interface WriterCase {
-  readonly schemas: readonly ExactObject[]
+  readonly schemas: readonly ExactJsonObject[]
   readonly type: JsonType
   /** The allowed values as JSON text, or undefined if they are not enumerated. */
   readonly values: readonly string[] | undefined
@@ -44,18 +44,18 @@ export function jsonSchemaDifferences(
 }
 
 class Inclusion {
-  readonly #refs: ReadonlyMap<ExactObject, ResolvedRef>
+  readonly #refs: ReadonlyMap<ExactJsonObject, ResolvedRef>
   readonly #isLenient: boolean
-  readonly #budget = new StepBudget()
+  readonly #budget = new SchemaTraversalBudget()
   readonly #equivalence: SchemaEquivalence
   readonly #ids = new Map<ExactJson, number>()
   readonly #results = new Map<string, SchemaDifference[]>()
   /** The cache keys of results that may assume that an enclosing, still unfinished comparison succeeds. They are evicted if it fails. */
   readonly #provisional: string[] = []
   readonly #patterns = new Map<string, RE2JS | undefined>()
-  readonly #enums = new Map<ExactObject, ReadonlyMap<string, ExactJson>>()
+  readonly #enums = new Map<ExactJsonObject, ReadonlyMap<string, ExactJson>>()
 
-  constructor(refs: ReadonlyMap<ExactObject, ResolvedRef>, isLenient: boolean) {
+  constructor(refs: ReadonlyMap<ExactJsonObject, ResolvedRef>, isLenient: boolean) {
     this.#refs = refs
     this.#isLenient = isLenient
     this.#equivalence = new SchemaEquivalence(refs, this.#budget)
@@ -92,7 +92,7 @@ class Inclusion {
    * Returns the reader's subschemas (after flattening `$ref` and `allOf`) that have no equivalent in `writers`. Returns undefined if
    * the reader accepts no value.
    */
-  #changedParts(reader: ExactJson, writers: readonly ExactObject[]): ExactObject[] | undefined {
+  #changedParts(reader: ExactJson, writers: readonly ExactJsonObject[]): ExactJsonObject[] | undefined {
     return this.#conjuncts([reader])?.filter((part) => !writers.some((writer) => this.#equivalence.same(part, writer)))
   }
 
@@ -100,7 +100,7 @@ class Inclusion {
    * Splits the writer's schemas into cases that each have one JSON type and no alternatives. `chosen` holds the `anyOf` and `oneOf`
    * lists that have already been expanded.
    */
-  #cases(schemas: readonly ExactObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
+  #cases(schemas: readonly ExactJsonObject[], chosen: ReadonlySet<ExactJson>): WriterCase[] {
     const choice = CHOICES.flatMap((keyword) => keywordValues(schemas, keyword)).find(
       (each) => Array.isArray(each) && !chosen.has(each),
     )
@@ -131,7 +131,7 @@ class Inclusion {
     return parts.flatMap((part) => this.#budget.descend(() => this.#partAccepts(part, writer)))
   }
 
-  #partAccepts(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
+  #partAccepts(reader: ExactJsonObject, writer: WriterCase): SchemaDifference[] {
     const { type } = writer
     if (!allowsType(reader, type)) {
       const isNarrowed = TYPES.some(
@@ -144,7 +144,7 @@ class Inclusion {
     return [
       ...this.#enumDifferences(reader, writer),
       ...CHOICES.flatMap((keyword) =>
-        reader.has(keyword) ? this.#someBranchAccepts(keywordList(reader, keyword), writer) : [],
+        reader.has(keyword) ? this.#someBranchAccepts(readArrayKeyword(reader, keyword), writer) : [],
       ),
       ...this.#negation(reader, writer),
       ...changedKeywordDifferences(input, ['if', 'then', 'else']),
@@ -155,7 +155,7 @@ class Inclusion {
     ]
   }
 
-  #enumDifferences(reader: ExactObject, { values }: WriterCase): SchemaDifference[] {
+  #enumDifferences(reader: ExactJsonObject, { values }: WriterCase): SchemaDifference[] {
     const allowed = this.#enumOf(reader)
     if (allowed === undefined) return []
     const path = reader.has('const') ? '/const' : '/enum'
@@ -190,7 +190,7 @@ class Inclusion {
    * Compares the `not` keyword. Everything that the reader excludes must also be excluded by the writer, so the comparison runs in
    * reverse.
    */
-  #negation(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
+  #negation(reader: ExactJsonObject, writer: WriterCase): SchemaDifference[] {
     const excluded = reader.get('not')
     if (excluded === undefined) return []
     if (this.#conjuncts([excluded])?.some((schema) => !allowsType(schema, writer.type)) ?? true) return []
@@ -199,7 +199,7 @@ class Inclusion {
     return jsonDifference('NOT_TYPE_EXTENDED', '/not', 'the reader excludes values that the writer does not exclude')
   }
 
-  #ruleInput(reader: ExactObject, writer: WriterCase): JsonSchemaRuleInput {
+  #ruleInput(reader: ExactJsonObject, writer: WriterCase): ReaderAndWriterSchemas {
     return {
       reader,
       writers: writer.schemas,
@@ -216,7 +216,7 @@ class Inclusion {
     }
   }
 
-  #conjuncts(schemas: readonly ExactJson[]): ExactObject[] | undefined {
+  #conjuncts(schemas: readonly ExactJson[]): ExactJsonObject[] | undefined {
     return flattenRefsAndAllOf(schemas, (schema) => {
       this.#budget.spend()
       return this.#refs.get(schema)
@@ -224,13 +224,13 @@ class Inclusion {
   }
 
   /** Returns the values that `enum` and `const` allow, keyed by their JSON text. Undefined if the schema has neither. */
-  #enumOf(schema: ExactObject): ReadonlyMap<string, ExactJson> | undefined {
+  #enumOf(schema: ExactJsonObject): ReadonlyMap<string, ExactJson> | undefined {
     if (!schema.has('const') && !schema.has('enum')) return undefined
     const known = this.#enums.get(schema)
     if (known !== undefined) return known
     const byText = (values: readonly ExactJson[]): Map<string, ExactJson> =>
       new Map(values.map((value) => [printExactJson(value, true), value]))
-    const listed = byText(keywordList(schema, 'enum'))
+    const listed = byText(readArrayKeyword(schema, 'enum'))
     const constant = [...byText(keywordValues([schema], 'const'))].filter(
       ([text]) => !schema.has('enum') || listed.has(text),
     )
@@ -241,7 +241,7 @@ class Inclusion {
 
   /** Replaces a `$ref` with its target, so that a recursive schema is compared only once. */
   #dereferenced(schema: ExactJson): ExactJson {
-    const ref = schema instanceof ExactObject ? this.#refs.get(schema) : undefined
+    const ref = schema instanceof ExactJsonObject ? this.#refs.get(schema) : undefined
     return ref?.ignoresSiblings && ref.targets.length === 1 ? (ref.targets[0] ?? schema) : schema
   }
 
@@ -252,14 +252,14 @@ class Inclusion {
 
 const ALL_VALUES: Partial<Record<JsonType, readonly string[]>> = { null: ['null'], boolean: ['true', 'false'] }
 
-function allowsType(schema: ExactObject, type: JsonType): boolean {
+function allowsType(schema: ExactJsonObject, type: JsonType): boolean {
   const types = [schema.get('type') ?? type].flat()
   return types.includes(type) || (type === 'integer' && types.includes('number'))
 }
 
 function typeOf(value: ExactJson): JsonType {
-  if (value instanceof ExactNumber) return Number.isInteger(Number(value.text)) ? 'integer' : 'number'
-  if (value instanceof ExactObject) return 'object'
+  if (value instanceof ExactJsonNumber) return Number.isInteger(Number(value.text)) ? 'integer' : 'number'
+  if (value instanceof ExactJsonObject) return 'object'
   if (Array.isArray(value)) return 'array'
   return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'
 }

@@ -5,7 +5,7 @@ import { Ajv, type AnySchemaObject, type Options } from 'ajv'
 import { Ajv2019 } from 'ajv/dist/2019.js'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import draft04 from 'ajv-draft-04'
-import { type ExactJson, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 
 const META_SCHEMAS = {
   4: 'http://json-schema.org/draft-04/schema',
@@ -24,7 +24,7 @@ export function draftOfUri(uri: string): JsonSchemaDraft | undefined {
 
 /** Draft 7 unless `$schema` names another, as in Confluent's registry. */
 export function draftOf(root: ExactJson): JsonSchemaDraft {
-  const uri = root instanceof ExactObject ? root.get('$schema') : undefined
+  const uri = root instanceof ExactJsonObject ? root.get('$schema') : undefined
   return (typeof uri === 'string' ? draftOfUri(uri) : undefined) ?? 7
 }
 

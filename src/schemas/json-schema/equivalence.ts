@@ -1,20 +1,20 @@
 // Decides whether two schemas have the same constraints, following `$ref`s and ignoring annotations. The compatibility check uses
 // this to accept unchanged subschemas, even those too complex to prove compatible.
 
-import type { StepBudget } from '../errors.ts'
-import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
+import type { SchemaTraversalBudget } from '../errors.ts'
+import { type ExactJson, ExactJsonObject, printExactJson } from '../exact-json.ts'
 import { ASSERTION_KEYWORDS, SCHEMA_MAP_KEYWORDS, SUBSCHEMA_KEYWORDS } from './keywords.ts'
 import type { ResolvedRef } from './load.ts'
 
 type Pair = readonly [ExactJson | undefined, ExactJson | undefined]
-type PairTable<T> = Map<ExactObject, Map<ExactObject, T>>
+type PairTable<T> = Map<ExactJsonObject, Map<ExactJsonObject, T>>
 
 export class SchemaEquivalence {
-  readonly #refs: ReadonlyMap<ExactObject, ResolvedRef>
-  readonly #budget: StepBudget
+  readonly #refs: ReadonlyMap<ExactJsonObject, ResolvedRef>
+  readonly #budget: SchemaTraversalBudget
   readonly #known: PairTable<boolean> = new Map()
 
-  constructor(refs: ReadonlyMap<ExactObject, ResolvedRef>, budget: StepBudget) {
+  constructor(refs: ReadonlyMap<ExactJsonObject, ResolvedRef>, budget: SchemaTraversalBudget) {
     this.#refs = refs
     this.#budget = budget
   }
@@ -26,7 +26,7 @@ export class SchemaEquivalence {
     for (const [a, b] of pairs) {
       this.#budget.spend()
       if (this.#shallow(a, b, pairs, assumed)) continue
-      if (first instanceof ExactObject && second instanceof ExactObject) put(this.#known, first, second, false)
+      if (first instanceof ExactJsonObject && second instanceof ExactJsonObject) put(this.#known, first, second, false)
       return false
     }
     for (const [a, others] of assumed) for (const b of others.keys()) put(this.#known, a, b, true)
@@ -39,7 +39,7 @@ export class SchemaEquivalence {
       if (a.length === b.length) for (const [i, item] of a.entries()) pairs.push([item, b[i]])
       return a.length === b.length
     }
-    if (!(a instanceof ExactObject && b instanceof ExactObject)) return sameData(a, b)
+    if (!(a instanceof ExactJsonObject && b instanceof ExactJsonObject)) return sameData(a, b)
     const known = this.#known.get(a)?.get(b) ?? assumed.get(a)?.get(b)
     if (known !== undefined) return known
     put(assumed, a, b, true)
@@ -51,7 +51,7 @@ export class SchemaEquivalence {
       if (ASSERTION_KEYWORDS.includes(keyword) && !sameData(x, y)) return false
       if (SUBSCHEMA_KEYWORDS.includes(keyword)) pairs.push([x, y])
       if (!SCHEMA_MAP_KEYWORDS.includes(keyword)) continue
-      if (!(x instanceof ExactObject && y instanceof ExactObject) || x.size !== y.size) return false
+      if (!(x instanceof ExactJsonObject && y instanceof ExactJsonObject) || x.size !== y.size) return false
       this.#budget.spend(x.size)
       for (const [name, schema] of x) pairs.push([schema, y.get(name)])
     }
@@ -65,6 +65,6 @@ function sameData(a: ExactJson | undefined, b: ExactJson | undefined): boolean {
   return printExactJson(a, true) === printExactJson(b, true)
 }
 
-function put<T>(table: PairTable<T>, a: ExactObject, b: ExactObject, value: T): void {
-  table.set(a, (table.get(a) ?? new Map<ExactObject, T>()).set(b, value))
+function put<T>(table: PairTable<T>, a: ExactJsonObject, b: ExactJsonObject, value: T): void {
+  table.set(a, (table.get(a) ?? new Map<ExactJsonObject, T>()).set(b, value))
 }

@@ -1,7 +1,7 @@
 // The keywords of JSON Schema, drafts 4 to 2020-12, and readers for their values. An imported schema may not match its meta-schema, so
 // a value of the wrong shape counts as absent.
 
-import { type ExactJson, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 
 const words = (text: string): readonly string[] => text.trim().split(/\s+/)
 
@@ -20,29 +20,29 @@ export const ASSERTION_KEYWORDS = words(`
 
 export const REF_KEYWORDS = words('$ref $dynamicRef $recursiveRef')
 
-export function keywordList(schema: ExactObject, keyword: string): readonly ExactJson[] {
+export function readArrayKeyword(schema: ExactJsonObject, keyword: string): readonly ExactJson[] {
   const value = schema.get(keyword)
   return Array.isArray(value) ? value : []
 }
 
-export function keywordMap(schema: ExactObject, keyword: string): ReadonlyMap<string, ExactJson> {
+export function readObjectKeyword(schema: ExactJsonObject, keyword: string): ReadonlyMap<string, ExactJson> {
   const value = schema.get(keyword)
-  return value instanceof ExactObject ? value : new Map()
+  return value instanceof ExactJsonObject ? value : new Map()
 }
 
-export function subschemasOf(schema: ExactObject): ExactJson[] {
+export function subschemasOf(schema: ExactJsonObject): ExactJson[] {
   return [...schema].flatMap(([keyword, value]) => {
     if (SUBSCHEMA_KEYWORDS.includes(keyword)) return value
     const isMap = SCHEMA_MAP_KEYWORDS.includes(keyword) || keyword === 'definitions' || keyword === '$defs'
-    return isMap && value instanceof ExactObject ? [...value.values()] : []
+    return isMap && value instanceof ExactJsonObject ? [...value.values()] : []
   })
 }
 
-export function pointerToken(key: string): string {
+export function escapeJsonPointerKey(key: string): string {
   return key.replaceAll('~', '~0').replaceAll('/', '~1')
 }
 
-export function pointerKeys(pointer: string): string[] {
+export function parseJsonPointer(pointer: string): string[] {
   return pointer
     .split('/')
     .slice(1)
@@ -50,6 +50,6 @@ export function pointerKeys(pointer: string): string[] {
 }
 
 export function jsonChild(parent: ExactJson | undefined, key: string): ExactJson | undefined {
-  if (parent instanceof ExactObject) return parent.get(key)
+  if (parent instanceof ExactJsonObject) return parent.get(key)
   return Array.isArray(parent) && /^\d+$/.test(key) ? parent[Number(key)] : undefined
 }

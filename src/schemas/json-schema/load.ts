@@ -1,10 +1,10 @@
 // Parses a JSON Schema and resolves its `$ref`s within itself and its references. Nothing is ever fetched.
 
-import { withReferenceContext, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { type ExactJson, ExactObject, parseExactJson } from '../exact-json.ts'
-import type { SchemaSource } from '../schema.ts'
+import { withReferenceNameInErrors, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { type ExactJson, ExactJsonObject, parseExactJson } from '../exact-json.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { draftOf, draftOfUri, type JsonSchemaDraft } from './drafts.ts'
-import { jsonChild, pointerKeys, REF_KEYWORDS, subschemasOf } from './keywords.ts'
+import { jsonChild, parseJsonPointer, REF_KEYWORDS, subschemasOf } from './keywords.ts'
 
 export interface ResolvedRef {
   readonly targets: readonly ExactJson[]
@@ -14,7 +14,7 @@ export interface ResolvedRef {
 
 export interface JsonSchemaGraph {
   readonly root: ExactJson
-  readonly refs: ReadonlyMap<ExactObject, ResolvedRef>
+  readonly refs: ReadonlyMap<ExactJsonObject, ResolvedRef>
 }
 
 /** The base URI of a schema without `$id`. */
@@ -30,12 +30,12 @@ interface Place {
 }
 
 /** With `lenient`, an unresolvable `$ref` accepts every value instead of throwing. */
-export function loadJsonSchema(source: SchemaSource, lenient: boolean): JsonSchemaGraph {
+export function loadJsonSchema(source: SchemaWithReferences, lenient: boolean): JsonSchemaGraph {
   const resolver = new RefResolver()
   const root = parseDocument(source.text)
   const base = resolver.add(root, ROOT_URI, { text: source.text, reference: undefined })
   for (const { name, text } of source.references) {
-    const document = withReferenceContext(name, () => parseDocument(text))
+    const document = withReferenceNameInErrors(name, () => parseDocument(text))
     resolver.add(document, resolveUri(name, base), { text, reference: name })
   }
   return { root, refs: resolver.resolveAll(lenient) }
@@ -43,7 +43,7 @@ export function loadJsonSchema(source: SchemaSource, lenient: boolean): JsonSche
 
 function parseDocument(text: string): ExactJson {
   const root = parseExactJson(text)
-  if (root instanceof ExactObject || typeof root === 'boolean') return root
+  if (root instanceof ExactJsonObject || typeof root === 'boolean') return root
   throw new InvalidSchemaError('a JSON Schema must be an object or a boolean', { text, offset: 0 })
 }
 
@@ -59,7 +59,7 @@ class RefResolver {
   /** Maps a URI to its document or to the subschema with that id. Anchors are keyed as `uri#anchor`. */
   readonly #byUri = new Map<string, ExactJson>()
   readonly #byReferenceName = new Map<string, ExactJson>()
-  readonly #places = new Map<ExactObject, Place>()
+  readonly #places = new Map<ExactJsonObject, Place>()
 
   /** Indexes a document and its subschemas, and returns the document's base URI. */
   add(root: ExactJson, uri: string, origin: Pick<Place, 'text' | 'reference'>): string {
@@ -69,8 +69,8 @@ class RefResolver {
     return this.#placeOf(root)?.base ?? uri
   }
 
-  resolveAll(lenient: boolean): Map<ExactObject, ResolvedRef> {
-    const refs = new Map<ExactObject, ResolvedRef>()
+  resolveAll(lenient: boolean): Map<ExactJsonObject, ResolvedRef> {
+    const refs = new Map<ExactJsonObject, ResolvedRef>()
     for (const [schema, place] of this.#places) {
       const targets = REF_KEYWORDS.flatMap((keyword) => {
         const ref = schema.get(keyword)
@@ -88,7 +88,7 @@ class RefResolver {
   }
 
   #index(schema: ExactJson, outer: Place): void {
-    if (!(schema instanceof ExactObject) || this.#places.has(schema)) return
+    if (!(schema instanceof ExactJsonObject) || this.#places.has(schema)) return
     const id = schema.get(outer.draft === 4 ? 'id' : '$id')
     const place = typeof id === 'string' ? { ...outer, base: resolveUri(id, outer.base) } : outer
     this.#places.set(schema, place)
@@ -105,7 +105,7 @@ class RefResolver {
   }
 
   #placeOf(schema: ExactJson | undefined): Place | undefined {
-    return schema instanceof ExactObject ? this.#places.get(schema) : undefined
+    return schema instanceof ExactJsonObject ? this.#places.get(schema) : undefined
   }
 
   #target(ref: string, from: Place): ExactJson | undefined {
@@ -118,8 +118,8 @@ class RefResolver {
       Buffer.from(run.replaceAll('%', ''), 'hex').toString(),
     )
     if (fragment !== '' && !fragment.startsWith('/')) return this.#byUri.get(`${place.base}#${fragment}`)
-    const target = pointerKeys(fragment).reduce<ExactJson | undefined>(jsonChild, document)
-    if (!(target instanceof ExactObject)) return typeof target === 'boolean' ? target : undefined
+    const target = parseJsonPointer(fragment).reduce<ExactJson | undefined>(jsonChild, document)
+    if (!(target instanceof ExactJsonObject)) return typeof target === 'boolean' ? target : undefined
     // Index the target now, because it may lie under an unknown keyword that indexing skipped, such as OpenAPI's `components`.
     this.#index(target, place)
     return target
@@ -129,13 +129,13 @@ class RefResolver {
 /** Flattens `$ref` and `allOf` into the list of schemas that a value must all satisfy. Returns undefined if one of them is `false`. */
 export function flattenRefsAndAllOf(
   schemas: readonly ExactJson[],
-  refOf: (schema: ExactObject) => ResolvedRef | undefined,
-): ExactObject[] | undefined {
-  const conjuncts: ExactObject[] = []
+  refOf: (schema: ExactJsonObject) => ResolvedRef | undefined,
+): ExactJsonObject[] | undefined {
+  const conjuncts: ExactJsonObject[] = []
   const all = new Set(schemas)
   for (const schema of all) {
     if (schema === false) return undefined
-    if (!(schema instanceof ExactObject)) continue
+    if (!(schema instanceof ExactJsonObject)) continue
     const ref = refOf(schema)
     for (const target of ref?.targets ?? []) all.add(target)
     if (ref?.ignoresSiblings) continue

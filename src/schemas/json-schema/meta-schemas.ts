@@ -3,9 +3,9 @@
 import type { Ajv } from 'ajv'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { type ExactJson, ExactObject, toPlainJson } from '../exact-json.ts'
+import { type ExactJson, ExactJsonObject, toPlainJson } from '../exact-json.ts'
 import { createAjv, draftOf, type JsonSchemaDraft, metaSchemaUri } from './drafts.ts'
-import { jsonChild, pointerKeys } from './keywords.ts'
+import { jsonChild, parseJsonPointer } from './keywords.ts'
 
 export class MetaSchemaValidator {
   readonly #validators = new Map<JsonSchemaDraft, Ajv>()
@@ -20,8 +20,8 @@ export class MetaSchemaValidator {
     const pointer = error?.instancePath ?? ''
     let offset = 0
     let node: ExactJson | undefined = root
-    for (const key of pointerKeys(pointer)) {
-      if (node instanceof ExactObject) offset = node.offsetOf(key)
+    for (const key of parseJsonPointer(pointer)) {
+      if (node instanceof ExactJsonObject) offset = node.offsetOf(key)
       node = jsonChild(node, key)
     }
     const allowed: unknown = error?.params['allowedValues']

@@ -1,12 +1,12 @@
 // The compatibility rules for JSON objects. An object's content model is open if it allows any undeclared property, closed if it
 // allows none, and otherwise partially open.
 
-import { type ExactJson, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { keywordList, keywordMap, pointerToken } from './keywords.ts'
-import { minMaxDifferences, jsonDifference, type JsonSchemaRuleInput, keywordValues } from './rules.ts'
+import { readArrayKeyword, readObjectKeyword, escapeJsonPointerKey } from './keywords.ts'
+import { minMaxDifferences, jsonDifference, type ReaderAndWriterSchemas, keywordValues } from './rules.ts'
 
-export function objectDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
+export function objectDifferences(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
   return [
     ...declaredProperties(input),
@@ -15,24 +15,29 @@ export function objectDifferences(input: JsonSchemaRuleInput): SchemaDifference[
     ...dependencies(input),
     ...minMaxDifferences(input, 'Properties'),
     ...input.compare('/propertyNames', reader.get('propertyNames') ?? true, [
-      new ExactObject([['type', 'string']]),
+      new ExactJsonObject([['type', 'string']]),
       ...keywordValues(writers, 'propertyNames'),
     ]),
   ]
 }
 
-const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> =>
-  new Set(schemas.flatMap((schema) => [...keywordMap(schema, keyword).keys()]))
+const namesIn = (schemas: readonly ExactJsonObject[], keyword: string): Set<string> =>
+  new Set(schemas.flatMap((schema) => [...readObjectKeyword(schema, keyword).keys()]))
 
 /**
  * Returns the subschemas of `schema` that apply to the property `name`. If a `patternProperties` pattern cannot be evaluated, the
  * subschemas that might apply are included only if `assume` is true.
  */
-function schemasFor(input: JsonSchemaRuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
-  const declared = keywordMap(schema, 'properties').get(name)
+function schemasFor(
+  input: ReaderAndWriterSchemas,
+  schema: ExactJsonObject,
+  name: string,
+  assume: boolean,
+): ExactJson[] {
+  const declared = readObjectKeyword(schema, 'properties').get(name)
   const found = declared === undefined ? [] : [declared]
   let isAdditional = declared === undefined
-  for (const [pattern, subschema] of keywordMap(schema, 'patternProperties')) {
+  for (const [pattern, subschema] of readObjectKeyword(schema, 'patternProperties')) {
     const matches = input.matches(pattern, name)
     if (matches ?? assume) found.push(subschema)
     if (matches ?? !assume) isAdditional = false
@@ -40,16 +45,16 @@ function schemasFor(input: JsonSchemaRuleInput, schema: ExactObject, name: strin
   return isAdditional ? [...found, ...keywordValues([schema], 'additionalProperties')] : found
 }
 
-function declaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
+function declaredProperties(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
   const [read, written] = [namesIn([reader], 'properties'), namesIn(writers, 'properties')]
-  const branches = ['anyOf', 'oneOf'].flatMap((keyword) => keywordList(reader, keyword))
+  const branches = ['anyOf', 'oneOf'].flatMap((keyword) => readArrayKeyword(reader, keyword))
   const evaluated = reader.has('unevaluatedProperties')
     ? namesIn(input.conjuncts([reader, ...branches]), 'properties')
     : read
   return [...new Set([...read, ...written])].flatMap((name) => {
     input.budget.spend(writers.length)
-    const path = `/properties/${pointerToken(name)}`
+    const path = `/properties/${escapeJsonPointerKey(name)}`
     const ours = schemasFor(input, reader, name, true)
     if (ours.length === 0 && !evaluated.has(name)) ours.push(...keywordValues([reader], 'unevaluatedProperties'))
     const theirs = writers.flatMap((writer) => schemasFor(input, writer, name, false))
@@ -66,7 +71,7 @@ function declaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
           )
         : jsonDifference('PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', path, first.description)
     }
-    if (!theirs.every((schema) => schema === true || input.same(schema, new ExactObject()))) {
+    if (!theirs.every((schema) => schema === true || input.same(schema, new ExactJsonObject()))) {
       return jsonDifference('PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', path, first.description)
     }
     if (input.isLenient) return []
@@ -83,15 +88,15 @@ function declaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
  * Compares `patternProperties` and `additionalProperties`. Patterns are matched by their text, and different patterns are assumed to
  * overlap.
  */
-function undeclaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
+function undeclaredProperties(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
   const restKeyword = reader.has('additionalProperties') ? 'additionalProperties' : 'unevaluatedProperties'
   const rest = reader.get(restKeyword) ?? true
   const additional = keywordValues(writers, 'additionalProperties')
   const writtenRest = additional.length > 0 ? additional : keywordValues(writers, 'unevaluatedProperties')
-  const read = keywordMap(reader, 'patternProperties')
-  const written = writers.flatMap((writer) => [...keywordMap(writer, 'patternProperties')])
-  const pathOf = (pattern: string): string => `/patternProperties/${pointerToken(pattern)}`
+  const read = readObjectKeyword(reader, 'patternProperties')
+  const written = writers.flatMap((writer) => [...readObjectKeyword(writer, 'patternProperties')])
+  const pathOf = (pattern: string): string => `/patternProperties/${escapeJsonPointerKey(pattern)}`
   const patterns = [...read].flatMap(([pattern, schema]) => {
     input.budget.spend(written.length)
     const same = written.filter(([other]) => other === pattern).map(([, theirs]) => theirs)
@@ -118,28 +123,28 @@ function undeclaredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
  * Reports properties that the reader requires and the writer may omit. As in Confluent's registry, properties with a default are
  * exempt.
  */
-function requiredProperties(input: JsonSchemaRuleInput): SchemaDifference[] {
-  const written = new Set(input.writers.flatMap((writer) => keywordList(writer, 'required')))
-  return keywordList(input.reader, 'required').flatMap((name) => {
+function requiredProperties(input: ReaderAndWriterSchemas): SchemaDifference[] {
+  const written = new Set(input.writers.flatMap((writer) => readArrayKeyword(writer, 'required')))
+  return readArrayKeyword(input.reader, 'required').flatMap((name) => {
     if (typeof name !== 'string' || written.has(name)) return []
-    const property = keywordMap(input.reader, 'properties').get(name) ?? true
+    const property = readObjectKeyword(input.reader, 'properties').get(name) ?? true
     if (input.conjuncts([property]).some((schema) => schema.has('default'))) return []
     const description = 'the reader requires this property and has no default for it, and the writer may omit it'
-    return jsonDifference('REQUIRED_ATTRIBUTE_ADDED', `/properties/${pointerToken(name)}`, description)
+    return jsonDifference('REQUIRED_ATTRIBUTE_ADDED', `/properties/${escapeJsonPointerKey(name)}`, description)
   })
 }
 
 const DEPENDENCY_KEYWORDS = ['dependencies', 'dependentRequired', 'dependentSchemas']
 
-function dependencies(input: JsonSchemaRuleInput): SchemaDifference[] {
+function dependencies(input: ReaderAndWriterSchemas): SchemaDifference[] {
   const { reader, writers } = input
-  const required = new Set(writers.flatMap((writer) => keywordList(writer, 'required')))
+  const required = new Set(writers.flatMap((writer) => readArrayKeyword(writer, 'required')))
   return DEPENDENCY_KEYWORDS.flatMap((keyword) =>
-    [...keywordMap(reader, keyword)].flatMap(([name, dependency]) => {
+    [...readObjectKeyword(reader, keyword)].flatMap(([name, dependency]) => {
       input.budget.spend(writers.length)
-      const path = `/${keyword}/${pointerToken(name)}`
+      const path = `/${keyword}/${escapeJsonPointerKey(name)}`
       const theirs = writers
-        .flatMap((writer) => DEPENDENCY_KEYWORDS.map((each) => keywordMap(writer, each).get(name)))
+        .flatMap((writer) => DEPENDENCY_KEYWORDS.map((each) => readObjectKeyword(writer, each).get(name)))
         .filter((each) => each !== undefined)
       if (!Array.isArray(dependency)) {
         const schemas = theirs.filter((each) => !Array.isArray(each))
@@ -148,7 +153,7 @@ function dependencies(input: JsonSchemaRuleInput): SchemaDifference[] {
         const isOfOtherType = keywordValues(input.conjuncts(schemas), 'type').some(
           (type) => ![type].flat().includes('object'),
         )
-        const object = isOfOtherType ? [] : [new ExactObject([['type', 'object']])]
+        const object = isOfOtherType ? [] : [new ExactJsonObject([['type', 'object']])]
         return input.compare(path, dependency, [...object, ...schemas])
       }
       const implied = new Set(theirs.flat())

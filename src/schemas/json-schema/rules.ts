@@ -1,18 +1,18 @@
 // Helpers shared by the compatibility rules of all JSON types, and the rules for strings and numbers.
 
-import type { StepBudget } from '../errors.ts'
-import { type ExactJson, ExactNumber, type ExactObject } from '../exact-json.ts'
+import type { SchemaTraversalBudget } from '../errors.ts'
+import { type ExactJson, ExactJsonNumber, type ExactJsonObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 
 /** One of the reader's schemas, and the writer's schemas that all apply to the same value. */
-export interface JsonSchemaRuleInput {
-  readonly reader: ExactObject
-  readonly writers: readonly ExactObject[]
+export interface ReaderAndWriterSchemas {
+  readonly reader: ExactJsonObject
+  readonly writers: readonly ExactJsonObject[]
   readonly isLenient: boolean
-  readonly budget: StepBudget
+  readonly budget: SchemaTraversalBudget
   /** Returns the reasons why `reader` rejects some value that satisfies all `writers`. `path` is prepended to their paths. */
   compare(path: string, reader: ExactJson, writers: readonly ExactJson[]): SchemaDifference[]
-  conjuncts(schemas: readonly ExactJson[]): readonly ExactObject[]
+  conjuncts(schemas: readonly ExactJson[]): readonly ExactJsonObject[]
   same(a: ExactJson | undefined, b: ExactJson | undefined): boolean
   /** Whether `text` matches the pattern. Undefined if the pattern cannot be evaluated without backtracking. */
   matches(pattern: string, text: string): boolean | undefined
@@ -22,37 +22,39 @@ export function jsonDifference(rule: string, path: string, description: string):
   return [{ rule, path, description }]
 }
 
-export function keywordRuleName(keyword: string, change: string): string {
+export function keywordChangeRuleName(keyword: string, change: string): string {
   return `${keyword.replace(/[A-Z]/g, '_$&').toUpperCase()}_${change}`
 }
 
-export function keywordValues(schemas: readonly ExactObject[], keyword: string): ExactJson[] {
+export function keywordValues(schemas: readonly ExactJsonObject[], keyword: string): ExactJson[] {
   return schemas.map((schema) => schema.get(keyword)).filter((value) => value !== undefined)
 }
 
 interface Bound {
   readonly keyword: string
-  readonly limit: ExactNumber
+  readonly limit: ExactJsonNumber
   readonly isExclusive: boolean
 }
 
-function boundsOf(schema: ExactObject, keyword: string): Bound[] {
+function boundsOf(schema: ExactJsonObject, keyword: string): Bound[] {
   const exclusiveKeyword = `exclusiveM${keyword.slice(1)}`
   const [inclusive, exclusive] = [schema.get(keyword), schema.get(exclusiveKeyword)]
   const bounds: Bound[] = []
   // In draft 4, exclusiveMinimum is a boolean that modifies minimum.
-  if (inclusive instanceof ExactNumber) bounds.push({ keyword, limit: inclusive, isExclusive: exclusive === true })
-  if (exclusive instanceof ExactNumber) bounds.push({ keyword: exclusiveKeyword, limit: exclusive, isExclusive: true })
+  if (inclusive instanceof ExactJsonNumber) bounds.push({ keyword, limit: inclusive, isExclusive: exclusive === true })
+  if (exclusive instanceof ExactJsonNumber)
+    bounds.push({ keyword: exclusiveKeyword, limit: exclusive, isExclusive: true })
   return bounds
 }
 
-const numeric = ({ text }: ExactNumber): number | bigint => (/^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text))
+const numeric = ({ text }: ExactJsonNumber): number | bigint =>
+  /^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text)
 
 /**
  * Compares a pair of min and max keywords. `suffix` is `Length` for `minLength` and `maxLength`, `imum` for `minimum` and `maximum`,
  * and so on.
  */
-export function minMaxDifferences({ reader, writers }: JsonSchemaRuleInput, suffix: string): SchemaDifference[] {
+export function minMaxDifferences({ reader, writers }: ReaderAndWriterSchemas, suffix: string): SchemaDifference[] {
   return (['min', 'max'] as const).flatMap((side) => {
     const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
     return boundsOf(reader, side + suffix).flatMap(({ keyword, limit, isExclusive }) => {
@@ -66,7 +68,7 @@ export function minMaxDifferences({ reader, writers }: JsonSchemaRuleInput, suff
       const change = written.length === 0 ? 'ADDED' : side === 'min' ? 'INCREASED' : 'DECREASED'
       const theirs = written[0] === undefined ? 'no such limit' : `${written[0].keyword} ${written[0].limit.text}`
       return jsonDifference(
-        keywordRuleName(keyword, change),
+        keywordChangeRuleName(keyword, change),
         `/${keyword}`,
         `the reader has ${keyword} ${limit.text}, and the writer has ${theirs}`,
       )
@@ -79,7 +81,7 @@ export function minMaxDifferences({ reader, writers }: JsonSchemaRuleInput, suff
  * values as the reader.
  */
 export function changedKeywordDifferences(
-  input: JsonSchemaRuleInput,
+  input: ReaderAndWriterSchemas,
   keywords: readonly [string, ...string[]],
 ): SchemaDifference[] {
   const { reader, writers } = input
@@ -88,24 +90,24 @@ export function changedKeywordDifferences(
   if (writers.some((writer) => keywords.every((each) => input.same(reader.get(each), writer.get(each))))) return []
   const change = writers.some((writer) => writer.has(keyword)) ? 'CHANGED' : 'ADDED'
   const description = `the reader has a constraint (${keywords.join(', ')}) that the writer does not have in the same form`
-  return jsonDifference(keywordRuleName(keyword, change), `/${keyword}`, description)
+  return jsonDifference(keywordChangeRuleName(keyword, change), `/${keyword}`, description)
 }
 
-export function stringDifferences(input: JsonSchemaRuleInput): SchemaDifference[] {
+export function stringDifferences(input: ReaderAndWriterSchemas): SchemaDifference[] {
   return [...minMaxDifferences(input, 'Length'), ...changedKeywordDifferences(input, ['pattern'])]
 }
 
-export function numberDifferences(input: JsonSchemaRuleInput, isInteger: boolean): SchemaDifference[] {
+export function numberDifferences(input: ReaderAndWriterSchemas, isInteger: boolean): SchemaDifference[] {
   const bounds = minMaxDifferences(input, 'imum')
   const step = input.reader.get('multipleOf')
-  if (!(step instanceof ExactNumber)) return bounds
-  const written = keywordValues(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
+  if (!(step instanceof ExactJsonNumber)) return bounds
+  const written = keywordValues(input.writers, 'multipleOf').filter((value) => value instanceof ExactJsonNumber)
   const isImplied = [...written.map(({ text }) => Number(text)), ...(isInteger ? [1] : [])].some(
     // Round to 15 digits to absorb floating-point error: 0.3 / 0.1 is not exactly 3.
     (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),
   )
   if (isImplied) return bounds
-  const rule = keywordRuleName('multipleOf', written.length === 0 ? 'ADDED' : 'CHANGED')
+  const rule = keywordChangeRuleName('multipleOf', written.length === 0 ? 'ADDED' : 'CHANGED')
   return [
     ...bounds,
     ...jsonDifference(

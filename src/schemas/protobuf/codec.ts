@@ -15,14 +15,14 @@ import {
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
+import { type ExactJson, ExactJsonNumber, ExactJsonObject } from '../exact-json.ts'
 import { type JsonKind, RECORD_DEPTH_MAX, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { packageScopeName, type ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
-import { indexedMessages, placeholderMessagesOf } from './message-indexes.ts'
+import { messagesInIndexOrder, placeholderMessagesOf } from './message-indexes.ts'
 
-export function protobufCodec(source: SchemaSource): RecordCodec {
+export function protobufCodec(source: SchemaWithReferences): RecordCodec {
   const schema = loadProtobuf(source, { lenient: true })
   const { registry } = schema
   return {
@@ -70,7 +70,7 @@ function messageOfRecord(
 ): { readonly type: DescMessage | undefined; readonly warning?: string } {
   const type = messageAt(schema, indexes)
   const other = resolveMessageIndexes(schema, indexes, (siblings) =>
-    placeholderMessagesOf(schema.file, siblings).size > 0 ? indexedMessages(schema.file, siblings) : siblings,
+    placeholderMessagesOf(schema.file, siblings).size > 0 ? messagesInIndexOrder(schema.file, siblings) : siblings,
   )
   if (type === undefined || other === undefined || other === type) return { type }
   const fits = declaresAllFields(type, body)
@@ -98,7 +98,7 @@ type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorPro
  * entries, and then with protoc's numbering.
  */
 function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
-  const asStored: Counting = (siblings) => indexedMessages(schema.file, siblings)
+  const asStored: Counting = (siblings) => messagesInIndexOrder(schema.file, siblings)
   return (
     resolveMessageIndexes(schema, indexes, asStored) ??
     resolveMessageIndexes(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
@@ -126,7 +126,7 @@ function resolveMessageIndexes(
 
 function indexesOf(file: ProtoFile, { parent, proto, typeName }: DescMessage): number[] {
   const siblings = parent?.proto.nestedType ?? file.proto.messageType
-  const index = indexedMessages(file, siblings).indexOf(proto)
+  const index = messagesInIndexOrder(file, siblings).indexOf(proto)
   if (index < 0) {
     throw new InvalidSchemaError(
       `${quoteExcerpt(typeName)} is a group, which has no message index; use the message that contains it`,
@@ -168,9 +168,9 @@ function kindsOf(field: DescField): JsonKind[] {
 /** Converts JSON for the Protobuf library. Integers too large for a double become strings, which the library accepts for numeric fields. */
 function forLibrary(value: ExactJson): JsonValue {
   if (Array.isArray(value)) return value.map(forLibrary)
-  if (value instanceof ExactObject)
+  if (value instanceof ExactJsonObject)
     return Object.fromEntries([...value].map(([key, member]) => [key, forLibrary(member)]))
-  if (!(value instanceof ExactNumber)) return value
+  if (!(value instanceof ExactJsonNumber)) return value
   const number = Number(value.text)
   return /^-?\d+$/.test(value.text) && !Number.isSafeInteger(number) ? value.text : number
 }

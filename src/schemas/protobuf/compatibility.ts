@@ -9,9 +9,9 @@ import {
   FieldDescriptorProto_Label as Label,
   FieldDescriptorProto_Type as FieldType,
 } from '@bufbuild/protobuf/wkt'
-import { StepBudget } from '../errors.ts'
+import { SchemaTraversalBudget } from '../errors.ts'
 import type { SchemaDifference } from '../schema.ts'
-import { declaredOneof, packageScopeName, protoScopes } from './file.ts'
+import { explicitOneofIndex, packageScopeName, protoScopes } from './file.ts'
 import type { ProtoSchema } from './load.ts'
 import { placeholderMessagesOf } from './message-indexes.ts'
 
@@ -33,7 +33,7 @@ type Field = FieldDescriptorProto
 class Comparison {
   readonly #reader: ProtoSchema
   readonly #writer: ProtoSchema
-  readonly #budget = new StepBudget()
+  readonly #budget = new SchemaTraversalBudget()
   readonly #differences: SchemaDifference[] = []
   /** The pairs of reader and writer message names to compare: the writer's own messages, and imported ones that its fields use. */
   readonly #pairs = new Map<string, readonly [read: string, written: string]>()
@@ -191,7 +191,7 @@ function nameInPackage(schema: ProtoSchema, { typeName }: Field): string {
 }
 
 function oneofName(message: DescriptorProto, field: Field): string | undefined {
-  return message.oneofDecl[declaredOneof(field) ?? -1]?.name
+  return message.oneofDecl[explicitOneofIndex(field) ?? -1]?.name
 }
 
 function isMessage({ type }: Field): boolean {

@@ -20,7 +20,7 @@ export const PROTO_SCALARS: ReadonlyMap<string, FieldType> = new Map(
     .map((type) => [FieldType[type].toLowerCase(), type]),
 )
 
-export type TypeNameKey = 'typeName' | 'extendee' | 'inputType' | 'outputType'
+export type ProtoTypeReferenceProperty = 'typeName' | 'extendee' | 'inputType' | 'outputType'
 
 export class ProtoFile {
   readonly proto: FileDescriptorProto
@@ -30,7 +30,7 @@ export class ProtoFile {
   readonly options = new Map<object, ProtoOption[]>()
   readonly offsets = new Map<object | string, number>()
   /** Type names as they were written. Linking replaces those in the descriptor with full names. */
-  readonly writtenNames = new Map<object, Partial<Record<TypeNameKey, string>>>()
+  readonly writtenNames = new Map<object, Partial<Record<ProtoTypeReferenceProperty, string>>>()
   /** The messages that are generated implicitly for map fields and groups. */
   readonly implicitMessages = new Set<DescriptorProto>()
   /** The messages that the file's fields, extensions and methods refer to. */
@@ -90,7 +90,7 @@ export function protoScopes(file: FileDescriptorProto): ProtoScope[] {
 }
 
 /** Returns the index of the field's oneof, or undefined if it has none. The synthetic oneof of a proto3 `optional` field does not count. */
-export function declaredOneof(field: FieldDescriptorProto): number | undefined {
+export function explicitOneofIndex(field: FieldDescriptorProto): number | undefined {
   return Object.hasOwn(field, 'oneofIndex') && !field.proto3Optional ? field.oneofIndex : undefined
 }
 

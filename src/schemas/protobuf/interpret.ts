@@ -54,7 +54,7 @@ export const isCustomOption = ({ path }: ProtoOption): boolean => path.some((par
  * options, which are needed to build the registry, and then with `registry` for the custom options. Unknown options are skipped, as
  * in Confluent's registry.
  */
-export function interpretProtoOptions(
+export function storeOptionsInDescriptor(
   file: ProtoFile,
   context: { readonly symbols: ProtoSymbols; readonly lenient: boolean; readonly registry?: Registry },
 ): void {
@@ -141,8 +141,8 @@ function defaultValueText(
   throw new Error(`${quoteExcerpt(text)} is not a value of the field's type (${type})`)
 }
 
-/** The inverse of `interpretProtoOptions`: recovers the written options of a file that was given as a descriptor. */
-export function recoverProtoOptions(file: ProtoFile, registry: Registry): void {
+/** The inverse of `storeOptionsInDescriptor`: recovers the written options of a file that was given as a descriptor. */
+export function readOptionsFromDescriptor(file: ProtoFile, registry: Registry): void {
   for (const { element, schema } of optionSites(file.proto)) {
     const text = element.options === undefined ? '' : toText(schema, element.options, { registry })
     const value = parseOptionValue(new ProtoTokens(`{${text}}`))

@@ -7,7 +7,7 @@ import {
   FieldDescriptorProto_Type as FieldType,
 } from '@bufbuild/protobuf/wkt'
 import { quoteExcerpt } from '../errors.ts'
-import { packageScopeName, type ProtoFile, protoScopes, type TypeNameKey } from './file.ts'
+import { packageScopeName, type ProtoFile, protoScopes, type ProtoTypeReferenceProperty } from './file.ts'
 
 export type ProtoSymbol = { readonly file: ProtoFile } & (
   | { readonly kind: 'message'; readonly message: DescriptorProto }
@@ -76,7 +76,11 @@ const NAME_LENGTH_MAX = 1024
  * their public imports.
  */
 export function linkProtoFile(file: ProtoFile, symbols: ProtoSymbols, visible: ReadonlySet<ProtoFile>): void {
-  const link = <Key extends TypeNameKey>(element: Record<Key, string>, key: Key, scope: string): ProtoSymbol => {
+  const link = <Key extends ProtoTypeReferenceProperty>(
+    element: Record<Key, string>,
+    key: Key,
+    scope: string,
+  ): ProtoSymbol => {
     const written = element[key]
     const fullName = symbols.resolve(written, scope, key === 'typeName' ? ['message', 'enum'] : ['message'])
     const symbol = symbols.get(fullName ?? '')

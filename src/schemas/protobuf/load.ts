@@ -2,11 +2,11 @@
 
 import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { withReferenceContext, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
-import { isProtoDescriptor, type SchemaParseOptions, type SchemaSource } from '../schema.ts'
+import { withReferenceNameInErrors, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
+import { isProtoDescriptor, type SchemaParseOptions, type SchemaWithReferences } from '../schema.ts'
 import { builtInProtoFile } from './built-ins.ts'
 import { ProtoFile } from './file.ts'
-import { interpretProtoOptions, isCustomOption, recoverProtoOptions } from './interpret.ts'
+import { storeOptionsInDescriptor, isCustomOption, readOptionsFromDescriptor } from './interpret.ts'
 import { linkProtoFile, ProtoSymbols } from './link.ts'
 import { parseProtoText } from './parse.ts'
 import { printProtoFile } from './print.ts'
@@ -21,7 +21,7 @@ export interface ProtoSchema {
 
 const ROOT_NAME = '(schema)'
 
-export function loadProtobuf(source: SchemaSource, options: SchemaParseOptions = {}): ProtoSchema {
+export function loadProtobuf(source: SchemaWithReferences, options: SchemaParseOptions = {}): ProtoSchema {
   const loader = new ProtoLoader(source, options.lenient ?? false)
   const file = loader.load(ROOT_NAME, source.text, options.lenient ?? false)
   return { file, symbols: loader.symbols, registry: loader.registry() }
@@ -36,7 +36,7 @@ class ProtoLoader {
   /** Whether an import may be missing from the references. Confluent's registry accepts that if none of the import's types are used. */
   readonly #allowsMissingImports: boolean
 
-  constructor(source: SchemaSource, allowsMissingImports: boolean) {
+  constructor(source: SchemaWithReferences, allowsMissingImports: boolean) {
     this.#allowsMissingImports = allowsMissingImports
     this.#references = new Map(source.references.map(({ name, text }) => [name, text]))
   }
@@ -53,12 +53,12 @@ class ProtoLoader {
     }
     symbols.declare(file)
     linkProtoFile(file, symbols, visible)
-    interpretProtoOptions(file, { symbols, lenient })
+    storeOptionsInDescriptor(file, { symbols, lenient })
     validateProtoFile(file, symbols, lenient)
     this.#files.set(name, file)
     // Interpret custom options only in the root file. Those of imported files have no effect on the results.
     if (name === ROOT_NAME && [...file.options.values()].flat().some(isCustomOption)) {
-      interpretProtoOptions(file, { symbols, lenient, registry: this.registry() })
+      storeOptionsInDescriptor(file, { symbols, lenient, registry: this.registry() })
     }
     return file
   }
@@ -86,7 +86,7 @@ class ProtoLoader {
     if (content === undefined) {
       return importer.fail(`the import ${quoteExcerpt(path)} is not built in; add a reference with this name`, path)
     }
-    return withReferenceContext(path, () => {
+    return withReferenceNameInErrors(path, () => {
       if (typeof content === 'string') return this.load(path, content, true)
       const file = new ProtoFile(content)
       this.#imports(file)
@@ -111,7 +111,7 @@ class ProtoLoader {
     this.#imports(file)
     const registry = this.registry(proto)
     return wrapLibraryErrors(() => {
-      recoverProtoOptions(file, registry)
+      readOptionsFromDescriptor(file, registry)
       return printProtoFile(file, 'stored')
     })
   }

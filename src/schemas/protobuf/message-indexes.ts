@@ -33,7 +33,7 @@ export function placeholderMessagesOf(file: ProtoFile, siblings: Messages): Map<
 }
 
 /** Returns the sibling messages in message-index order, with placeholders resolved. */
-export function indexedMessages(file: ProtoFile, siblings: Messages): DescriptorProto[] {
+export function messagesInIndexOrder(file: ProtoFile, siblings: Messages): DescriptorProto[] {
   const placeholders = placeholderMessagesOf(file, siblings)
   return siblings.filter((one) => !file.implicitMessages.has(one)).map((one) => placeholders.get(one) ?? one)
 }
@@ -42,7 +42,7 @@ export function indexedMessages(file: ProtoFile, siblings: Messages): Descriptor
 export function descriptorInIndexOrder(file: ProtoFile): FileDescriptorProto {
   const ordered = (siblings: Messages): DescriptorProto[] => {
     const implicit = siblings.filter((one) => file.implicitMessages.has(one))
-    return [...new Set([...indexedMessages(file, siblings), ...implicit])].map((one) => ({
+    return [...new Set([...messagesInIndexOrder(file, siblings), ...implicit])].map((one) => ({
       ...one,
       nestedType: ordered(one.nestedType),
     }))

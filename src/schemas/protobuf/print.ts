@@ -4,14 +4,14 @@
 import * as pb from '@bufbuild/protobuf/wkt'
 import { sortedByKey } from '../exact-json.ts'
 import {
-  declaredOneof,
+  explicitOneofIndex,
   defaultJsonName,
   ENUM_NUMBER_MAX,
   FIELD_NUMBER_MAX,
   mapEntryName,
   packageScopeName,
   type ProtoFile,
-  type TypeNameKey,
+  type ProtoTypeReferenceProperty,
 } from './file.ts'
 import { placeholderMessageFor, placeholderMessagesOf } from './message-indexes.ts'
 import { printCommaSeparatedBlock, indentLines, printOptionValue } from './options.ts'
@@ -26,9 +26,9 @@ type Field = pb.FieldDescriptorProto
  * no placeholder messages, because Java serializers, which request this form, do not count map entries in message indexes.
  * `comparable` is like `normalized`, but also ignores where maps and groups are declared.
  */
-export type ProtoLayout = 'stored' | 'normalized' | 'comparable'
+export type ProtoPrintStyle = 'stored' | 'normalized' | 'comparable'
 
-export function printProtoFile(file: ProtoFile, layout: ProtoLayout): string {
+export function printProtoFile(file: ProtoFile, layout: ProtoPrintStyle): string {
   return new ProtoPrinter(file, layout).file()
 }
 
@@ -47,7 +47,7 @@ class Siblings {
     scope: string,
     messages: readonly pb.DescriptorProto[],
     fields: readonly Field[],
-    { file, layout }: { readonly file: ProtoFile; readonly layout: ProtoLayout },
+    { file, layout }: { readonly file: ProtoFile; readonly layout: ProtoPrintStyle },
   ) {
     this.scope = scope
     const hasGroups = (file.proto.syntax || 'proto2') === 'proto2'
@@ -107,11 +107,11 @@ class Siblings {
 
 class ProtoPrinter {
   readonly #file: ProtoFile
-  readonly #layout: ProtoLayout
+  readonly #layout: ProtoPrintStyle
   readonly #normalize: boolean
   readonly #syntax: string
 
-  constructor(file: ProtoFile, layout: ProtoLayout) {
+  constructor(file: ProtoFile, layout: ProtoPrintStyle) {
     this.#file = file
     this.#layout = layout
     this.#normalize = layout !== 'stored'
@@ -175,7 +175,7 @@ class ProtoPrinter {
       ...message.field,
       ...message.extension,
     ])
-    const byOneof = Map.groupBy(this.#sorted(message.field, byNumber), declaredOneof)
+    const byOneof = Map.groupBy(this.#sorted(message.field, byNumber), explicitOneofIndex)
     const fields = (byOneof.get(undefined) ?? []).flatMap((field) => [
       ...this.#messages(siblings, siblings.takeBefore([field])),
       this.#field(field, siblings),
@@ -217,7 +217,7 @@ class ProtoPrinter {
   #label(field: Field): string {
     if (field.label === Label.REPEATED) return 'repeated '
     if (field.label === Label.REQUIRED) return 'required '
-    const isExplicit = this.#syntax === 'proto2' ? declaredOneof(field) === undefined : field.proto3Optional
+    const isExplicit = this.#syntax === 'proto2' ? explicitOneofIndex(field) === undefined : field.proto3Optional
     return isExplicit ? 'optional ' : ''
   }
 
@@ -225,7 +225,7 @@ class ProtoPrinter {
     return field.typeName === '' ? FieldType[field.type].toLowerCase() : this.#typeName(field, 'typeName')
   }
 
-  #typeName<Key extends TypeNameKey>(element: Record<Key, string>, key: Key): string {
+  #typeName<Key extends ProtoTypeReferenceProperty>(element: Record<Key, string>, key: Key): string {
     return (this.#normalize ? undefined : this.#file.writtenNames.get(element)?.[key]) ?? element[key]
   }
 

@@ -6,7 +6,7 @@ import {
   type EnumDescriptorProto,
   FieldDescriptorProto_Type as FieldType,
 } from '@bufbuild/protobuf/wkt'
-import { quoteExcerpt, StepBudget } from '../errors.ts'
+import { quoteExcerpt, SchemaTraversalBudget } from '../errors.ts'
 import { type ProtoFile, protoScopes } from './file.ts'
 import type { ProtoSymbols } from './link.ts'
 
@@ -17,7 +17,7 @@ type Range = { readonly start: number; readonly end: number }
 
 /** Throws InvalidSchemaError if the file is invalid. With `lenient`, only the rules needed to decode records are checked. */
 export function validateProtoFile(file: ProtoFile, symbols: ProtoSymbols, lenient: boolean): void {
-  const budget = new StepBudget()
+  const budget = new SchemaTraversalBudget()
   const within = (number: number, ranges: readonly Range[]): boolean => {
     budget.spend(ranges.length)
     return ranges.some(({ start, end }) => number >= start && number < end)

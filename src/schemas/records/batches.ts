@@ -1,7 +1,7 @@
 // The worker thread's side of `codecs.ts`. It caches the codecs of recently used schemas and encodes or decodes batches of records.
 
 import { SchemaTooComplexError } from '../errors.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import {
   type DecodedRecord,
   csvRowToJsonObject,
@@ -10,10 +10,12 @@ import {
   InvalidRecordError,
 } from './codec.ts'
 
-export type RecordResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string }
+export type RecordCodecResult<T> =
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly error: string }
 
 /** JSON text, or the cells of a CSV row by column name. */
-export type RecordInput = string | ReadonlyMap<string, string>
+export type RecordToEncode = string | ReadonlyMap<string, string>
 
 const CACHED_CODECS_MAX = 32
 const CACHED_CHARACTERS_MAX = 2 * 1024 * 1024
@@ -25,14 +27,17 @@ export class RecordCodecRunner {
   readonly #codecs = new Map<string, RecordCodec>()
   #characters = 0
 
-  async decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<RecordResult<DecodedRecord>[]> {
+  async decode(
+    schema: SchemaWithReferences,
+    payloads: readonly Uint8Array[],
+  ): Promise<RecordCodecResult<DecodedRecord>[]> {
     const codec = await this.#codec(schema)
     const decode = (payload: Uint8Array): DecodedRecord => {
       const decoded = codec.decode(payload)
       if (decoded.json.length <= RECORD_CHARACTERS_MAX) return decoded
       throw new SchemaTooComplexError(`its JSON has more than ${RECORD_CHARACTERS_MAX} characters`)
     }
-    const results: RecordResult<DecodedRecord>[] = []
+    const results: RecordCodecResult<DecodedRecord>[] = []
     let characters = 0
     for (const payload of payloads) {
       const result = attempt(() => decode(payload))
@@ -44,12 +49,12 @@ export class RecordCodecRunner {
   }
 
   async encode(
-    schema: SchemaSource,
-    inputs: readonly RecordInput[],
+    schema: SchemaWithReferences,
+    inputs: readonly RecordToEncode[],
     message: string | undefined,
-  ): Promise<RecordResult<Uint8Array>[]> {
+  ): Promise<RecordCodecResult<Uint8Array>[]> {
     const codec = await this.#codec(schema)
-    const valueOf = (input: RecordInput) =>
+    const valueOf = (input: RecordToEncode) =>
       typeof input === 'string'
         ? parseRecordJson(input)
         : csvRowToJsonObject(input, (name) => codec.fieldKinds(name, message))
@@ -57,7 +62,7 @@ export class RecordCodecRunner {
     return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message))))
   }
 
-  async #codec(schema: SchemaSource): Promise<RecordCodec> {
+  async #codec(schema: SchemaWithReferences): Promise<RecordCodec> {
     const key = JSON.stringify(schema)
     const cached = this.#codecs.get(key)
     if (cached !== undefined) return cached
@@ -72,7 +77,7 @@ export class RecordCodecRunner {
   }
 }
 
-async function loadCodec(schema: SchemaSource): Promise<RecordCodec> {
+async function loadCodec(schema: SchemaWithReferences): Promise<RecordCodec> {
   switch (schema.type) {
     case 'AVRO':
       return (await import('../avro/codec.ts')).avroCodec(schema)
@@ -83,7 +88,7 @@ async function loadCodec(schema: SchemaSource): Promise<RecordCodec> {
   }
 }
 
-function attempt<T>(work: () => T): RecordResult<T> {
+function attempt<T>(work: () => T): RecordCodecResult<T> {
   try {
     return { ok: true, value: work() }
   } catch (error) {

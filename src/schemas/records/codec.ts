@@ -1,6 +1,6 @@
 // The interface that each format's record codec implements, and the helpers that the codecs share.
 
-import { type ExactJson, ExactNumber, ExactObject, isJsonNumberText, parseExactJson } from '../exact-json.ts'
+import { type ExactJson, ExactJsonNumber, ExactJsonObject, isJsonNumberText, parseExactJson } from '../exact-json.ts'
 import { InvalidSchemaError } from '../errors.ts'
 
 export interface DecodedRecord {
@@ -36,8 +36,8 @@ export const RECORD_DEPTH_MAX = 100
 export type JsonKind = 'null' | 'boolean' | 'number' | 'string' | 'array' | 'object'
 
 export function jsonKindOf(value: ExactJson): JsonKind {
-  if (value instanceof ExactNumber) return 'number'
-  if (value instanceof ExactObject) return 'object'
+  if (value instanceof ExactJsonNumber) return 'number'
+  if (value instanceof ExactJsonObject) return 'object'
   if (Array.isArray(value)) return 'array'
   return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'
 }
@@ -58,8 +58,8 @@ export function parseRecordJson(text: string, path = ''): ExactJson {
 export function csvRowToJsonObject(
   cells: ReadonlyMap<string, string>,
   kindsOf: (name: string) => readonly JsonKind[] | undefined,
-): ExactObject {
-  const object = new ExactObject()
+): ExactJsonObject {
+  const object = new ExactJsonObject()
   for (const [name, text] of cells) {
     const kinds = kindsOf(name) ?? ['string']
     const trimmed = text.trim()
@@ -68,7 +68,7 @@ export function csvRowToJsonObject(
       // An empty cell becomes null or '' if the field accepts that. Otherwise the field is omitted and takes its default.
       if (kinds.includes('null')) object.set(name, null)
       else if (kinds.includes('string') && !kinds.includes('number')) object.set(name, '')
-    } else if (kinds.includes('number') && isJsonNumberText(trimmed)) object.set(name, new ExactNumber(trimmed))
+    } else if (kinds.includes('number') && isJsonNumberText(trimmed)) object.set(name, new ExactJsonNumber(trimmed))
     else if (kinds.includes('boolean') && /^(true|false)$/i.test(trimmed)) object.set(name, /^t/i.test(trimmed))
     else if (opens('object', '{') || opens('array', '[')) object.set(name, parseRecordJson(text, name))
     else object.set(name, text)

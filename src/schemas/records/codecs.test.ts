@@ -3,15 +3,15 @@ import { describe, it } from 'node:test'
 import avsc from 'avsc'
 import protobufjs from 'protobufjs'
 import { parseIsoTimestamp, printIsoTimestamp } from '../avro/time-text.ts'
-import type { SchemaSource, SchemaType } from '../schema.ts'
+import type { SchemaWithReferences, SchemaType } from '../schema.ts'
 import { SchemaFuzzer } from '../testing/fuzz.ts'
 import { inlineSchemaEnv, unwrapSchemaResult } from '../testing/inline.ts'
-import type { RecordInput } from './batches.ts'
+import type { RecordToEncode } from './batches.ts'
 import { createRecordCodecs } from './codecs.ts'
 import { payloadAfterSchemaId, frameWithSchemaId, readSchemaId } from './framing.ts'
 
 const codecs = createRecordCodecs(inlineSchemaEnv())
-const source = (type: SchemaType, schema: unknown): SchemaSource => ({
+const source = (type: SchemaType, schema: unknown): SchemaWithReferences => ({
   type,
   text: typeof schema === 'string' ? schema : JSON.stringify(schema),
   references: [],
@@ -24,18 +24,19 @@ const recordOf = (...fields: [string, unknown][]) => ({
 const cells = (row: Record<string, string>) => new Map(Object.entries(row))
 
 /** Returns the decoded JSON, or the error message. */
-async function decode(schema: SchemaSource, payload: Uint8Array): Promise<string | undefined> {
+async function decode(schema: SchemaWithReferences, payload: Uint8Array): Promise<string | undefined> {
   const [result] = unwrapSchemaResult(await codecs.decode(schema, [payload]))
   return result?.ok ? result.value.json : result?.error
 }
 
-async function encode(schema: SchemaSource, input: RecordInput, message?: string): Promise<Buffer> {
+async function encode(schema: SchemaWithReferences, input: RecordToEncode, message?: string): Promise<Buffer> {
   const [result] = unwrapSchemaResult(await codecs.encode(schema, [input], message))
   if (!result?.ok) throw new Error(result?.error)
   return Buffer.from(result.value)
 }
 
-const roundTrip = async (schema: SchemaSource, input: RecordInput) => decode(schema, await encode(schema, input))
+const roundTrip = async (schema: SchemaWithReferences, input: RecordToEncode) =>
+  decode(schema, await encode(schema, input))
 
 describe('framing', () => {
   it('reads an id before the payload, and a GUID with message indexes in a header', () => {

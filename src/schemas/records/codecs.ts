@@ -1,8 +1,8 @@
 // Decodes and encodes records in a dedicated worker thread, so that reading records never delays a schema registration.
 
-import type { SchemaResult, SchemaSource } from '../schema.ts'
+import type { SchemaResult, SchemaWithReferences } from '../schema.ts'
 import { schemaTextLength, type SchemaEnv, SchemaWorker } from '../worker.ts'
-import type { RecordInput, RecordResult } from './batches.ts'
+import type { RecordToEncode, RecordCodecResult } from './batches.ts'
 import type { DecodedRecord } from './codec.ts'
 
 /**
@@ -11,16 +11,19 @@ import type { DecodedRecord } from './codec.ts'
  */
 export interface RecordCodecs {
   /** `payloads` come from `payloadAfterSchemaId`. Decoding stops after about 4 MB of JSON, so call again with the remaining payloads. */
-  decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
+  decode(
+    schema: SchemaWithReferences,
+    payloads: readonly Uint8Array[],
+  ): Promise<SchemaResult<RecordCodecResult<DecodedRecord>[]>>
   /**
    * Encodes records to payloads, which still need `frameWithSchemaId`. `message` selects a Protobuf message type, by default the
    * schema's first.
    */
   encode(
-    schema: SchemaSource,
-    inputs: readonly RecordInput[],
+    schema: SchemaWithReferences,
+    inputs: readonly RecordToEncode[],
     message?: string,
-  ): Promise<SchemaResult<RecordResult<Uint8Array>[]>>
+  ): Promise<SchemaResult<RecordCodecResult<Uint8Array>[]>>
   close(): Promise<void>
 }
 

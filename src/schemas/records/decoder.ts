@@ -3,7 +3,7 @@
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'
 import { type FramedSchemaId, payloadAfterSchemaId, readSchemaId, SCHEMA_ID_HEADERS } from './framing.ts'
@@ -17,7 +17,7 @@ export interface UndecodedRecord {
 }
 
 /** A key or value decoded with its schema. It has either `json` or `error`. */
-export interface DecodedKeyOrValue<Schema extends SchemaSource = SchemaSource> {
+export interface DecodedKeyOrValue<Schema extends SchemaWithReferences = SchemaWithReferences> {
   readonly schemaId: FramedSchemaId
   readonly schema?: Schema
   readonly json?: string
@@ -29,7 +29,7 @@ export interface DecodedKeyOrValue<Schema extends SchemaSource = SchemaSource> {
 }
 
 /** The decoded key and value of a record. A part without a schema id is absent. */
-export type DecodedKeyAndValue<Schema extends SchemaSource = SchemaSource> = {
+export type DecodedKeyAndValue<Schema extends SchemaWithReferences = SchemaWithReferences> = {
   [Part in RecordPart]?: DecodedKeyOrValue<Schema>
 }
 
@@ -67,7 +67,7 @@ export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean =>
 export const schemaIdText = (schemaId: FramedSchemaId): string =>
   'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
 
-export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
+export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithReferences> {
   readonly #options: RecordDecoderOptions<Schema>
   readonly #schemas = new Map<string, { found: Schema | string; untilMs: number }>()
   #cachedCharacters = 0

@@ -12,7 +12,7 @@ import { createJsonSchemaFormat } from '../json-schema/format.ts'
 import { protobufCodec } from '../protobuf/codec.ts'
 import { protobufFormat } from '../protobuf/format.ts'
 import { type RecordCodec, InvalidRecordError } from '../records/codec.ts'
-import type { SchemaSource } from '../schema.ts'
+import type { SchemaWithReferences } from '../schema.ts'
 import { randomAvroPair } from './random-avro.ts'
 import { SAMPLE_PROTOS } from './sample-protos.ts'
 
@@ -38,8 +38,8 @@ export class SchemaFuzzer {
 
   round(seed: number): void {
     const random = new Prng(`schemas ${seed}`)
-    const avro: SchemaSource = { type: 'AVRO', text: randomAvroPair(random)[0], references: [] }
-    const proto: SchemaSource = {
+    const avro: SchemaWithReferences = { type: 'AVRO', text: randomAvroPair(random)[0], references: [] }
+    const proto: SchemaWithReferences = {
       type: 'PROTOBUF',
       text: random.pick(this.#references).text,
       references: this.#references,
@@ -67,7 +67,7 @@ export class SchemaFuzzer {
     }
   }
 
-  #schema<T>(format: SchemaFormat<T>, original: SchemaSource, text: string): void {
+  #schema<T>(format: SchemaFormat<T>, original: SchemaWithReferences, text: string): void {
     const parse = (each: string, lenient = false): T => format.parse({ ...original, text: each }, { lenient })
     const compare = (reader: T, writer: T) =>
       orRefused(() => format.differences({ reader, writer, policy: undefined }), SchemaTooComplexError)

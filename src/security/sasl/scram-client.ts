@@ -13,7 +13,7 @@ import {
 import {
   formatScramClientFinal,
   buildScramClientFirst,
-  type ClientFirst,
+  type ScramClientFirstMessage,
   readServerFinal,
   readServerFirst,
   toBase64,
@@ -25,7 +25,7 @@ const ITERATIONS_MAX = 64 * SCRAM_ITERATIONS.max
 export class ScramClient {
   readonly #mechanism: ScramMechanism
   readonly #password: string
-  readonly #first: ClientFirst
+  readonly #first: ScramClientFirstMessage
   #expected: Uint8Array | undefined
 
   /** `nonce` must be random, never reused, and consist of printable characters other than a comma. */

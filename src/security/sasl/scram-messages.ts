@@ -1,6 +1,6 @@
 // Parses and formats the four SCRAM messages (RFC 5802). As in Kafka, channel binding is not supported.
 
-export interface ClientFirst {
+export interface ScramClientFirstMessage {
   /** The GS2 header before the user name, which the client-final message repeats in base64. */
   readonly gs2Header: string
   /** The identity that the client wants to act as. Empty means its own. */
@@ -13,13 +13,13 @@ export interface ClientFirst {
   readonly bare: string
 }
 
-export interface ServerFirst {
+export interface ScramServerFirstMessage {
   readonly nonce: string
   readonly salt: Uint8Array
   readonly iterations: number
 }
 
-export interface ClientFinal {
+export interface ScramClientFinalMessage {
   readonly channelBinding: string
   readonly nonce: string
   readonly proof: Uint8Array
@@ -47,7 +47,7 @@ const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base6
 export const toBase64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('base64')
 
 /** Parses the client-first message. Like the other parsers here, returns undefined if it is malformed. */
-export function readClientFirst(text: string): ClientFirst | undefined {
+export function readClientFirst(text: string): ScramClientFirstMessage | undefined {
   const match = clientFirstForm.exec(text)
   if (match === null) return undefined
   const [, gs2Header = '', authorizationId = '', bare = '', user = '', nonce = '', more = ''] = match
@@ -61,30 +61,32 @@ export function readClientFirst(text: string): ClientFirst | undefined {
   }
 }
 
-export function buildScramClientFirst(user: string, nonce: string, isToken = false): ClientFirst {
+export function buildScramClientFirst(user: string, nonce: string, isToken = false): ScramClientFirstMessage {
   const bare = `n=${escaped(user)},r=${nonce}${isToken ? ',tokenauth=true' : ''}`
   return { gs2Header: 'n,,', authorizationId: '', user, isToken, nonce, bare }
 }
 
-export function readServerFirst(text: string): ServerFirst | undefined {
+export function readServerFirst(text: string): ScramServerFirstMessage | undefined {
   const match = serverFirstForm.exec(text)
   if (match === null) return undefined
   const [, nonce = '', salt = '', iterations = ''] = match
   return { nonce, salt: bytesOf(salt), iterations: Number(iterations) }
 }
 
-export const formatScramServerFirst = ({ nonce, salt, iterations }: ServerFirst): string =>
+export const formatScramServerFirst = ({ nonce, salt, iterations }: ScramServerFirstMessage): string =>
   `r=${nonce},s=${toBase64(salt)},i=${iterations}`
 
-export function readClientFinal(text: string): ClientFinal | undefined {
+export function readClientFinal(text: string): ScramClientFinalMessage | undefined {
   const match = clientFinalForm.exec(text)
   if (match === null) return undefined
   const [, withoutProof = '', channelBinding = '', nonce = '', proof = ''] = match
   return { channelBinding, nonce, proof: bytesOf(proof), withoutProof }
 }
 
-export const formatScramClientFinal = ({ withoutProof, proof }: Pick<ClientFinal, 'withoutProof' | 'proof'>) =>
-  `${withoutProof},p=${toBase64(proof)}`
+export const formatScramClientFinal = ({
+  withoutProof,
+  proof,
+}: Pick<ScramClientFinalMessage, 'withoutProof' | 'proof'>) => `${withoutProof},p=${toBase64(proof)}`
 
 /** Returns the server signature from the server-final message, or undefined if it is malformed. */
 export function readServerFinal(text: string): Uint8Array | undefined {

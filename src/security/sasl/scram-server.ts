@@ -3,7 +3,7 @@
 import { equalMacs } from '../mac.ts'
 import { scramHash, scramHmac, type ScramCredential, type ScramMechanism } from './scram-credential.ts'
 import {
-  type ClientFirst,
+  type ScramClientFirstMessage,
   readClientFinal,
   readClientFirst,
   formatScramServerFinal,
@@ -16,7 +16,7 @@ export interface ScramServerOptions {
   /** The server nonce. It must be random, never reused, and consist of printable characters other than a comma. */
   readonly nonce: string
   /** Looks up a user's credential. For an unknown user, it must return a decoy that no password matches. */
-  readonly credentialOf: (asked: Pick<ClientFirst, 'user' | 'isToken'>) => ScramCredential
+  readonly credentialOf: (asked: Pick<ScramClientFirstMessage, 'user' | 'isToken'>) => ScramCredential
 }
 
 export type ScramStepResult =
@@ -37,7 +37,7 @@ const WRONG_TOKEN =
   'there is no such delegation token, or its HMAC is wrong; delegation.token.secret.key must be the same on all nodes'
 
 interface PendingExchange {
-  readonly first: ClientFirst
+  readonly first: ScramClientFirstMessage
   readonly credential: ScramCredential
   readonly answered: string
 }

@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
 import type { Voter } from '../../base/voter.ts'
-import { isDuplicateOf, type ForeignClusterInfo } from '../../peers/membership/duplicate-cluster.ts'
+import { isDuplicateCluster, type ForeignClusterInfo } from '../../peers/membership/duplicate-cluster.ts'
 import { isSameAddress, type Member } from '../../peers/membership/member-list.ts'
 import type { MemberTable } from '../../peers/membership/member-table.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
@@ -88,7 +88,7 @@ export class DuplicateClusterDetector {
     const founders = this.#founders
     // Ignore the request until this node knows its own cluster. The other cluster's member retries every second.
     if (list === undefined || founders.length === 0) return
-    if (isDuplicateOf({ nodeId, list, founders, shards, kafkaPorts }, other)) {
+    if (isDuplicateCluster({ nodeId, list, founders, shards, kafkaPorts }, other)) {
       this.#stop.stop(list, other)
     }
   }

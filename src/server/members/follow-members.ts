@@ -4,7 +4,7 @@ import { FeatureLevel } from '../../base/format-level.ts'
 import type { Member } from '../../peers/membership/member-list.ts'
 import type { MemberTable } from '../../peers/membership/member-table.ts'
 import type { PeerAddress } from '../../peers/transport/transport.ts'
-import { levelOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { NetAddress } from '../../env/network.ts'
 
@@ -20,7 +20,7 @@ export function syncMembersFromMetadata(
   let merged: MetadataImage['members'] | undefined
   const follow = (): void => {
     const { image } = metadata
-    if (levelOf(image) < FeatureLevel.MEMBERSHIP || image.members === merged) return
+    if (activeFeatureLevelOf(image) < FeatureLevel.MEMBERSHIP || image.members === merged) return
     merged = image.members
     const members = [...merged.values()].flatMap(({ nodeId, directoryId, raft }): Member[] => {
       const address = configured.find((peer) => peer.nodeId === nodeId) ?? addressOf(raft)

@@ -6,7 +6,7 @@ import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { isSameAddress, type Member, type MemberList } from '../../peers/membership/member-list.ts'
 import type { JoinRequest, MemberResponse } from '../../peers/membership/member-messages.ts'
 import type { MemberTable } from '../../peers/membership/member-table.ts'
-import { isUndecided } from '../../controller/commands.ts'
+import { isCommandOutcomeUnknown } from '../../controller/commands.ts'
 import type { ControllerCommands } from '../../controller/command-table.ts'
 import type { Store } from '../../storage/store.ts'
 
@@ -62,7 +62,7 @@ export class JoinRequestHandler {
       usedIds: [...(list?.members.map((member) => member.nodeId) ?? []), ...(list?.removed ?? [])],
     })
     if (result.nodeId !== null) return this.#admitted(result.nodeId)
-    return (isUndecided(result) ? retry : refused)(result.errorMessage ?? '')
+    return (isCommandOutcomeUnknown(result) ? retry : refused)(result.errorMessage ?? '')
   }
 
   /** Handles an unknown data directory whose address or id conflicts with a member. Returns undefined if there is no conflict. */

@@ -7,8 +7,8 @@ import { hostPort } from '../../base/hosts.ts'
 import { type MemberFile, writeMemberFile } from '../../peers/membership/member-file.ts'
 import { isSameAddress } from '../../peers/membership/member-list.ts'
 import { sendMemberRequest, type JoinRequest, type MemberResponse } from '../../peers/membership/member-messages.ts'
-import { type DialContext, dialMember, HandshakeError } from '../../peers/transport/client-lane.ts'
-import { type Encryption, transportEncryption } from '../../peers/transport/encryption.ts'
+import { type DialContext, dialMembershipConnection, HandshakeError } from '../../peers/transport/client-lane.ts'
+import { type PeerEncryptionMode, transportEncryption } from '../../peers/transport/encryption.ts'
 import { NONCE_BYTES } from '../../peers/transport/handshake-messages.ts'
 import { connectFaultOf, describeConnectFault } from '../../peers/transport/connect-fault.ts'
 import type { Env } from '../../env/env.ts'
@@ -17,14 +17,14 @@ import { QuietLog } from '../../env/quiet-log.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { Store } from '../../storage/store.ts'
-import { type ClusterOptions, foundersOf, raftAddressOf } from '../cluster-options.ts'
+import { type ClusterOptions, initialPeerAddresses, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, DEFAULT_LISTENERS, OptionsError } from '../options.ts'
 
 export interface JoinClusterOptions {
   readonly env: Env
   readonly dataDir: string
   readonly store: Store
-  readonly encryption: Encryption
+  readonly encryption: PeerEncryptionMode
   /** The member file of a removed node that is rejoining. */
   readonly file: MemberFile | undefined
   readonly onWaiting: (reason: string) => void
@@ -73,7 +73,7 @@ export async function joinCluster(
         // Law R6: persist which data directories were replaced first, so that this node never counts one of them towards a quorum.
         await store.replacedDirectories.accept(outcome.replaced)
         const { nodeId, list } = outcome
-        await writeMemberFile(env.disk, dataDir, { nodeId, peers: foundersOf(cluster), list })
+        await writeMemberFile(env.disk, dataDir, { nodeId, peers: initialPeerAddresses(cluster), list })
         env.log.info('joined the cluster', { event: 'node', node: nodeId, cluster: list.clusterId })
         return
       }
@@ -132,7 +132,7 @@ function dialContext({ secret }: ClusterOptions, parts: JoinClusterOptions): Dia
 async function ask(context: DialContext, seed: NetAddress, request: JoinRequest): Promise<Outcome> {
   const { timers } = context.env
   try {
-    const connection = await dialMember(context, seed, CONNECT_MS_MAX)
+    const connection = await dialMembershipConnection(context, seed, CONNECT_MS_MAX)
     const response = await sendMemberRequest(connection, request, { timers, timeoutMs: RESPONSE_MS_MAX })
     if (response.kind === 'list') throw new ProtocolError('it is not a response to a join')
     return response

@@ -3,7 +3,7 @@
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
-import { type ClusterOptions, findOwnFounderEntry, raftAddressOf } from '../cluster-options.ts'
+import { type ClusterOptions, findSelfInInitialPeers, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'
 import { setAsideNodeData } from './set-aside.ts'
 import { checkWrongClusterMarker } from './wrong-cluster.ts'
@@ -83,7 +83,7 @@ function knownIdOf(
   dataDir: string,
 ): number | undefined {
   const mayJoin = cluster?.join !== undefined
-  const founder = cluster && findOwnFounderEntry(given, cluster)
+  const founder = cluster && findSelfInInitialPeers(given, cluster)
   if (file === undefined) {
     if (cluster?.lostDirectory !== undefined && isSoleFounder(cluster)) {
       if (mayJoin) return undefined

@@ -12,7 +12,7 @@ import { sleepFor } from '../../env/retry.ts'
 const LISTEN_MS = 700
 
 /** Listens briefly and rejects all connections. Fails with FormationError if a member of an existing cluster tried to connect. */
-export async function checkNoExistingCluster(
+export async function checkNoClusterPeerConnects(
   env: Env,
   self: { readonly nodeId: NodeId; readonly directoryId: string },
   listen: NetAddress,

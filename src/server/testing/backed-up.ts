@@ -5,7 +5,7 @@ import { Metrics } from '../../base/metrics/registry.ts'
 import type { BackupOptions } from '../../backup/backup-run.ts'
 import { BackupRun } from '../../backup/backup-run.ts'
 import type { MetadataSource } from '../../backup/cluster-state.ts'
-import { OpenBackup } from '../../backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { deleteTopic } from '../../client/admin/topics.ts'
 import { fetchPositionKey } from '../../client/consumer/fetch-session.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
@@ -87,8 +87,8 @@ export class BackedUpCluster {
     client.close()
   }
 
-  open(atMs?: number): Promise<OpenBackup | undefined> {
-    return OpenBackup.open(this.store, { backup: 'test', atMs })
+  open(atMs?: number): Promise<PointInTimeBackupView | undefined> {
+    return PointInTimeBackupView.open(this.store, { backup: 'test', atMs })
   }
 
   /** Sends records sequentially until `isOver` returns true. Resolves when the last one has settled. */
@@ -114,7 +114,7 @@ export class BackedUpCluster {
   }
 
   /** Returns the records acknowledged before the backup's recovery point that are missing or wrong in it. Ignores deleted topics. */
-  async missing(backup: OpenBackup): Promise<readonly Acknowledged[]> {
+  async missing(backup: PointInTimeBackupView): Promise<readonly Acknowledged[]> {
     const found = await valuesInBackup(this.store, backup)
     const wanted = this.acknowledged.filter(
       ({ topicId, atMs }) => atMs < backup.upToMs && (this.#deletedMs.get(topicId) ?? Infinity) > backup.atMs,
@@ -144,7 +144,7 @@ export function metadataSourceOf(cluster: {
 /** The value of every record in a backup, by `fetchPositionKey` and offset. */
 export async function valuesInBackup(
   store: Pick<ObjectStore, 'get'>,
-  backup: OpenBackup,
+  backup: PointInTimeBackupView,
 ): Promise<ReadonlyMap<string, ReadonlyMap<number, string>>> {
   const metadata = await backup.metadata()
   const ids = new Set(metadata.topicsById.keys())

@@ -7,14 +7,14 @@ import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '../..
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer } from '../../client/consumer/consumer.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../client/consumer/group-offsets.ts'
 import { Producer } from '../../client/producer/producer.ts'
 
 export const DISK_FULL_REMEDIES = ['delete', 'retention', 'trim', 'remove damaged.1', 'enlarge'] as const
 export type DiskFullRemedy = (typeof DISK_FULL_REMEDIES)[number]
 
 /** Writes must resume within this time after a remedy. */
-export const RESUME_MS_MAX = 30_000
+export const WRITE_RESUME_TIMEOUT_MS = 30_000
 /** A topic that no remedy touches, so none of its records may be lost. */
 const KEPT_TOPIC = 'kept'
 const FILL_PARTITIONS = 3
@@ -54,7 +54,7 @@ export class DiskFullDrill {
     const topic = this.#topic
     const configs = { 'segment.bytes': String(segmentBytes) }
     await createTopic(client, { name: topic, partitions: FILL_PARTITIONS, configs })
-    await this.#keep(RESUME_MS_MAX)
+    await this.#keep(WRITE_RESUME_TIMEOUT_MS)
     await this.topUp()
   }
 
@@ -79,7 +79,7 @@ export class DiskFullDrill {
   async commitOffset(): Promise<void> {
     const { client } = this.#options
     const offsets = [{ topic: KEPT_TOPIC, partition: 0, offset: this.#kept.size }]
-    await commitOffsets(new Coordinator(client, GROUP), GROUP, offsets, NO_MEMBER, RESUME_MS_MAX)
+    await commitOffsets(new Coordinator(client, GROUP), GROUP, offsets, NON_MEMBER_COMMITTER, WRITE_RESUME_TIMEOUT_MS)
   }
 
   /** Resolves to the milliseconds from the start of the remedy to the first acknowledged record. */
@@ -87,9 +87,9 @@ export class DiskFullDrill {
     const { clock } = this.#options.client.env
     const startedMs = clock.monotonicMs()
     await this.#act(remedy)
-    await this.#keep(RESUME_MS_MAX)
+    await this.#keep(WRITE_RESUME_TIMEOUT_MS)
     const tookMs = clock.monotonicMs() - startedMs
-    assert.ok(tookMs <= RESUME_MS_MAX, `${remedy}: writes resumed after ${tookMs} ms`)
+    assert.ok(tookMs <= WRITE_RESUME_TIMEOUT_MS, `${remedy}: writes resumed after ${tookMs} ms`)
     return tookMs
   }
 
@@ -106,7 +106,7 @@ export class DiskFullDrill {
     const consumer = new Consumer(client)
     consumer.assign([{ topic: KEPT_TOPIC, partition: 0, from: 'beginning' }])
     const missing = new Map(this.#kept)
-    const untilMs = client.env.clock.monotonicMs() + RESUME_MS_MAX
+    const untilMs = client.env.clock.monotonicMs() + WRITE_RESUME_TIMEOUT_MS
     while (missing.size > 0 && client.env.clock.monotonicMs() < untilMs) {
       for (const { offset, value } of await consumer.poll(1_000)) {
         if (missing.get(offset) === Buffer.from(value ?? []).toString()) missing.delete(offset)

@@ -8,11 +8,11 @@ import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../client/consumer/group-offsets.ts'
 import { groupByLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import type { Env } from '../../env/env.ts'
-import { LinkRun } from '../../link/link-run.ts'
+import { RunningClusterLink } from '../../link/link-run.ts'
 import { describeLinks, readLinkStates } from '../../link/link-state.ts'
 import type { LinkedTopic, PromoteOptions, DestinationTopicSettings } from '../../link/link-types.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -145,7 +145,7 @@ export function commitGroupOffset(
   offset: number,
 ): Promise<void> {
   const offsets = [{ ...place, offset, metadata: `at ${offset}` }]
-  return commitOffsets(new Coordinator(client, group), group, offsets, NO_MEMBER, client.requestTimeoutMs)
+  return commitOffsets(new Coordinator(client, group), group, offsets, NON_MEMBER_COMMITTER, client.requestTimeoutMs)
 }
 
 export async function fetchGroupOffset(
@@ -215,7 +215,7 @@ export class LinkedClusters {
 
   link(overrides: Partial<PromoteOptions> = {}) {
     const options = this.process(overrides)
-    const run = new LinkRun(options)
+    const run = new RunningClusterLink(options)
     return { run, ended: run.run(), host: options.host }
   }
 

@@ -18,7 +18,7 @@ export async function replaceDisks(cluster: SimCluster, ...ids: readonly number[
 }
 
 /** Resolves with undefined while the node waits for the controller. */
-export const lossesOf = (cluster: SimCluster, id: number): Promise<DataLossReport | undefined> =>
+export const fetchDataLossReport = (cluster: SimCluster, id: number): Promise<DataLossReport | undefined> =>
   cluster.settle(cluster.node(id).losses.losses(), 20_000)
 
 /** Accepts losses repeatedly, as an operator would, until none are left. */
@@ -26,7 +26,7 @@ export async function acceptAllDataLoss(cluster: SimCluster, id: number): Promis
   const accepted: string[] = []
   let found: DataLossReport | undefined
   for (let rounds = 0; rounds < 60; rounds++, await cluster.pass(1_000)) {
-    found = await lossesOf(cluster, id)
+    found = await fetchDataLossReport(cluster, id)
     if (found === undefined) continue
     const { newDisks, partitions } = found
     if (newDisks.length === 0 && partitions.length === 0) return accepted

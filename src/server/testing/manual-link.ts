@@ -12,7 +12,7 @@ import { LinkAction, writeLinkedApi } from '../../protocol/messages/link.ts'
 import { batchPositionsIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { BatchWriteBuilder } from '../../restore/batch-cut.ts'
 
-export class ManualLink {
+export class LinkedTopicTestWriter {
   readonly #client: Cluster
   readonly #topic: LinkedTopic
   #end = 0
@@ -28,7 +28,7 @@ export class ManualLink {
     name: string,
     replicationFactor: number,
     configs: Readonly<Record<string, string>> = {},
-  ): Promise<ManualLink> {
+  ): Promise<LinkedTopicTestWriter> {
     const created = await alterLinks(client, [
       {
         action: LinkAction.create,
@@ -43,7 +43,7 @@ export class ManualLink {
     const { topicId, generation } = (await describeLinks(client))[0]!
     const claim = { action: LinkAction.claim, name, topicId, generation, leaseMs: 1_000 }
     assert.deepEqual([...(await alterLinks(client, [claim])).values()], [])
-    return new ManualLink(client, (await describeLinks(client))[0]!)
+    return new LinkedTopicTestWriter(client, (await describeLinks(client))[0]!)
   }
 
   get end(): number {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import type { Requester } from '../../security/authorizer.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
-export interface RegistryAnswer {
+export interface RegistryClientResponse {
   readonly status: number
   readonly json: Readonly<Record<string, unknown>>
 }
@@ -22,17 +22,17 @@ export class RegistryClient {
   }
 
   /** `line` is a method and a path with its query. The caller must advance the simulated time. */
-  async begin(line: string, body?: unknown): Promise<RegistryAnswer> {
+  async begin(line: string, body?: unknown): Promise<RegistryClientResponse> {
     const [method = '', path = '', query = ''] = line.split(/[ ?]/)
     const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }
     const response = await this.#cluster.node(this.#nodeId).registry.answer(request, this.#requester)
     let text = ''
     if (typeof response.body === 'string') text = response.body
     else for await (const piece of response.body as AsyncIterable<string>) text += piece
-    return { status: response.status, json: JSON.parse(text || '{}') as RegistryAnswer['json'] }
+    return { status: response.status, json: JSON.parse(text || '{}') as RegistryClientResponse['json'] }
   }
 
-  async ok(line: string, body?: unknown): Promise<RegistryAnswer['json']> {
+  async ok(line: string, body?: unknown): Promise<RegistryClientResponse['json']> {
     const { status, json } = await this.#cluster.settle(this.begin(line, body), 20_000)
     assert.ok(status < 300, `${line}: ${JSON.stringify(json)}`)
     return json
@@ -55,7 +55,7 @@ export class RegistryClient {
 }
 
 /** The request body that registers an Avro record. Each field is a full definition, or a name for an `int` with a default. */
-export function avroRecord(name: string, ...fields: readonly (string | object)[]) {
+export function avroRecordSchemaRequestBody(name: string, ...fields: readonly (string | object)[]) {
   const defined = fields.map((field) => (typeof field === 'string' ? { name: field, type: 'int', default: 0 } : field))
   return { schema: JSON.stringify({ type: 'record', name, fields: defined }) }
 }

@@ -2,7 +2,7 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import { listAllObjects } from '../../backup/lists.ts'
-import { OpenBackup } from '../../backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../backup/open-backup.ts'
 import { MemoryStore } from '../../backup/testing/memory-store.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { FetchSession, type SessionFetchPosition, fetchPositionKey } from '../../client/consumer/fetch-session.ts'
@@ -66,7 +66,7 @@ export async function newRestoreRun(
   const env = host.boot()
   const { getMs = 0 } = options
   const store = getMs === 0 ? copy : new SlowStore(copy, env, getMs)
-  const backup = await OpenBackup.open(copy, { backup: 'test', atMs: options.atMs })
+  const backup = await PointInTimeBackupView.open(copy, { backup: 'test', atMs: options.atMs })
   if (backup === undefined) throw new Error('there is no backup')
   const client = cluster.client(env)
   return new RestoreRun({ env, cluster: client, store, backup, sealer: undefined, topics: undefined, ...options })

@@ -3,9 +3,9 @@
 
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
-import { BatchBuilder, type NewRecord } from '../../records/build.ts'
+import { BatchBuilder, type RecordToAppend } from '../../records/build.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
-import type { StoredBytes } from '../../storage/store.ts'
+import type { LogReadResult } from '../../storage/store.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 
@@ -26,7 +26,7 @@ export interface DeadLetterBatch {
   readonly lastOffset: number
 }
 
-type Content = Pick<NewRecord, 'key' | 'value'>
+type Content = Pick<RecordToAppend, 'key' | 'value'>
 
 /** A batch is closed once it reaches this size. The source partition is read in units of the same size. */
 const BATCH_BYTES_TARGET = 256 * 1024
@@ -53,7 +53,7 @@ export async function buildDeadLetters(request: DeadLetterRequest): Promise<Dead
 }
 
 /** Returns keys and values by offset, omitting records that were compacted away or can't be decoded. */
-function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): Map<number, Content> {
+function contentsOf({ chunks }: LogReadResult, ranges: readonly DeliveryRange[]): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
   /** Whether any requested range overlaps these offsets. Calls must come in ascending offset order. */
@@ -79,7 +79,7 @@ function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): 
 
 function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content>, below: number): DeadLetterBatch {
   const builder = new BatchBuilder()
-  const fits = (letter: NewRecord): boolean => builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
+  const fits = (letter: RecordToAppend): boolean => builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
   let lastOffset = -1
   ranges: for (const range of request.ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {

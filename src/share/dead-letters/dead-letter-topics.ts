@@ -6,7 +6,7 @@ import { Limiter } from '../../env/limiter.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { ShareLeaderRpc } from '../leader-rpc.ts'
-import type { ShareCluster, ShareOutcome, SharePartitionId, ShareTopic } from '../ports.ts'
+import type { ShareCluster, ShareErrorStatus, SharePartitionId, ShareTopic } from '../ports.ts'
 
 /** Limits the memory used by dead-letter batches, and the number of RPCs that carry them. */
 const CONCURRENT_WRITES_MAX = 8
@@ -33,7 +33,8 @@ export class DeadLetterTopics {
     }
     if (this.#cluster.topicByName(name) === undefined && configs['errors.deadletterqueue.auto.create.topics.enable']) {
       const created = await this.#cluster.createDeadLetterTopic(name)
-      if (created.errorCode !== ErrorCode.NONE) return `Topic ${name} could not be created: ${outcomeText(created)}`
+      if (created.errorCode !== ErrorCode.NONE)
+        return `Topic ${name} could not be created: ${formatShareOutcome(created)}`
     }
     const topic = this.#cluster.topicByName(name)
     if (topic === undefined)
@@ -54,7 +55,7 @@ export class DeadLetterTopics {
   }
 
   /** As in Kafka, the dead letters of one source partition go to one partition. */
-  append(topic: ShareTopic, source: SharePartitionId, batch: Uint8Array): Promise<ShareOutcome> {
+  append(topic: ShareTopic, source: SharePartitionId, batch: Uint8Array): Promise<ShareErrorStatus> {
     return this.#leaders.append({ topicId: topic.topicId, partition: source.partition % topic.partitionCount }, batch)
   }
 
@@ -64,6 +65,6 @@ export class DeadLetterTopics {
   }
 }
 
-export function outcomeText(outcome: ShareOutcome): string {
+export function formatShareOutcome(outcome: ShareErrorStatus): string {
   return outcome.errorMessage ?? errorMessage(outcome.errorCode)
 }

@@ -10,7 +10,7 @@ import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { DeliveryWindow } from '../delivery/delivery-window.ts'
 import type { SharePartitionId, ShareSourceReplica } from '../ports.ts'
 import { buildDeadLetters } from './dead-letter-batch.ts'
-import { type DeadLetterTopics, outcomeText } from './dead-letter-topics.ts'
+import { type DeadLetterTopics, formatShareOutcome } from './dead-letter-topics.ts'
 
 export interface DeadLetterWriterOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>
@@ -107,7 +107,7 @@ export class DeadLetterWriter {
       const outcome = await topics.append(topic, id, letters.batch)
       this.#wasTooLarge = outcome.errorCode === ErrorCode.MESSAGE_TOO_LARGE
       if (outcome.errorCode !== ErrorCode.NONE)
-        return `Topic ${name} did not take the dead letters: ${outcomeText(outcome)}`
+        return `Topic ${name} did not take the dead letters: ${formatShareOutcome(outcome)}`
       return this.#archive(ranges, letters.lastOffset, true)
     })
   }

@@ -19,7 +19,7 @@ export interface AcquisitionRequest {
  * Which records may be acquired: only 'ordinary' ones, also 'suspects' (records that failed delivery repeatedly), or also those on
  * their 'last-attempt'.
  */
-export type AcquisitionScope = 'ordinary' | 'suspects' | 'last-attempt'
+export type AcquirableRecordClass = 'ordinary' | 'suspects' | 'last-attempt'
 
 /** Whether the next delivery is the record's last. Such a record is delivered alone, because another failure archives it. */
 export function isLastAttempt(deliveryCount: number, deliveryLimit: number): boolean {
@@ -38,14 +38,14 @@ export class Acquisition {
   readonly memberId: string
   readonly spans: AcquiredOffsets[] = []
   readonly #batchSize: number
-  readonly #scope: AcquisitionScope
+  readonly #scope: AcquirableRecordClass
   #count = 0
   #maxRecords: number
   #isExact: boolean
   /** Set if this acquisition takes only repeatedly failed records: the delivery count that they must have. Otherwise undefined. */
   #isolatedCount: number | undefined
 
-  constructor(request: AcquisitionRequest, scope: AcquisitionScope = 'last-attempt') {
+  constructor(request: AcquisitionRequest, scope: AcquirableRecordClass = 'last-attempt') {
     this.#scope = scope
     this.memberId = request.memberId
     this.#maxRecords = request.maxRecords

@@ -2,10 +2,10 @@
 // every response have released it.
 
 import { assert } from '../../base/assert.ts'
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import * as header from '../../records/batch-header.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
-import type { StoredBytes } from '../../storage/store.ts'
+import type { LogReadResult } from '../../storage/store.ts'
 import type { ShareReadResult } from '../ports.ts'
 import type { OffsetSpan } from '../state/share-state.ts'
 
@@ -31,7 +31,7 @@ export class CachedRead {
   #holders = 1
 
   /** `records` must end above `from`. */
-  constructor(from: number, records: StoredBytes, aborted: ShareReadResult['aborted']) {
+  constructor(from: number, records: LogReadResult, aborted: ShareReadResult['aborted']) {
     this.bytes = records.bytes
     this.#release = records.release
     const isAborted = abortedBatchFilter(aborted)
@@ -78,7 +78,7 @@ export class CachedRead {
   }
 
   #indexOf(offset: number): number {
-    return partitionPoint(this.#batches.length - 1, (i) => this.#batches[i]!.lastOffset < offset)
+    return binarySearchBoundary(this.#batches.length - 1, (i) => this.#batches[i]!.lastOffset < offset)
   }
 }
 

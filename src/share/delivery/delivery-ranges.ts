@@ -2,7 +2,7 @@
 // cover millions of offsets. The last range is open-ended and holds what was never delivered.
 
 import { assert } from '../../base/assert.ts'
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
 
 export interface RecordDelivery {
@@ -100,7 +100,7 @@ export class DeliveryRanges {
 
   /** Returns the index of the first range that ends at or above the offset. */
   #indexOf(offset: number): number {
-    return partitionPoint(this.#ranges.length - 1, (i) => this.#ranges[i]!.lastOffset < offset)
+    return binarySearchBoundary(this.#ranges.length - 1, (i) => this.#ranges[i]!.lastOffset < offset)
   }
 }
 

@@ -2,14 +2,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { mulberry32 } from '../../protocol/testing/random.ts'
-import { type DeliveryProgress, DeliveryState, mergeProgress, NO_DELIVERY_TOTALS } from '../state/share-state.ts'
+import {
+  type DeliveryProgress,
+  DeliveryState,
+  mergeDeliveryProgress,
+  NO_DELIVERY_TOTALS,
+} from '../state/share-state.ts'
 import { parseAcknowledgements } from './acknowledgements.ts'
 import { Acquisition } from './acquisition.ts'
 import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
-import { type DeliveryRules, DeliveryWindow } from './delivery-window.ts'
+import { type ShareDeliveryConfig, DeliveryWindow } from './delivery-window.ts'
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
-const RULES: DeliveryRules = {
+const RULES: ShareDeliveryConfig = {
   lockMs: 1000,
   deliveryLimit: 5,
   locksMax: 100,
@@ -20,7 +25,7 @@ const RULES: DeliveryRules = {
 }
 const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_DELIVERY_TOTALS }
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })
-const windowOf = (rules: Partial<DeliveryRules> = {}) => new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
+const windowOf = (rules: Partial<ShareDeliveryConfig> = {}) => new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
 
 /** Acquires from a log of `end` records in batches of ten. */
 function acquire(
@@ -175,7 +180,7 @@ test('reordered and repeated updates restore exactly the unfinished records', ()
       const update = window.takeUpdate()
       for (let copies = 1 + below(2); copies > 0; copies--) updates.splice(below(updates.length + 1), 0, update)
     }
-    const stored = updates.reduce(mergeProgress, EMPTY)
+    const stored = updates.reduce(mergeDeliveryProgress, EMPTY)
     assert.ok(stored.stateBatches.every(({ deliveryState }) => deliveryState !== DeliveryState.ACQUIRED))
     const next = new DeliveryWindow(stored, RULES, at(0))
     for (let offset = 0; offset < 100; offset++) {

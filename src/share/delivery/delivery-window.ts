@@ -32,7 +32,7 @@ import {
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
 /** Delivery settings, derived from the group's configs. */
-export interface DeliveryRules {
+export interface ShareDeliveryConfig {
   readonly lockMs: number
   readonly deliveryLimit: number
   /** No new record is delivered while this many are unfinished. */
@@ -48,7 +48,7 @@ export interface DeliveryRules {
  * The current time on both clocks. Deadlines use the monotonic clock. The wall clock is used only to persist a back-off, so that the
  * next leader can continue it.
  */
-export interface ClockReadings {
+export interface MonotonicAndWallTime {
   readonly monotonicMs: number
   readonly wallMs: number
 }
@@ -59,7 +59,7 @@ const EVERYTHING: OffsetSpan = { firstOffset: 0, lastOffset: UNBOUNDED_OFFSET }
 const SKIPPED: RecordDelivery = { ...UNDELIVERED, state: ARCHIVED }
 
 export class DeliveryWindow {
-  rules: DeliveryRules
+  rules: ShareDeliveryConfig
   readonly #ranges: DeliveryRanges
   readonly #totals: { redelivered: number; archived: number; deadLettered: number }
   /** Changes that `takeUpdate` has not returned yet. */
@@ -67,7 +67,7 @@ export class DeliveryWindow {
   #isChanged = false
   #nextDueMs = Infinity
 
-  constructor(stored: DeliveryProgress, rules: DeliveryRules, now: ClockReadings) {
+  constructor(stored: DeliveryProgress, rules: ShareDeliveryConfig, now: MonotonicAndWallTime) {
     this.rules = rules
     assert(stored.startOffset >= 0, 'a share partition is loaded before its start offset is chosen')
     this.#ranges = new DeliveryRanges(stored.startOffset)
@@ -159,7 +159,11 @@ export class DeliveryWindow {
   }
 
   /** Applies all acknowledgements, or none and returns an error message. As in Kafka, offsets below the start offset are ignored. */
-  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], now: ClockReadings): string | undefined {
+  acknowledge(
+    memberId: string,
+    acknowledgements: readonly Acknowledgement[],
+    now: MonotonicAndWallTime,
+  ): string | undefined {
     for (const { firstOffset, lastOffset, type } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
         return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
@@ -182,14 +186,14 @@ export class DeliveryWindow {
   }
 
   /** Releases every record that the member holds. */
-  release(memberId: string, now: ClockReadings): void {
+  release(memberId: string, now: MonotonicAndWallTime): void {
     this.#ranges.update(EVERYTHING, (part) =>
       part.delivery.memberId === memberId ? this.#failed(part, now) : undefined,
     )
   }
 
   /** Expires locks and ends back-offs. Also shortens running back-offs if the configured back-off was lowered. */
-  tick(now: ClockReadings): void {
+  tick(now: MonotonicAndWallTime): void {
     this.#nextDueMs = Infinity
     this.#ranges.update(EVERYTHING, (part) => {
       const { delivery } = part
@@ -225,7 +229,7 @@ export class DeliveryWindow {
     return { startOffset, stateBatches, totals: { ...this.#totals } }
   }
 
-  #acknowledged(part: DeliveryRange, type: number, now: ClockReadings): RecordDelivery {
+  #acknowledged(part: DeliveryRange, type: number, now: MonotonicAndWallTime): RecordDelivery {
     const { delivery } = part
     switch (type) {
       case AcknowledgeType.ACCEPT:
@@ -242,7 +246,7 @@ export class DeliveryWindow {
   }
 
   /** Handles a delivery that was neither accepted nor rejected: the record is retried, or given up at the delivery limit. */
-  #failed(part: DeliveryRange, now: ClockReadings): RecordDelivery {
+  #failed(part: DeliveryRange, now: MonotonicAndWallTime): RecordDelivery {
     const { count } = part.delivery
     if (count >= this.rules.deliveryLimit) return this.#giveUp(part, false)
     const waitMs = this.#backoffMs(count)

@@ -5,12 +5,12 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { parseOffsetReset } from '../../base/config/offset-reset.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
-import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSourceReplica } from '../ports.ts'
+import { SHARE_SUCCESS, type ShareErrorStatus, type SharePartitionId, type ShareSourceReplica } from '../ports.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ShareStateReport, StateCommandKind } from '../state/state-commands.ts'
 
 /** The error for a share partition that has no state. Kafka uses the same error code, and clients retry it. */
-export const NO_SHARE_STATE: ShareOutcome = {
+export const MISSING_SHARE_STATE_ERROR: ShareErrorStatus = {
   errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
   errorMessage:
     'The share group has no state for this partition. Join the group and subscribe to the topic first. ' +
@@ -30,7 +30,7 @@ export interface ShareStateLoadOptions {
  * Returns the loaded state. If it can't be loaded now, returns the outcome to report to fetches until the next attempt: success if
  * the consumer only has to wait.
  */
-export async function loadShareState(load: ShareStateLoadOptions): Promise<ShareStateReport | ShareOutcome> {
+export async function loadShareState(load: ShareStateLoadOptions): Promise<ShareStateReport | ShareErrorStatus> {
   const { id, leaderEpoch, source, client } = load
   // Don't load while the topic is being restored, because the restore will set the start offset.
   if (source.isRestoring) return SHARE_SUCCESS
@@ -60,9 +60,9 @@ async function chooseStartOffset({ source, configs, nowMs }: ShareStateLoadOptio
   return offset < 0 ? endOffset : offset
 }
 
-function loadProblem(errorCode: ErrorCode): ShareOutcome {
+function loadProblem(errorCode: ErrorCode): ShareErrorStatus {
   if (errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
     return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
   }
-  return errorCode === ErrorCode.GROUP_ID_NOT_FOUND ? NO_SHARE_STATE : SHARE_SUCCESS
+  return errorCode === ErrorCode.GROUP_ID_NOT_FOUND ? MISSING_SHARE_STATE_ERROR : SHARE_SUCCESS
 }

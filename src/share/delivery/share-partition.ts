@@ -11,7 +11,7 @@ import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
 import {
   SHARE_SUCCESS,
   type ShareCluster,
-  type ShareOutcome,
+  type ShareErrorStatus,
   type SharePartitionId,
   type ShareSourceReplica,
 } from '../ports.ts'
@@ -21,8 +21,8 @@ import { newStateCommand, type ShareStateReport, StateCommandKind } from '../sta
 import type { Acknowledgement } from './acknowledgements.ts'
 import type { Acquisition } from './acquisition.ts'
 import type { DeliveredBatches, CachedBatch } from './cached-read.ts'
-import { type DeliveryRules, type ClockReadings, DeliveryWindow } from './delivery-window.ts'
-import { loadShareState, NO_SHARE_STATE } from './load-state.ts'
+import { type ShareDeliveryConfig, type MonotonicAndWallTime, DeliveryWindow } from './delivery-window.ts'
+import { loadShareState, MISSING_SHARE_STATE_ERROR } from './load-state.ts'
 import type { ShareReadCache } from './read-cache.ts'
 import { ShareReader } from './share-reader.ts'
 import { ShareStateWriter } from './state-writer.ts'
@@ -59,7 +59,7 @@ const VERIFY_INTERVAL_MS = 10_000
 /** How many batches without deliverable records one fetch skips before it yields to the event loop. */
 const SKIPS_PER_TURN = 5000
 
-export const NO_LOCKS_HELD: ShareOutcome = {
+export const NO_LOCKS_HELD: ShareErrorStatus = {
   errorCode: ErrorCode.INVALID_RECORD_STATE,
   errorMessage: "The member holds no locks in this partition. The partition's leader may have changed.",
 }
@@ -104,7 +104,7 @@ export class SharePartition {
   }
 
   /** The load or read error that keeps this partition from delivering records; a success if there is none. */
-  get problem(): ShareOutcome {
+  get problem(): ShareErrorStatus {
     const errorCode = this.#loaded?.reader.errorCode
     return errorCode === undefined ? this.#loadProblem : { errorCode, errorMessage: null }
   }
@@ -216,7 +216,7 @@ export class SharePartition {
   }
 
   /** Applies the acknowledgements immediately, so that other consumers can proceed. Resolves once they are durable. */
-  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareOutcome> {
+  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareErrorStatus> {
     assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
     const loaded = this.#loaded
     if (loaded === undefined) return NO_LOCKS_HELD
@@ -258,7 +258,7 @@ export class SharePartition {
     return this.#context.cluster.groupConfigs(this.id.groupId)
   }
 
-  #now(): ClockReadings {
+  #now(): MonotonicAndWallTime {
     const { clock } = this.#context.env
     return { monotonicMs: clock.monotonicMs(), wallMs: clock.nowMs() }
   }
@@ -284,7 +284,7 @@ export class SharePartition {
     void loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)
-      const isStillMissing = result === NO_SHARE_STATE && this.#loadProblem === NO_SHARE_STATE
+      const isStillMissing = result === MISSING_SHARE_STATE_ERROR && this.#loadProblem === MISSING_SHARE_STATE_ERROR
       this.#loadFailures = isStillMissing ? this.#loadFailures + 1 : 1
       this.#loadProblem = result
       this.#timer = env.timers.after(backoffMs(LOAD_BACKOFF, this.#loadFailures), () => {
@@ -391,7 +391,7 @@ function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: CachedBatch): 
   if (next <= batch.lastOffset) window.skip({ firstOffset: next, lastOffset: batch.lastOffset })
 }
 
-function acknowledgementOutcome(errorCode: ErrorCode): ShareOutcome {
+function acknowledgementOutcome(errorCode: ErrorCode): ShareErrorStatus {
   if (errorCode === ErrorCode.NONE) return SHARE_SUCCESS
   if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
     const errorMessage = 'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
@@ -405,7 +405,7 @@ function isReadCommitted(configs: GroupConfigs): boolean {
   return configs['share.isolation.level'] === 'read_committed'
 }
 
-function rulesOf(configs: GroupConfigs): DeliveryRules {
+function rulesOf(configs: GroupConfigs): ShareDeliveryConfig {
   return {
     lockMs: configs['share.record.lock.duration.ms'],
     deliveryLimit: configs['share.delivery.count.limit'],

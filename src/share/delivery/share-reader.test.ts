@@ -18,7 +18,7 @@ function batchAt(offset: number, count: number, { producerId = -1, control = fal
   const producer = { producerId, producerEpoch: 0, baseSequence: 0 }
   const batch = buildBatch(records, producerId < 0 ? {} : { producer, transactional: true, control })
   header.putInt32(batch, header.LAST_OFFSET_DELTA_FIELD_POS, span - 1)
-  header.stampBatch(batch, 0, asOffset(offset), EPOCH)
+  header.setBatchOffsetAndEpoch(batch, 0, asOffset(offset), EPOCH)
   return batch
 }
 

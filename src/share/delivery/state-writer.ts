@@ -3,7 +3,7 @@
 
 import type { Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type DeliveryProgress, mergeProgress } from '../state/share-state.ts'
+import { type DeliveryProgress, mergeDeliveryProgress } from '../state/share-state.ts'
 
 export interface ShareStateWriterOptions {
   readonly timers: Timers
@@ -79,7 +79,7 @@ export class ShareStateWriter {
    */
   async #write(): Promise<ErrorCode> {
     const taken = this.#options.takeUpdate()
-    const update = this.#unconfirmed === undefined ? taken : mergeProgress(this.#unconfirmed, taken)
+    const update = this.#unconfirmed === undefined ? taken : mergeDeliveryProgress(this.#unconfirmed, taken)
     this.#unconfirmed = undefined
     const written = this.#options.write(update).then((errorCode) => {
       this.#inFlight.delete(written)
@@ -93,7 +93,7 @@ export class ShareStateWriter {
 
   #onWriteFinished(update: DeliveryProgress, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
-      this.#unconfirmed = mergeProgress(this.#unconfirmed ?? update, update)
+      this.#unconfirmed = mergeDeliveryProgress(this.#unconfirmed ?? update, update)
       this.flushLater()
     } else if (errorCode !== ErrorCode.NONE) {
       this.#fencedBy = errorCode

@@ -16,7 +16,7 @@ import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'
-import { SharePauseRpc, type PauseRequest } from './pause-rpc.ts'
+import { SharePauseRpc, type SharePauseRpcRequest } from './pause-rpc.ts'
 import { sessionKey, type ShareSession, type ShareSessions } from './share-sessions.ts'
 
 export interface LastAttemptIsolationOptions {
@@ -39,7 +39,7 @@ export interface LastAttemptPartition {
  * - `paused`: nothing. The fetch is interrupted when the pause ends.
  * - a `LastAttemptPartition`: only that record.
  */
-export type FetchPermit = 'free' | 'asking' | 'paused' | LastAttemptPartition
+export type ShareFetchPermit = 'free' | 'asking' | 'paused' | LastAttemptPartition
 
 interface Reservation extends LastAttemptPartition {
   readonly session: ShareSession
@@ -75,7 +75,7 @@ export class LastAttemptIsolation {
    * Decides what a fetch may acquire. `next` is a record on its last delivery attempt that the fetch could take; if given, the member
    * is reserved for that record unless it already has a reservation.
    */
-  permit(session: ShareSession, next: LastAttemptPartition | undefined): FetchPermit {
+  permit(session: ShareSession, next: LastAttemptPartition | undefined): ShareFetchPermit {
     const key = sessionKey(session)
     if (this.#pauses.has(key)) return 'paused'
     const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
@@ -171,7 +171,7 @@ export class LastAttemptIsolation {
   }
 
   /** Handles another node's pause request. Returns whether the member is paused here and holds no locks. */
-  #onPause(from: NodeId, request: PauseRequest): boolean {
+  #onPause(from: NodeId, request: SharePauseRpcRequest): boolean {
     const { env, cluster, sessions } = this.#options
     if (request.durationMs <= 0) {
       this.#resume(from, request)
@@ -190,7 +190,7 @@ export class LastAttemptIsolation {
     return sessions.get(request)?.hasLocks !== true
   }
 
-  #resume(from: NodeId, member: PauseRequest): void {
+  #resume(from: NodeId, member: SharePauseRpcRequest): void {
     const key = sessionKey(member)
     const leases = this.#pauses.get(key)
     leases?.get(from)?.cancel()

@@ -22,19 +22,19 @@ export const SHARE_PAUSE_RPC = defineRpc({
   response: structBody('SharePauseResponse', [field('isIdle', bool)]),
 })
 
-export type PauseRequest = RpcRequestOf<typeof SHARE_PAUSE_RPC>
+export type SharePauseRpcRequest = RpcRequestOf<typeof SHARE_PAUSE_RPC>
 
 export class SharePauseRpc {
   readonly #calls: ShareCluster['calls']
 
   /** `serve` handles incoming pause requests, and returns whether the member is paused and holds no locks. */
-  constructor(calls: ShareCluster['calls'], serve: (from: NodeId, request: PauseRequest) => boolean) {
+  constructor(calls: ShareCluster['calls'], serve: (from: NodeId, request: SharePauseRpcRequest) => boolean) {
     this.#calls = calls
     SHARE_PAUSE_RPC.serve(calls, (request, from) => ({ isIdle: serve(from, request) }))
   }
 
   /** Returns whether the member is idle on all nodes. An unresponsive node counts as idle, so that it can't block delivery elsewhere. */
-  async send(nodes: readonly NodeId[], request: PauseRequest): Promise<boolean> {
+  async send(nodes: readonly NodeId[], request: SharePauseRpcRequest): Promise<boolean> {
     const calls = this.#calls
     if (calls === undefined) return true
     const asked = nodes.map((node) => SHARE_PAUSE_RPC.tryCall(calls, node, request, CALL_TIMEOUT_MS))

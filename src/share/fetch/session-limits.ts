@@ -4,7 +4,7 @@ import { assert } from '../../base/assert.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ANONYMOUS, principalText } from '../../security/principal.ts'
-import type { ShareCluster, ShareOutcome } from '../ports.ts'
+import type { ShareCluster, ShareErrorStatus } from '../ports.ts'
 
 interface CountedSession {
   readonly principal: string
@@ -35,7 +35,7 @@ const LIMITS = [
  */
 const DEFAULT_PRINCIPAL_FRACTION = 0.75
 
-export class SessionLimits {
+export class ShareSessionLimits {
   readonly #cluster: Pick<ShareCluster, 'brokerConfigs'>
   readonly #bounds: BoundLog
   #total = UNUSED
@@ -58,7 +58,11 @@ export class SessionLimits {
   }
 
   /** Returns an error if a session with `partitionCount` partitions, replacing `replaced`, would exceed a limit; otherwise undefined. */
-  refusal(principal: string, partitionCount: number, replaced: CountedSession | undefined): ShareOutcome | undefined {
+  refusal(
+    principal: string,
+    partitionCount: number,
+    replaced: CountedSession | undefined,
+  ): ShareErrorStatus | undefined {
     const configs = this.#cluster.brokerConfigs()
     const wanted = { principal, partitions: { size: partitionCount } }
     let total = plus(this.#total, wanted, 1)
@@ -75,7 +79,7 @@ export class SessionLimits {
     return undefined
   }
 
-  #refuse(who: string, setting: string, max: number, principal: string): ShareOutcome {
+  #refuse(who: string, setting: string, max: number, principal: string): ShareErrorStatus {
     this.#bounds.refused('a share session', setting, max, { principal })
     const errorMessage = `${who} has reached its limit of ${max} (${setting}).`
     return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }

@@ -17,14 +17,14 @@ import {
   type AcquiredOffsets,
   Acquisition,
   type AcquisitionRequest,
-  type AcquisitionScope,
+  type AcquirableRecordClass,
 } from '../delivery/acquisition.ts'
 import { DeliveredBatches } from '../delivery/cached-read.ts'
 import type { SharePartition, WaitingShareFetch } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
-import { SHARE_SUCCESS, type ShareOutcome, type ShareSourceReplica } from '../ports.ts'
+import { SHARE_SUCCESS, type ShareErrorStatus, type ShareSourceReplica } from '../ports.ts'
 import type { LastAttemptPartition, LastAttemptIsolation } from './last-attempts.ts'
-import type { SessionSharePartition, ShareSession } from './share-sessions.ts'
+import type { SessionPartitionLink, ShareSession } from './share-sessions.ts'
 
 /** The client connection that a request arrived on. */
 export interface ShareClientConnection {
@@ -38,7 +38,7 @@ export interface ShareClientConnection {
 }
 
 /** Calls back after the delay, or earlier if ACLs change or the node stops. Returns a function that cancels it. */
-export type LongPoll = (delayMs: number, callback: () => void) => () => void
+export type LongPollTimer = (delayMs: number, callback: () => void) => () => void
 
 export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> {
   readonly maxWaitMs: number
@@ -47,19 +47,19 @@ export interface AcquisitionLimits extends Omit<AcquisitionRequest, 'memberId'> 
 }
 
 export interface ShareFetchOperationOptions {
-  readonly longPoll: LongPoll
+  readonly longPoll: LongPollTimer
   readonly partitions: SharePartitions
   readonly lastAttempts: Pick<LastAttemptIsolation, 'permit' | 'onDelivered'>
   readonly session: ShareSession
   readonly caller: ShareClientConnection
   readonly limits: AcquisitionLimits
   /** The request's acknowledgements, by `topicPartitionKey`. */
-  readonly acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>
+  readonly acknowledged: ReadonlyMap<string, Promise<ShareErrorStatus>>
 }
 
 /** The fetch result for a partition that has records or an error. */
 export interface ShareFetchPartitionResult extends ShareTopicPartition {
-  readonly outcome: ShareOutcome
+  readonly outcome: ShareErrorStatus
   readonly acquired: readonly AcquiredOffsets[]
   readonly batches: DeliveredBatches | undefined
 }
@@ -67,7 +67,7 @@ export interface ShareFetchPartitionResult extends ShareTopicPartition {
 interface Target {
   readonly key: string
   readonly of: ShareTopicPartition
-  attachment: SessionSharePartition | undefined
+  attachment: SessionPartitionLink | undefined
   errorCode: ErrorCode
   isConfirmed: boolean
 }
@@ -183,7 +183,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
   }
 
   /** Verifies the state in the background, so that an unavailable coordinator blocks no other partition. May outlive this request. */
-  #verify(attachment: SessionSharePartition): void {
+  #verify(attachment: SessionPartitionLink): void {
     attachment.verification = 'running'
     void attachment.partition.verify().then((isVerified) => {
       attachment.verification = isVerified ? 'done' : 'needed'
@@ -211,7 +211,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
    * Acquires records from the ready partitions. `scope` applies only to the first partition that yields records; later ones yield
    * only ordinary records.
    */
-  #acquire(ready: readonly Target[], scope: AcquisitionScope): void {
+  #acquire(ready: readonly Target[], scope: AcquirableRecordClass): void {
     const { session, caller, limits } = this.#options
     let { maxRecords } = limits
     let bytes = 0

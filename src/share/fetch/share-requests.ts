@@ -10,11 +10,11 @@ import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { type Acknowledgement, type AcknowledgementBatch, parseAcknowledgements } from '../delivery/acknowledgements.ts'
 import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
-import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome } from '../ports.ts'
+import { SHARE_SUCCESS, type ShareCluster, type ShareErrorStatus } from '../ports.ts'
 import { LastAttemptIsolation } from './last-attempts.ts'
 import {
   type ShareFetchPartitionResult,
-  type LongPoll,
+  type LongPollTimer,
   type ShareClientConnection,
   ShareFetchOperation,
 } from './share-fetch-operation.ts'
@@ -25,11 +25,11 @@ type FetchRequest = Identified<RequestOf<typeof shareFetch>>
 type AcknowledgeRequest = Identified<RequestOf<typeof shareAcknowledge>>
 
 export interface SharePartitionResult extends ShareTopicPartition {
-  readonly acknowledged: ShareOutcome
+  readonly acknowledged: ShareErrorStatus
   readonly fetched: ShareFetchPartitionResult | undefined
 }
 
-export interface ShareRequestResult extends ShareOutcome {
+export interface ShareRequestResult extends ShareErrorStatus {
   /** The partitions named in the request, plus the session's partitions that have records or an error. */
   readonly partitions: readonly SharePartitionResult[]
 }
@@ -39,7 +39,7 @@ export interface ShareRequestHandlerOptions {
   readonly cluster: ShareCluster
   readonly partitions: SharePartitions
   readonly bounds: BoundLog
-  readonly longPoll: LongPoll
+  readonly longPoll: LongPollTimer
   /** Called with acknowledgements once they are durable. */
   readonly onAcknowledged: (acknowledgements: readonly Acknowledgement[]) => void
 }
@@ -119,13 +119,13 @@ export class ShareRequestHandler {
     { groupId, memberId, shareSessionEpoch: epoch }: AcknowledgeRequest,
     { principal, onConnectionClosed }: ShareClientConnection,
     changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
-  ): ShareSession | ShareOutcome {
+  ): ShareSession | ShareErrorStatus {
     return this.sessions.begin({ groupId, memberId, epoch, principal, onConnectionClosed, ...changes })
   }
 
   /** As in Kafka, a session limit error is delayed by `maxWaitMs`, because clients retry immediately. */
   async #refuse(
-    refusal: ShareOutcome,
+    refusal: ShareErrorStatus,
     { maxWaitMs }: FetchRequest,
     caller: ShareClientConnection,
   ): Promise<ShareRequestResult> {
@@ -145,8 +145,8 @@ export class ShareRequestHandler {
     named: ReadonlyMap<string, RequestedPartition>,
     { isRenewAck }: AcknowledgeRequest,
     caller: ShareClientConnection,
-  ): Map<string, Promise<ShareOutcome>> {
-    const outcomes = new Map<string, Promise<ShareOutcome>>()
+  ): Map<string, Promise<ShareErrorStatus>> {
+    const outcomes = new Map<string, Promise<ShareErrorStatus>>()
     for (const [key, { of, batches }] of named) {
       if (batches.length === 0) continue
       outcomes.set(
@@ -163,7 +163,7 @@ export class ShareRequestHandler {
     key: string,
     source: ReturnType<ShareClientConnection['access']>,
     acknowledgements: readonly Acknowledgement[] | string,
-  ): Promise<ShareOutcome> {
+  ): Promise<ShareErrorStatus> {
     if (typeof source === 'number') return { errorCode: source, errorMessage: null }
     if (typeof acknowledgements === 'string')
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements }
@@ -208,7 +208,7 @@ function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Requeste
 
 async function resultOf(
   named: ReadonlyMap<string, RequestedPartition>,
-  acknowledged: ReadonlyMap<string, Promise<ShareOutcome>>,
+  acknowledged: ReadonlyMap<string, Promise<ShareErrorStatus>>,
   fetched: readonly ShareFetchPartitionResult[],
 ): Promise<ShareRequestResult> {
   const results = new Map<string, SharePartitionResult>()

@@ -7,8 +7,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
-import type { ShareCluster, ShareOutcome } from '../ports.ts'
-import { SessionLimits } from './session-limits.ts'
+import type { ShareCluster, ShareErrorStatus } from '../ports.ts'
+import { ShareSessionLimits } from './session-limits.ts'
 
 const EPOCH_MAX = 2 ** 31 - 1
 /**
@@ -19,7 +19,7 @@ const EPOCH_MAX = 2 ** 31 - 1
 const UNKNOWN_PARTITIONS_MAX = 100
 
 /** Links a session to a share partition that it fetches from or holds locks in. */
-export interface SessionSharePartition {
+export interface SessionPartitionLink {
   readonly partition: SharePartition
   /** A share partition that was already in memory must be verified with the coordinator, because it may predate an offset reset. */
   verification: 'needed' | 'running' | 'done'
@@ -34,7 +34,7 @@ export class ShareSession {
   readonly memberId: string
   /** The partitions to fetch, by `topicPartitionKey`. A partition that returned records moves to the end. */
   readonly partitions = new Map<string, ShareTopicPartition>()
-  readonly #attachments = new Map<string, SessionSharePartition>()
+  readonly #attachments = new Map<string, SessionPartitionLink>()
   /** Keys of partitions that were removed from the session. They stay attached while the member still has records to acknowledge. */
   readonly #forgotten = new Set<string>()
   /** The epoch that the next request must carry. */
@@ -55,15 +55,15 @@ export class ShareSession {
   }
 
   /** Returns undefined if there is no attachment, or if its share partition has closed. */
-  attachment(key: string): SessionSharePartition | undefined {
+  attachment(key: string): SessionPartitionLink | undefined {
     const attachment = this.#attachments.get(key)
     if (attachment === undefined || attachment.partition.isOpen) return attachment
     this.#attachments.delete(key)
     return undefined
   }
 
-  attach(key: string, partition: SharePartition): SessionSharePartition {
-    const attachment: SessionSharePartition = { partition, verification: partition.isLoaded ? 'needed' : 'done' }
+  attach(key: string, partition: SharePartition): SessionPartitionLink {
+    const attachment: SessionPartitionLink = { partition, verification: partition.isLoaded ? 'needed' : 'done' }
     assert(!this.#attachments.has(key), 'a session attaches to a share partition twice')
     partition.attach()
     this.#attachments.set(key, attachment)
@@ -105,7 +105,7 @@ export class ShareSession {
   }
 }
 
-export interface SessionRequest {
+export interface ShareSessionRequest {
   readonly groupId: string
   readonly memberId: string
   readonly principal: string
@@ -117,12 +117,12 @@ export interface SessionRequest {
 
 export class ShareSessions {
   readonly #cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>
-  readonly #limits: SessionLimits
+  readonly #limits: ShareSessionLimits
   readonly #all = new Map<string, ShareSession>()
 
   constructor(cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById'>, bounds: BoundLog) {
     this.#cluster = cluster
-    this.#limits = new SessionLimits(cluster, bounds)
+    this.#limits = new ShareSessionLimits(cluster, bounds)
   }
 
   get size(): number {
@@ -134,7 +134,7 @@ export class ShareSessions {
   }
 
   /** Validates the request's epoch, and opens or updates the session. A rejected request changes nothing. */
-  begin(request: SessionRequest): ShareSession | ShareOutcome {
+  begin(request: ShareSessionRequest): ShareSession | ShareErrorStatus {
     const known = this.#all.get(sessionKey(request))
     const isOpening = request.epoch === ShareSessionEpoch.OPEN
     const refusal = isOpening ? this.#refusalToOpen(known, request) : this.#refusalToContinue(known, request)
@@ -171,14 +171,17 @@ export class ShareSessions {
     return session.detachAll()
   }
 
-  #refusalToOpen(known: ShareSession | undefined, { principal, added }: SessionRequest): ShareOutcome | undefined {
+  #refusalToOpen(
+    known: ShareSession | undefined,
+    { principal, added }: ShareSessionRequest,
+  ): ShareErrorStatus | undefined {
     return this.#refusalOfUnknown(added, []) ?? this.#limits.refusal(principal, added.length, known)
   }
 
   #refusalToContinue(
     known: ShareSession | undefined,
-    { epoch, added, forgotten }: SessionRequest,
-  ): ShareOutcome | undefined {
+    { epoch, added, forgotten }: ShareSessionRequest,
+  ): ShareErrorStatus | undefined {
     if (known === undefined) return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
     if (epoch === ShareSessionEpoch.CLOSE) return undefined
     if (epoch !== known.epoch) {
@@ -199,7 +202,7 @@ export class ShareSessions {
   #refusalOfUnknown(
     added: readonly ShareTopicPartition[],
     kept: Iterable<ShareTopicPartition>,
-  ): ShareOutcome | undefined {
+  ): ShareErrorStatus | undefined {
     const isUnknown = ({ topicId, partition }: ShareTopicPartition): boolean =>
       partition < 0 || partition >= (this.#cluster.topicById(topicId)?.partitionCount ?? 0)
     const count = added.filter(isUnknown).length
@@ -209,7 +212,7 @@ export class ShareSessions {
   }
 }
 
-type ShareMemberId = Pick<SessionRequest, 'groupId' | 'memberId'>
+type ShareMemberId = Pick<ShareSessionRequest, 'groupId' | 'memberId'>
 
 export function sessionKey({ groupId, memberId }: ShareMemberId): string {
   return `${memberId.length}:${memberId}${groupId}`

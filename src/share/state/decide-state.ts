@@ -7,11 +7,11 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import type { SharePartitionId } from '../ports.ts'
 import {
-  countOffsets,
+  countOffsetsInState,
   type DeliveryProgress,
   DeliveryState,
   isDeliveryDone,
-  mergeProgress,
+  mergeDeliveryProgress,
   NO_DELIVERY_TOTALS,
 } from './share-state.ts'
 import {
@@ -113,7 +113,7 @@ function read(
   if (loss !== undefined && state.leaderEpoch >= 0) {
     const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
     const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
-    return { result: { ...SUCCEEDED, states }, record: nextSnapshot(stored.id, kept, context.nowMs) }
+    return { result: { ...SUCCEEDED, states }, record: nextShareSnapshotRecord(stored.id, kept, context.nowMs) }
   }
   const states = [{ ...summaryOf(stored), stateBatches: state.stateBatches }]
   const result = { ...SUCCEEDED, states }
@@ -130,7 +130,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
     ...state,
     stateBatches,
     startOffset: Math.min(state.startOffset, lostFrom),
-    deliveryCompleteCount: Math.min(countOffsets(stateBatches, isDeliveryDone), INT32_MAX),
+    deliveryCompleteCount: Math.min(countOffsetsInState(stateBatches, isDeliveryDone), INT32_MAX),
   }
 }
 
@@ -156,12 +156,12 @@ function recordOf(
   { nowMs, updatesPerSnapshot }: StateDecisionContext,
 ): ShareStateRecord {
   assert(leaderEpoch >= state.leaderEpoch, 'the leader epoch of a share partition goes back')
-  const merged = mergeProgress(state, update)
+  const merged = mergeDeliveryProgress(state, update)
   assertStorable(merged)
   assert(finishedCount(merged) >= finishedCount(state), 'an update makes finished records available again')
-  const deliveryCompleteCount = Math.min(countOffsets(merged.stateBatches, isDeliveryDone), INT32_MAX)
+  const deliveryCompleteCount = Math.min(countOffsetsInState(merged.stateBatches, isDeliveryDone), INT32_MAX)
   const after = { ...merged, leaderEpoch, deliveryCompleteCount }
-  if (updateCount >= updatesPerSnapshot) return nextSnapshot(id, { ...state, ...after }, nowMs)
+  if (updateCount >= updatesPerSnapshot) return nextShareSnapshotRecord(id, { ...state, ...after }, nowMs)
   const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
   return { id, type: 'update', value }
 }
@@ -177,10 +177,10 @@ function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
 }
 
 function finishedCount({ startOffset, stateBatches }: DeliveryProgress): number {
-  return startOffset + countOffsets(stateBatches, isDeliveryDone)
+  return startOffset + countOffsetsInState(stateBatches, isDeliveryDone)
 }
 
-export function nextSnapshot(id: SharePartitionId, state: ShareSnapshot, nowMs: number): ShareStateRecord {
+export function nextShareSnapshotRecord(id: SharePartitionId, state: ShareSnapshot, nowMs: number): ShareStateRecord {
   const value = { ...state, snapshotEpoch: nextSnapshotEpoch(state), writeTimestamp: nowMs }
   return { id, type: 'snapshot', value }
 }
@@ -201,6 +201,6 @@ function summaryOf({ id, state }: StoredShareState): ShareStateReport {
     deliveryCompleteCount,
     totals,
     stateBatches: [],
-    archivingCount: countOffsets(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
+    archivingCount: countOffsetsInState(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
   }
 }

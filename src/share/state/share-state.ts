@@ -45,11 +45,11 @@ export function spanSize({ firstOffset, lastOffset }: OffsetSpan): number {
 }
 
 /** The number of offsets in the batches whose state passes the test. */
-export function countOffsets(batches: readonly StateBatch[], test: (deliveryState: number) => boolean): number {
+export function countOffsetsInState(batches: readonly StateBatch[], test: (deliveryState: number) => boolean): number {
   return batches.reduce((sum, batch) => sum + (test(batch.deliveryState) ? spanSize(batch) : 0), 0)
 }
 
-export function mergeProgress(state: DeliveryProgress, update: DeliveryProgress): DeliveryProgress {
+export function mergeDeliveryProgress(state: DeliveryProgress, update: DeliveryProgress): DeliveryProgress {
   const startOffset = Math.max(state.startOffset, update.startOffset)
   return {
     startOffset,

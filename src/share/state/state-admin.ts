@@ -9,7 +9,7 @@ import type {
   ShareStateSummary,
   ShareTopicPartition,
 } from '../../protocol/share-state-port.ts'
-import type { ShareCluster, ShareOutcome } from '../ports.ts'
+import type { ShareCluster, ShareErrorStatus } from '../ports.ts'
 import type { ShareStateClient } from './state-client.ts'
 import {
   emptyStateResult,
@@ -125,11 +125,11 @@ export class ShareStateAdmin implements ShareStatePort {
   }
 }
 
-function resultOf({ topicId, partition }: ShareTopicPartition, outcome: ShareOutcome): ShareStateResult {
+function resultOf({ topicId, partition }: ShareTopicPartition, outcome: ShareErrorStatus): ShareStateResult {
   return { topicId, partition, ...outcome }
 }
 
-function outcomeOf(errorCode: ErrorCode): ShareOutcome {
+function outcomeOf(errorCode: ErrorCode): ShareErrorStatus {
   if (errorCode === ErrorCode.POLICY_VIOLATION) {
     const message = 'The share coordinator has reached its limit of share partitions (chronik.share.partitions.max).'
     return { errorCode, errorMessage: message }

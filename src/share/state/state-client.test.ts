@@ -4,7 +4,7 @@ import { asNodeId } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
-import type { CallHandler } from '../../peers/rpc.ts'
+import type { RawRpcHandler } from '../../peers/rpc.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareCluster } from '../ports.ts'
 import { ShareCoordinator } from './share-coordinator.ts'
@@ -20,7 +20,7 @@ function remoteCoordinator() {
   const time = new FakeClock()
   const configs = resolveBrokerConfigs({ staticBroker: new Map() })
   const responseBytes: number[] = []
-  let serve: CallHandler
+  let serve: RawRpcHandler
   const calls: ShareCluster['calls'] = {
     handle: (_method, handler) => void (serve = handler),
     call: async (_to, _method, body) => {

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { CoordinatorPartition } from '../../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
-import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
+import { decideStateCommand, nextShareSnapshotRecord, type StateDecision } from './decide-state.ts'
 import { DeliveryState } from './share-state.ts'
 import { emptyStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
@@ -219,7 +219,7 @@ export class ShareStatePartition {
     const nowMs = env.clock.nowMs()
     const ageMs = cluster.brokerConfigs()['share.coordinator.cold.partition.snapshot.interval.ms']
     return this.#write([...(this.#latest?.all() ?? [])], (_tip, { id, state }) =>
-      Math.abs(nowMs - state.writeTimestamp) >= ageMs ? nextSnapshot(id, state, nowMs) : undefined,
+      Math.abs(nowMs - state.writeTimestamp) >= ageMs ? nextShareSnapshotRecord(id, state, nowMs) : undefined,
     )
   }
 }

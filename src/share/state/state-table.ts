@@ -1,7 +1,7 @@
 // The share partition states in one partition of `__share_group_state`, built by replaying its records.
 
 import type { SharePartitionId } from '../ports.ts'
-import { mergeProgress } from './share-state.ts'
+import { mergeDeliveryProgress } from './share-state.ts'
 import type { ShareSnapshot, ShareStateRecord } from './state-records.ts'
 
 export interface StoredShareState {
@@ -26,7 +26,7 @@ export function applyShareStateRecord(
   // Ignore an update whose snapshot was pruned. A later snapshot or a tombstone follows in the log.
   if (stored === undefined) return undefined
   const { leaderEpoch, deliveryCompleteCount } = record.value
-  const progress = mergeProgress(stored.state, record.value)
+  const progress = mergeDeliveryProgress(stored.state, record.value)
   const state = { ...stored.state, ...progress, leaderEpoch, deliveryCompleteCount }
   return { ...stored, state, updateCount: stored.updateCount + 1 }
 }

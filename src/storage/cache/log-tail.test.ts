@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
 import { BATCH_HEADER_BYTES, type BatchSummary } from '../../records/batch-header.ts'
-import type { StoredBytes } from '../store.ts'
+import type { LogReadResult } from '../store.ts'
 import { LogTail } from './log-tail.ts'
 import { tailAppendBytes } from './tail-append.ts'
 import { TailCache } from './tail-cache.ts'
@@ -54,7 +54,7 @@ class Pair {
   written: { readonly end: number; readonly kept: Uint8Array; readonly was: Buffer }[] = []
   /** Truncated appends, which writes may reference indefinitely. */
   readonly abandoned: Pair['written'] = []
-  readonly lent: { readonly read: StoredBytes; readonly was: Buffer }[] = []
+  readonly lent: { readonly read: LogReadResult; readonly was: Buffer }[] = []
   #fill = 0
 
   constructor(cache: TailCache) {

@@ -10,7 +10,7 @@ import {
   type BatchSummary,
 } from '../../records/batch-header.ts'
 import { newTailAppend, type TailAppend } from './tail-append.ts'
-import type { ReadRequest, StoredBytes } from '../store.ts'
+import type { ReadRequest, LogReadResult } from '../store.ts'
 import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
 /**
@@ -170,7 +170,7 @@ export class LogTail {
   }
 
   /** Returns undefined if `from` is not in memory. `from` must be less than `below`. */
-  read(request: ReadRequest): StoredBytes | undefined {
+  read(request: ReadRequest): LogReadResult | undefined {
     const last = this.#chunks.at(-1)
     if (last === undefined || request.from < last.base || request.from >= last.end) return this.#readChunks(request)
     // Fast path: followers and consumers that are caught up read only from the newest chunk.
@@ -178,7 +178,7 @@ export class LogTail {
     return { chunks: [last.memory.subarray(at, at + bytes)], bytes, next, release: this.#cache.lend(last) }
   }
 
-  #readChunks(request: ReadRequest): StoredBytes | undefined {
+  #readChunks(request: ReadRequest): LogReadResult | undefined {
     let i = this.#find(request.from)
     if (i === undefined) return undefined
     const chunks: Uint8Array[] = []

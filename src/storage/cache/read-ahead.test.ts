@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ReadAheadCache } from './read-ahead.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const MIB = 1 << 20
@@ -15,7 +15,7 @@ const STEP_BYTES = 4000
 async function afterTwoSteps(readAheadBytesMin = STEP_BYTES) {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 0, readAheadBytesMin })
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: MIB })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: MIB })
   const batches = Array.from({ length: 6 }, () => appendTestBatch(log, 3000))
   await world.do(store.flush())
   await world.pass(100)

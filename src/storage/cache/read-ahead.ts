@@ -1,7 +1,7 @@
 // Read-ahead for sequential readers: their next range is read and verified while they process the previous one.
 
 import type { Timer, Timers } from '../../env/env.ts'
-import type { FileRead, ReadHint } from '../segments/read-batches.ts'
+import type { SegmentReadResult, SequentialReadPosition } from '../segments/read-batches.ts'
 import type { ReadRequest } from '../store.ts'
 
 /** The limit on the total size of read-ahead data. No read is started that would exceed it. */
@@ -16,14 +16,14 @@ export interface ReadAheadTask {
   readonly request: ReadRequest
   /** The expected maximum size of the result. */
   readonly bytes: number
-  readonly read: () => Promise<FileRead>
+  readonly read: () => Promise<SegmentReadResult>
   /** Whether the log has changed in a way that invalidates the result. */
   readonly isStale: () => boolean
 }
 
 interface StartedReadAhead extends ReadAheadTask {
   /** Resolves to undefined if the read failed. */
-  readonly result: Promise<FileRead | undefined>
+  readonly result: Promise<SegmentReadResult | undefined>
   readonly expiry: Timer
 }
 
@@ -31,7 +31,7 @@ export class ReadAheadCache {
   readonly #timers: Pick<Timers, 'after'>
   readonly #bytesMin: number
   /** Started reads, keyed by their start position. */
-  readonly #waiting = new Map<ReadHint, StartedReadAhead>()
+  readonly #waiting = new Map<SequentialReadPosition, StartedReadAhead>()
   #bytes = 0
   #closed = false
 
@@ -42,7 +42,7 @@ export class ReadAheadCache {
   }
 
   /** Starts a read-ahead, unless it would exceed the memory limit. */
-  begin(at: ReadHint, next: ReadAheadTask): void {
+  begin(at: SequentialReadPosition, next: ReadAheadTask): void {
     if (this.#closed || next.request.maxBytes < this.#bytesMin) return
     if (this.#bytes + next.bytes > WAITING_BYTES_MAX) return
     // Ignore errors. The reader repeats the read itself, and gets the error then.
@@ -53,7 +53,7 @@ export class ReadAheadCache {
   }
 
   /** Removes and returns the read-ahead result at `at`. Resolves to undefined if there is none that satisfies `request`. */
-  async take(at: ReadHint, request: ReadRequest): Promise<FileRead | undefined> {
+  async take(at: SequentialReadPosition, request: ReadRequest): Promise<SegmentReadResult | undefined> {
     const next = this.#remove(at)
     if (next?.request.maxBytes !== request.maxBytes) return undefined
     const result = await next.result
@@ -67,7 +67,7 @@ export class ReadAheadCache {
     for (const at of this.#waiting.keys()) this.#remove(at)
   }
 
-  #remove(at: ReadHint): StartedReadAhead | undefined {
+  #remove(at: SequentialReadPosition): StartedReadAhead | undefined {
     const next = this.#waiting.get(at)
     if (next === undefined) return undefined
     this.#waiting.delete(at)

@@ -52,10 +52,10 @@ export function recoveredTailAppend(batches: Batches, place: JournalLocation): T
 export const tailAppendBytes = ({ memory, at, bytes }: TailAppend): Uint8Array => memory.subarray(at, at + bytes)
 
 /** The max timestamp of the append's first batch, which Kafka uses to determine a segment's age. */
-export const firstTimestampOf = ({ memory, at }: TailAppend): number => maxTimestampAt(memory, at)
+export const firstBatchMaxTimestamp = ({ memory, at }: TailAppend): number => maxTimestampAt(memory, at)
 
 /** Returns the bytes of consecutive appends, merging those that are adjacent in memory (most are) into one view. */
-export function coalescedViews(pieces: readonly TailAppend[]): Uint8Array[] {
+export function coalesceAppendBuffers(pieces: readonly TailAppend[]): Uint8Array[] {
   const views: Uint8Array[] = []
   for (let i = 0; i < pieces.length;) {
     const { memory, at } = pieces[i]!

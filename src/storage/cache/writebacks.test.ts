@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, type DiskCall, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const KIB = 1024
@@ -29,7 +29,7 @@ const isSegmentSync = ({ operation, path }: DiskCall): boolean => operation === 
 async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
   const world = new StoreTestMachine()
   const store = await world.open({ ...OPTIONS, ...options })
-  const config = { ...SMALL_LOG, segmentBytes: 1 << 24 }
+  const config = { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 24 }
   const logs = Array.from({ length: count }, (_, i) => createTestLog(store, `log-${i}`, config))
   const writebacks = (): number => world.disk.calls.filter(isSegmentSync).length
   return { world, store, logs, writebacks }

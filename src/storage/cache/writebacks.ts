@@ -5,7 +5,7 @@
 // in the journal for as long as memory allows, and few are written back at a time.
 
 import type { Timer } from '../../env/env.ts'
-import type { LogCommit } from '../journal/commit-group.ts'
+import type { CommitGroupLogChanges } from '../journal/commit-group.ts'
 import type { JournalSlots } from '../journal/journal-slots.ts'
 import type { Log } from '../log/log.ts'
 import type { LogFiles } from '../segments/log-files.ts'
@@ -54,7 +54,7 @@ export class WritebackScheduler {
   }
 
   /** Called after each group commit, to queue the writebacks that are due. */
-  committed(commits: readonly LogCommit[]): void {
+  committed(commits: readonly CommitGroupLogChanges[]): void {
     for (const { log } of commits) {
       // `tailBytes` does not shrink until a writeback ends, so check `canWriteBack` to avoid queuing the log again meanwhile.
       const isDue = log.state.tailBytes >= this.#tailBytesMax(log)

@@ -8,7 +8,7 @@ import { FormatError } from '../byte-io.ts'
 import { isDiskError } from '../files.ts'
 import { type DirectoryIdentity, newDirectoryId, readIdentity, writeIdentity } from './identity.ts'
 import { listIfExists } from '../segments/log-files.ts'
-import { NodeState } from '../journal/node-state.ts'
+import { JournaledNodeState } from '../journal/node-state.ts'
 import type { StoreEnv } from '../options.ts'
 import { StoreError } from '../store.ts'
 
@@ -29,7 +29,7 @@ export async function createEmptyDataLayout(disk: Disk, directory: string): Prom
   await disk.makeDirectory(`${directory}/journal`)
   await disk.makeDirectory(`${directory}/logs`)
   const cursor = { generation: { number: 0, salt: 0 }, nextLsn: 1, previousCrc: 0, sequence: 0, position: 0 }
-  const empty = encodeCheckpoint({ cursor, state: new NodeState() })
+  const empty = encodeCheckpoint({ cursor, state: new JournaledNodeState() })
   // Writing the checkpoint fsyncs the directory, which also makes the two new folders durable.
   await writeCheckpoint(disk, directory, empty, async () => {})
 }

@@ -7,7 +7,7 @@ import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { openStore, type OpenStoreOptions } from '../open-store.ts'
 import { StoreError, type Store } from '../store.ts'
-import { SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 
 /** A simulated machine. `open` boots it if it is not running. */
 class Machine {
@@ -16,7 +16,7 @@ class Machine {
 
   open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
     if (this.host.alive) this.host.kill()
-    return this.do(openStore(this.host.boot(), { ...SMALL_STORE, directory: '/node/store', ...options }))
+    return this.do(openStore(this.host.boot(), { ...SMALL_STORE_OPTIONS, directory: '/node/store', ...options }))
   }
 
   do<T>(promise: Promise<T>): Promise<T> {

@@ -36,7 +36,7 @@ export interface FeatureLevelAgeOptions {
   readonly previous: JournalGeneration
 }
 
-export class FeatureLevelAge {
+export class LatestLevelSupportTimer {
   readonly #options: FeatureLevelAgeOptions
   /** The time counted before this run. */
   readonly #countedMs: number
@@ -51,11 +51,11 @@ export class FeatureLevelAge {
     this.#startedMs = options.env.clock.monotonicMs()
   }
 
-  static async open(options: FeatureLevelAgeOptions): Promise<FeatureLevelAge> {
+  static async open(options: FeatureLevelAgeOptions): Promise<LatestLevelSupportTimer> {
     const { env, directory, level, previous } = options
     const counted = await readCounted(env.disk, `${folderIn(directory)}/${FEATURE_LEVEL_AGE_FILE}`)
     const goesOn = counted !== undefined && counted.level === level && sameGeneration(counted.generation, previous)
-    return new FeatureLevelAge(options, goesOn ? counted.ms : 0)
+    return new LatestLevelSupportTimer(options, goesOn ? counted.ms : 0)
   }
 
   get ms(): number {

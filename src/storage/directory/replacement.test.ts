@@ -7,8 +7,8 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { DESCRIPTOR_BYTES_MAX, StoreError, type StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
+import { LOG_DESCRIPTOR_BYTES_MAX, StoreError, type StoredLog } from '../store.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const epochs = (...entries: readonly (readonly [number, number])[]) =>
@@ -16,7 +16,7 @@ const epochs = (...entries: readonly (readonly [number, number])[]) =>
 
 const entriesOf = (log: StoredLog): number[][] => log.epochs.entries.map(({ epoch, start }) => [epoch, start])
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 
 test('an install replaces the whole log, holds back the durable end, and allows appends at once', async () => {
   const world = new StoreTestMachine()
@@ -254,18 +254,18 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
   const given = {
     none: undefined,
     small: Buffer.from('voters 1, 2, 3'),
-    large: new Uint8Array(DESCRIPTOR_BYTES_MAX).fill(7),
+    large: new Uint8Array(LOG_DESCRIPTOR_BYTES_MAX).fill(7),
   }
   for (const [id, descriptor] of Object.entries(given)) {
-    const made = store.create(asLogId(id), { directory: id, config: SMALL_LOG, descriptor })
+    const made = store.create(asLogId(id), { directory: id, config: SMALL_LOG_CONFIG, descriptor })
     assert.deepEqual(Buffer.from(made.descriptor), Buffer.from(descriptor ?? []))
   }
   assert.throws(
     () =>
       store.create(asLogId('more'), {
         directory: 'more',
-        config: SMALL_LOG,
-        descriptor: new Uint8Array(DESCRIPTOR_BYTES_MAX + 1),
+        config: SMALL_LOG_CONFIG,
+        descriptor: new Uint8Array(LOG_DESCRIPTOR_BYTES_MAX + 1),
       }),
     /descriptor of 65537 bytes/,
   )
@@ -299,7 +299,7 @@ test('all flushes requested in one event loop turn share one frame', async () =>
   const world = new StoreTestMachine()
   const store = await world.open({ journalFileBytes: 1 << 20, journalFirstFileBytes: 1 << 20 })
   const logs = Array.from({ length: 2000 }, (_, i) =>
-    store.create(asLogId(`log-${i}`), { directory: 'log', config: SMALL_LOG }),
+    store.create(asLogId(`log-${i}`), { directory: 'log', config: SMALL_LOG_CONFIG }),
   )
   await world.do(store.flush())
   const { syncs } = store.stats()

@@ -32,7 +32,7 @@ const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>
  */
 const JUST_FULL = { floor: 7 / 8, probes: 2 } as const
 const REWRITE_FLOORS = { compaction: 3 / 8, repair: 1 / 8 } as const
-export type RewriteKind = keyof typeof REWRITE_FLOORS
+export type SegmentRewriteKind = keyof typeof REWRITE_FLOORS
 
 /** On a small file system, the reserve is capped at this fraction of its size. */
 const RESERVE_SHARE_MAX = 1 / 4
@@ -55,7 +55,7 @@ export interface FileSystemSpace {
   readonly reserveBytes: number
 }
 
-export async function measureSpace(disk: Disk, options: StoreOptions): Promise<FileSystemSpace> {
+export async function measureDiskSpace(disk: Disk, options: StoreOptions): Promise<FileSystemSpace> {
   const { directory, freeBytesMin } = options
   const freeBytes = await disk.freeBytes(directory)
   if (freeBytes * RESERVE_SHARE_MAX >= freeBytesMin) return { freeBytes, reserveBytes: freeBytesMin }
@@ -147,7 +147,7 @@ export class DiskSpaceManager {
   }
 
   /** Reserves space for part of a rewritten segment before it is written. Throws StoreError `storage-full`. */
-  admitRewrite(bytes: number, kind: RewriteKind): void {
+  admitRewrite(bytes: number, kind: SegmentRewriteKind): void {
     this.refresh()
     if (!this.#leavesReserve(bytes, REWRITE_FLOORS[kind])) {
       throw new StoreError('storage-full', `not enough disk space for the ${kind} of a segment`)
@@ -275,7 +275,7 @@ export class DiskSpaceManager {
     const { disk, options, clock } = this.#deps
     if (this.#measuring !== undefined) return this.#measuring
     const writtenBefore = this.#writtenBytes
-    this.#measuring = measureSpace(disk, options).then((measured) => {
+    this.#measuring = measureDiskSpace(disk, options).then((measured) => {
       this.#measured = measured
       this.#measuredMs = clock.monotonicMs()
       this.#writtenBytes -= writtenBefore

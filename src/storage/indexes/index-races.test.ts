@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import {
   appendTestBatch,
   createTestLog,
@@ -15,7 +15,7 @@ import {
 } from '../testing/world.ts'
 
 const FILE = '/data/logs/a.1/00000000000000000000'
-const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
+const LARGE_LOG = { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
 const BATCH_BYTES = 1061
 
 const isSegmentRead = ({ operation, path }: DiskCall) => operation === 'read' && path.endsWith('.log')
@@ -152,7 +152,7 @@ test('a seal that completes before the journal commit still takes effect', async
 test('writes alone evict indexes, whose files are still completed without a scan', async () => {
   const world = new StoreTestMachine()
   const store = await world.openAtLevel({ indexEntriesMax: 50, indexSaveBytes: 30 * BATCH_BYTES })
-  const config = { ...SMALL_LOG, segmentBytes: 200 * BATCH_BYTES }
+  const config = { ...SMALL_LOG_CONFIG, segmentBytes: 200 * BATCH_BYTES }
   const logs = ['a', 'b', 'c'].map((id) => createTestLog(store, id, config))
   for (let round = 0; round < 15; round++) for (const log of logs) await fill(world, log, 10)
   const { calls } = world.disk

@@ -6,7 +6,7 @@ import { asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { int32At, putInt32 } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const BATCHES = 560
@@ -28,7 +28,7 @@ async function appendMany(world: StoreTestMachine, log: StoredLog): Promise<Uint
 
 async function crashed(level?: number) {
   const world = new StoreTestMachine()
-  const log = createTestLog(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
+  const log = createTestLog(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 30 })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }

@@ -5,7 +5,7 @@
 // Both are caches that a scan of the segment can rebuild. Only speed depends on them, and each entry is checked against the batch it
 // points to when it is used (law R3).
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At, putInt32, putInt64, type BatchSummary } from '../../records/batch-header.ts'
 
@@ -14,7 +14,7 @@ export const TIME_ENTRY_BYTES = 12
 export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
 
 /** A file position to scan from, and the offsets that the batch there is expected to have. */
-export interface ScanStart {
+export interface SegmentScanStart {
   readonly position: number
   /** The expected base offset, if known. */
   readonly baseOffset?: number
@@ -37,7 +37,7 @@ export class SegmentIndex {
   #maxTimestampRelative = 0
   #hasTimes = true
   /** The position of the last loaded entry. `load` removes that entry, and the next scan resumes at its batch. */
-  #dropped: ScanStart | undefined
+  #dropped: SegmentScanStart | undefined
   /** The file position up to which batches are indexed. */
   coveredTo = 0
   /** How many of the offset and time entries are already saved in the files. */
@@ -72,7 +72,7 @@ export class SegmentIndex {
   }
 
   /** Where the scan for the batches above `coveredTo` begins. */
-  get scanStart(): ScanStart {
+  get scanStart(): SegmentScanStart {
     return this.#dropped ?? { position: this.coveredTo }
   }
 
@@ -141,17 +141,17 @@ export class SegmentIndex {
   }
 
   /** Where to scan from for the batch that holds `offset`. */
-  lookup(offset: Offset): ScanStart {
+  lookup(offset: Offset): SegmentScanStart {
     return this.#startAt(lastAtMost(this.#relative, offset - this.base))
   }
 
   /** Where to scan from for the first batch with a timestamp of at least `timestampMs`. */
-  lookupTimestamp(timestampMs: number): ScanStart {
+  lookupTimestamp(timestampMs: number): SegmentScanStart {
     const i = lastAtMost(this.#times, timestampMs - 1)
     return this.#startAt(i < 0 ? -1 : lastAtMost(this.#relative, this.#timeRelative[i]!))
   }
 
-  #startAt(entry: number): ScanStart {
+  #startAt(entry: number): SegmentScanStart {
     if (entry < 0) return { position: 0 }
     return { position: this.#positions[entry]!, lastOffset: this.base + this.#relative[entry]! }
   }
@@ -237,5 +237,5 @@ export class SegmentIndex {
 
 /** Index of the last element ≤ `value` of an ascending array, or -1. */
 function lastAtMost(values: readonly number[], value: number): number {
-  return partitionPoint(values.length, (i) => values[i]! <= value) - 1
+  return binarySearchBoundary(values.length, (i) => values[i]! <= value) - 1
 }

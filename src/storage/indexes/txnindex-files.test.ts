@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { stampBatches, summarizeBatches } from '../../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
 const update = (base: number) => ({
@@ -71,7 +71,7 @@ test('a repair deletes the checkpoint', async () => {
   const first = await world.open({ tailCacheBytes: 1 })
   await world.do(first.raiseLevel(FeatureLevel.TRANSACTIONS))
   const created = createTestLog(first)
-  const sent = Array.from({ length: 3 }, () => appendTestBatch(created, SMALL_STORE.directBytesMin + 500))
+  const sent = Array.from({ length: 3 }, () => appendTestBatch(created, SMALL_STORE_OPTIONS.directBytesMin + 500))
   await world.do(created.txnIndex.save(update(1)))
   await world.do(first.close())
   const file = await world.do(world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'))
@@ -95,7 +95,7 @@ test('a marker is accepted when producers are refused for lack of space', async 
   }, /disk is full/)
   const marker = buildMarker({ producerId: 1, producerEpoch: 0, committed: false, coordinatorEpoch: 1 }, 1000)
   assert.throws(() => appendTestBatch(log, 1), /disk is full/)
-  log.append(marker, stampBatches(marker, log.end.offset, log.end.epoch))
+  log.append(marker, assignBatchOffsetsAndEpoch(marker, log.end.offset, log.end.epoch))
   await world.do(log.settled())
   assert.deepEqual(log.durable, log.end)
 })

@@ -2,7 +2,7 @@
 //
 //   int16 version (0) · int64 producer id · int64 first offset · int64 offset of the marker · int64 last stable offset after the marker
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { int64At, putInt64 } from '../../records/batch-header.ts'
 
@@ -37,7 +37,7 @@ export function txnIndexEntryAt(bytes: Uint8Array, at: number): TxnIndexEntry {
 /** The entries that overlap the offsets from `from` up to, but excluding, `to`. */
 export function searchTxnIndex(index: Uint8Array, from: Offset, to: Offset): TxnIndexEntry[] {
   const isBefore = (i: number): boolean => txnIndexEntryAt(index, i * TXNINDEX_ENTRY_BYTES).lastOffset < from
-  const first = partitionPoint(index.length / TXNINDEX_ENTRY_BYTES, isBefore)
+  const first = binarySearchBoundary(index.length / TXNINDEX_ENTRY_BYTES, isBefore)
   const found: TxnIndexEntry[] = []
   for (let at = first * TXNINDEX_ENTRY_BYTES; at < index.length; at += TXNINDEX_ENTRY_BYTES) {
     const entry = txnIndexEntryAt(index, at)

@@ -12,9 +12,15 @@ import type { Disk } from '../../env/disk.ts'
 import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-io.ts'
 import { readFileIfExists, writeFileAtomically } from '../files.ts'
 import type { JournalGeneration } from './journal-frame.ts'
-import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
-import { LogState } from './log-state.ts'
-import { NodeState } from './node-state.ts'
+import {
+  decodeConfig,
+  readLogDescriptor,
+  encodeConfig,
+  writeLogDescriptor,
+  EMPTY_LOG_DESCRIPTOR,
+} from './journal-record.ts'
+import { JournaledLogState } from './log-state.ts'
+import { JournaledNodeState } from './node-state.ts'
 import { recoveredTailAppend, type TailAppend } from '../cache/tail-append.ts'
 import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
 
@@ -51,11 +57,11 @@ export interface JournalCursor {
 
 export interface Checkpoint {
   readonly cursor: JournalCursor
-  readonly state: NodeState
+  readonly state: JournaledNodeState
 }
 
 /** The lowest version that can hold the state. */
-function versionOf({ logs, tombstones }: NodeState): number {
+function versionOf({ logs, tombstones }: JournaledNodeState): number {
   let version = tombstones.size > 0 ? VERSION : PLAIN_VERSION
   for (const log of logs.values()) {
     if (log.voters !== undefined || log.hardState.floor !== undefined) return VERSION
@@ -99,7 +105,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
  * Estimates the encoded size so that the buffer is allocated once. A checkpoint can be megabytes, and growing the buffer would create
  * a lot of garbage.
  */
-function estimatedBytes({ logs }: NodeState): number {
+function estimatedBytes({ logs }: JournaledNodeState): number {
   let bytes = LOG_BYTES_ESTIMATE
   for (const { tail, segments } of logs.values())
     bytes += LOG_BYTES_ESTIMATE + (tail.length + segments.length) * PIECE_BYTES
@@ -127,7 +133,7 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
     sequence: body.i64(),
     position: body.i64(),
   }
-  const state = new NodeState()
+  const state = new JournaledNodeState()
   state.nextIncarnation = body.i64()
   for (let n = body.u32(); n > 0; n--) {
     const log = decodeLog(body, version)
@@ -139,12 +145,12 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
   return { cursor, state }
 }
 
-function encodeLog(out: ByteWriter, log: LogState, version: number): void {
+function encodeLog(out: ByteWriter, log: JournaledLogState, version: number): void {
   out.i64(log.incarnation)
   out.string(log.id)
   out.string(log.directory)
   encodeConfig(out, log.config)
-  writeDescriptor(out, log.descriptor)
+  writeLogDescriptor(out, log.descriptor)
   encodeHardState(out, log.hardState)
   out.i64(log.logStart)
   out.i64(log.endOffset)
@@ -177,14 +183,14 @@ function encodePiece(out: ByteWriter, piece: TailAppend): void {
   out.u32(piece.blobCrc)
 }
 
-function decodeLog(input: ByteReader, version: number): LogState {
+function decodeLog(input: ByteReader, version: number): JournaledLogState {
   const old = version < 2
-  const log = new LogState({
+  const log = new JournaledLogState({
     incarnation: input.i64(),
     id: asLogId(input.string()),
     directory: input.string(),
     config: decodeConfig(input),
-    descriptor: old ? NO_DESCRIPTOR : readDescriptor(input),
+    descriptor: old ? EMPTY_LOG_DESCRIPTOR : readLogDescriptor(input),
   })
   log.hardState = decodeHardState(input, !old)
   log.logStart = asOffset(input.i64())

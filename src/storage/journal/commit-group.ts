@@ -4,12 +4,12 @@ import type { JournalRecord } from './journal-record.ts'
 import type { JournalFrameBuilder } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
 import type { DurablePositionUpdate } from '../log/log-op.ts'
-import type { NodeState } from './node-state.ts'
+import type { JournaledNodeState } from './node-state.ts'
 import type { TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState } from '../store.ts'
 
 /** One log's share of a group commit. */
-export interface LogCommit {
+export interface CommitGroupLogChanges {
   readonly log: Log
   /** The truncations and installs, in order. */
   cuts: DurablePositionUpdate[] | undefined
@@ -25,12 +25,12 @@ export interface LogCommit {
 export class CommitGroup {
   readonly frame: JournalFrameBuilder
   /** Each log appears once, because all of its records are added together. */
-  readonly commits: LogCommit[] = []
+  readonly commits: CommitGroupLogChanges[] = []
   readonly markers: (() => void)[] = []
-  readonly #state: NodeState
-  #current: LogCommit | undefined
+  readonly #state: JournaledNodeState
+  #current: CommitGroupLogChanges | undefined
 
-  constructor(frame: JournalFrameBuilder, state: NodeState) {
+  constructor(frame: JournalFrameBuilder, state: JournaledNodeState) {
     this.frame = frame
     this.#state = state
   }
@@ -57,7 +57,7 @@ export class CommitGroup {
     this.touch(log)
   }
 
-  touch(log: Log): LogCommit {
+  touch(log: Log): CommitGroupLogChanges {
     if (this.#current?.log === log) return this.#current
     log.durableState.beginCommit()
     this.#current = {

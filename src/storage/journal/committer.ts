@@ -12,19 +12,19 @@
 import { asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Env } from '../../env/env.ts'
-import { CommitGroup, type LogCommit } from './commit-group.ts'
+import { CommitGroup, type CommitGroupLogChanges } from './commit-group.ts'
 import type { JournalWriter } from './journal-writer.ts'
-import { RECORD_BYTES_MAX } from './journal-record.ts'
+import { JOURNAL_RECORD_BYTES_MAX } from './journal-record.ts'
 import { truncationFrameBytes, OP_CHANGES_FILES, areReplacedSegmentsUnchanged, journalBytesOfOp } from './op-rules.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Log } from '../log/log.ts'
-import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
-import type { NodeState } from './node-state.ts'
+import type { AppendOp, SnapshotInstallOp, QueuedOp, ReplaceSegmentsOp, TruncateOp } from '../log/log-op.ts'
+import type { JournaledNodeState } from './node-state.ts'
 import { tailAppendBytes } from '../cache/tail-append.ts'
 import { crcOfBatches } from '../segments/segment-writer.ts'
 
 /** The committer's callbacks into the rest of the store, including everything that touches segment files. */
-export interface CommitHooks {
+export interface JournalCommitterHooks {
   /** Writes the log's journaled tail and these appends directly to segments. */
   writeDirect(log: Log, appends: readonly AppendOp[]): void
   /** Reads the segment file to find the truncation's byte position (`keptBytes`), then reschedules the log. */
@@ -38,16 +38,16 @@ export interface CommitHooks {
   /** Whether producers' appends must wait for memory. `retryStalled` ends the wait. */
   holdsBackAppends(): boolean
   /** After each group. */
-  committed(commits: readonly LogCommit[]): void
+  committed(commits: readonly CommitGroupLogChanges[]): void
 }
 
-export class Committer {
+export class JournalCommitter {
   readonly #clock: Env['clock']
   readonly #timers: Env['timers']
   readonly #writer: JournalWriter
   readonly #slots: JournalSlots
-  readonly #state: NodeState
-  readonly #hooks: CommitHooks
+  readonly #state: JournaledNodeState
+  readonly #hooks: JournalCommitterHooks
   readonly #groupBytesMax: number
   readonly #directBytesMin: number
   #ready: Log[] = []
@@ -62,8 +62,8 @@ export class Committer {
     readonly timers: Env['timers']
     readonly writer: JournalWriter
     readonly slots: JournalSlots
-    readonly state: NodeState
-    readonly hooks: CommitHooks
+    readonly state: JournaledNodeState
+    readonly hooks: JournalCommitterHooks
     readonly groupBytesMax: number
     readonly directBytesMin: number
     readonly onError: (error: unknown) => void
@@ -163,7 +163,7 @@ export class Committer {
       return false
     }
     for (let op = queue.first; op?.kind === 'append'; op = queue.first) {
-      const bytes = group.frame.bytesWith(RECORD_BYTES_MAX, op.piece.bytes)
+      const bytes = group.frame.bytesWith(JOURNAL_RECORD_BYTES_MAX, op.piece.bytes)
       const isGroupFull = group.frame.records > 0 && bytes > this.#groupBytesMax
       if (isGroupFull || !this.#slots.fits(bytes, false)) {
         this.#postpone(group, log, bytes)
@@ -175,7 +175,7 @@ export class Committer {
     return true
   }
 
-  #take(group: CommitGroup, log: Log, op: Exclude<QueuedOp, ReplaceOp>): void {
+  #take(group: CommitGroup, log: Log, op: Exclude<QueuedOp, ReplaceSegmentsOp>): void {
     const { incarnation } = log
     switch (op.kind) {
       case 'create':
@@ -243,7 +243,7 @@ export class Committer {
     group.add(log, { type: 'truncate', incarnation: log.incarnation, epoch, offset, keptBytes })
   }
 
-  #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
+  #takeInstall(group: CommitGroup, log: Log, op: SnapshotInstallOp): void {
     if (log.queue.hardState?.floor !== undefined) this.#addHardState(group, log)
     for (const segment of log.state.segments) log.files.planRemoval(segment.baseOffset)
     this.#scheduleFileChanges(group, log)
@@ -257,7 +257,7 @@ export class Committer {
    * Journals a segment replacement. It is rejected if the frame also truncates this log, because the truncation's byte position
    * refers to the old file.
    */
-  #takeReplace(group: CommitGroup, log: Log, op: ReplaceOp, compound: boolean): void {
+  #takeReplace(group: CommitGroup, log: Log, op: ReplaceSegmentsOp, compound: boolean): void {
     const first = op.replaced[0]
     const last = op.replaced.at(-1)
     if (compound || first === undefined || last === undefined || !areReplacedSegmentsUnchanged(log, op)) {
@@ -295,7 +295,7 @@ export class Committer {
   #takeExtents(group: CommitGroup, log: Log): boolean {
     const { written } = log.files
     if (written === undefined) return true
-    if (!this.#fitsOrPostpone(group, log, [written.extents.length * RECORD_BYTES_MAX, 0])) return false
+    if (!this.#fitsOrPostpone(group, log, [written.extents.length * JOURNAL_RECORD_BYTES_MAX, 0])) return false
     for (const extent of written.extents) {
       const epoch = log.state.epochs.last
       group.add(log, { type: 'extent', incarnation: log.incarnation, epoch, ...extent })
@@ -316,7 +316,7 @@ export class Committer {
     if (copyUpTo === 0) return true
     for (const piece of log.state.tail) {
       if (piece.sequence > copyUpTo) continue
-      if (!this.#fitsOrPostpone(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
+      if (!this.#fitsOrPostpone(group, log, [JOURNAL_RECORD_BYTES_MAX, piece.bytes])) return false
       const data = tailAppendBytes(piece)
       group.addCopy(log, piece, data, crc32c(data))
     }
@@ -325,7 +325,7 @@ export class Committer {
 
   #takeHardState(group: CommitGroup, log: Log): void {
     if (log.queue.hardState === undefined || !log.lifecycle.isCreateJournaled) return
-    if (this.#fitsOrPostpone(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
+    if (this.#fitsOrPostpone(group, log, [JOURNAL_RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
   }
 
   #addHardState(group: CommitGroup, log: Log): void {

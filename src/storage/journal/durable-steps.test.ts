@@ -12,7 +12,7 @@ import { planSegmentWrites, SegmentWriter } from '../segments/segment-writer.ts'
 import { newTailAppend, type TailAppend } from '../cache/tail-append.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_LOG, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, testBatch } from '../testing/batches.ts'
 import {
   appendTestBatch,
   createTestLog,
@@ -125,7 +125,7 @@ const SCENARIOS: readonly Scenario[] = [
       await world.do(left.write([new Uint8Array(9000)], 0))
       const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
       await world.do(writer.ensureDirectory('/logs/a'))
-      return () => writer.write('/logs/a', planSegmentWrites(undefined, [piece()], SMALL_LOG))
+      return () => writer.write('/logs/a', planSegmentWrites(undefined, [piece()], SMALL_LOG_CONFIG))
     },
     steps: [`truncate /logs/a/${LOG_FILE}.log`, `sync /logs/a/${LOG_FILE}.log`, 'syncDirectory /logs/a'],
   },
@@ -135,7 +135,7 @@ const SCENARIOS: readonly Scenario[] = [
       const { disk } = world
       await world.do(disk.makeDirectory('/logs'))
       const writer = new SegmentWriter(disk, new FileCache(disk, 4), '/logs')
-      const parts = planSegmentWrites(undefined, [piece()], SMALL_LOG)
+      const parts = planSegmentWrites(undefined, [piece()], SMALL_LOG_CONFIG)
       await world.do(writer.write('/logs/a', parts))
       return () => writer.truncateFailedWrite('/logs/a', parts)
     },

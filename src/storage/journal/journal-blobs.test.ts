@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { DiskFile } from '../../env/disk.ts'
-import { loadTails } from './journal-blobs.ts'
+import { loadLogTailsFromJournal } from './journal-blobs.ts'
 import { tailAppendBytes, recoveredTailAppend, type TailAppend } from '../cache/tail-append.ts'
 
 const MIB = 1 << 20
@@ -37,7 +37,7 @@ test('tails are loaded and verified in few reads, whatever their order', async (
   const large = at(7, 1_000_000, 2 * MIB)
   const behind = at(7, 1_000_000 + 2 * MIB, 5)
   const truncated = { ...at(8, 100, 200), bytes: 150 }
-  const load = (tail: TailAppend[]) => loadTails([{ id: asLogId('a'), tail }], files)
+  const load = (tail: TailAppend[]) => loadLogTailsFromJournal([{ id: asLogId('a'), tail }], files)
   const tail = [truncated, ...small, behind, large]
   await load(tail)
   for (const piece of tail) {

@@ -4,7 +4,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { DiskFile } from '../../env/disk.ts'
 import { FormatError } from '../byte-io.ts'
-import type { LogState } from './log-state.ts'
+import type { JournaledLogState } from './log-state.ts'
 import { APPENDS_PER_CHUNK_MAX } from '../cache/log-tail.ts'
 import type { TailAppend } from '../cache/tail-append.ts'
 
@@ -15,10 +15,10 @@ interface JournalFile {
   readonly head: { readonly sequence: number } | undefined
 }
 
-type Tail = Pick<LogState, 'id' | 'tail'>
+type Tail = Pick<JournaledLogState, 'id' | 'tail'>
 
 /** Loads the bytes of every tail append. Throws FormatError if any are missing or fail their CRC. */
-export async function loadTails(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
+export async function loadLogTailsFromJournal(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
   const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: TailAppend[][] }>()
   for (const { file, head } of files) if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
   for (const { id, tail } of logs) {

@@ -16,7 +16,7 @@ import {
   type JournalGeneration,
 } from './journal-frame.ts'
 import { replayJournal, type ReadableJournalFile, type ReplayedFrame } from './journal-reader.ts'
-import { encodeRecord } from './journal-record.ts'
+import { encodeJournalRecord } from './journal-record.ts'
 
 const GENERATION: JournalGeneration = { number: 4, salt: 77 }
 
@@ -28,7 +28,7 @@ interface Written {
 /** A frame with one append of `data`. */
 function frame(lsn: number, previousCrc: number, data: Uint8Array, generation = GENERATION): Written {
   const meta = new ByteWriter()
-  encodeRecord(meta, {
+  encodeJournalRecord(meta, {
     type: 'append',
     incarnation: 1,
     base: asOffset(lsn * 10),
@@ -217,7 +217,7 @@ test('epochs and offsets round-trip through a frame', async () => {
     offset: asOffset(Number.MAX_SAFE_INTEGER),
     keptBytes: 0,
   } as const
-  encodeRecord(meta, record)
+  encodeJournalRecord(meta, record)
   const head = encodeJournalFrameHeader(
     { dataBytes: 0, records: 1, generation: GENERATION, lsn: 1, previousCrc: 0 },
     meta.view(),

@@ -4,7 +4,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import { ByteReader, FormatError } from '../byte-io.ts'
 import type { JournalCursor } from './checkpoint.ts'
-import { FileWindow, type SizedFile } from '../segments/file-window.ts'
+import { BufferedFileReader, type SizedFile } from '../segments/file-window.ts'
 import {
   decodeJournalFrameHeader,
   JOURNAL_FRAME_HEADER_BYTES,
@@ -16,7 +16,7 @@ import {
   SLOT_HEADER_BYTES,
   type SlotHeader,
 } from './journal-frame.ts'
-import { decodeRecord, type JournalRecord } from './journal-record.ts'
+import { decodeJournalRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalLocation } from '../cache/tail-append.ts'
 
 export interface ReadableJournalFile extends SizedFile {
@@ -56,7 +56,7 @@ export function readFrameAt(
   let position = metaAt + head.metaBytes
   const dataEnd = position + head.dataBytes
   for (let i = 0; i < head.records; i++) {
-    const record = decodeRecord(input)
+    const record = decodeJournalRecord(input)
     if (record.type !== 'append' && record.type !== 'copy') {
       records.push({ record, place: undefined })
       continue
@@ -86,7 +86,7 @@ export async function replayJournal(
   }
   let { sequence, position, nextLsn, previousCrc } = cursor
   let last: ReplayedFrame | undefined
-  const window = new FileWindow(windowBytes)
+  const window = new BufferedFileReader(windowBytes)
   for (;;) {
     const slot = bySequence.get(sequence)
     const bytes = slot && (await frameBytesAt(window, slot, position))
@@ -124,7 +124,7 @@ interface Expected {
 
 /** Reads the frame at `position`, using the length in its header. Returns undefined if there is no header. */
 async function frameBytesAt(
-  window: FileWindow,
+  window: BufferedFileReader,
   slot: ReadableJournalFile,
   position: number,
 ): Promise<Uint8Array | undefined> {
@@ -150,7 +150,7 @@ function nextFrame(
 
 /** Throws if the slot has a frame of this generation above the expected LSN, which proves that the missing frame was once durable. */
 async function checkNothingAfter(
-  window: FileWindow,
+  window: BufferedFileReader,
   slot: ReadableJournalFile,
   from: number,
   expected: Expected,
@@ -181,7 +181,7 @@ function isLater(head: JournalFrameHeader | undefined, { cursor, nextLsn }: Expe
 }
 
 /** Yields all intact frames in a file, including those that replay can't reach. */
-export function* framesIn(bytes: Uint8Array): Generator<ReplayedFrame> {
+export function* intactJournalFrames(bytes: Uint8Array): Generator<ReplayedFrame> {
   for (const at of magicsIn(bytes)) {
     const found = readFrameAt(bytes, at, 0)
     if (found !== undefined) yield found.frame

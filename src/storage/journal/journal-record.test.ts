@@ -3,7 +3,12 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
-import { decodeRecord, encodeRecord, RECORD_BYTES_MAX, type JournalRecord } from './journal-record.ts'
+import {
+  decodeJournalRecord,
+  encodeJournalRecord,
+  JOURNAL_RECORD_BYTES_MAX,
+  type JournalRecord,
+} from './journal-record.ts'
 
 const int = fc.maxSafeNat()
 const u32 = fc.nat(0xffff_ffff)
@@ -94,13 +99,13 @@ test('a sequence of records round-trips', () => {
       const out = new ByteWriter(8)
       for (const each of records) {
         const before = out.length
-        encodeRecord(out, each)
+        encodeJournalRecord(out, each)
         const free = each.type === 'install' ? 12 * each.epochs.length : 0
         const bytes = out.length - before - free
-        if (each.type !== 'create') assert.ok(bytes <= RECORD_BYTES_MAX)
+        if (each.type !== 'create') assert.ok(bytes <= JOURNAL_RECORD_BYTES_MAX)
       }
       const input = new ByteReader(out.view())
-      for (const each of records) assert.deepEqual(decodeRecord(input), plain(each))
+      for (const each of records) assert.deepEqual(decodeJournalRecord(input), plain(each))
       assert.equal(input.remaining, 0)
     }),
   )
@@ -110,12 +115,12 @@ test('a truncated record or an unknown record type is a format error', () => {
   fc.assert(
     fc.property(record, fc.nat(), (each, cut) => {
       const out = new ByteWriter()
-      encodeRecord(out, each)
+      encodeJournalRecord(out, each)
       const bytes = out.view().subarray(0, cut % out.length)
-      assert.throws(() => decodeRecord(new ByteReader(bytes)), FormatError)
+      assert.throws(() => decodeJournalRecord(new ByteReader(bytes)), FormatError)
     }),
   )
-  assert.throws(() => decodeRecord(new ByteReader(new Uint8Array(64).fill(99))), FormatError)
+  assert.throws(() => decodeJournalRecord(new ByteReader(new Uint8Array(64).fill(99))), FormatError)
 })
 
 /** The encoding as of feature level 6. */
@@ -136,9 +141,9 @@ const ABOVE_THE_LOG_START = [
 
 test('the encoding of records that put the local start above the log start is unchanged', () => {
   for (const [bytes, value] of ABOVE_THE_LOG_START) {
-    assert.deepEqual(decodeRecord(new ByteReader(Buffer.from(bytes, 'hex'))), value)
+    assert.deepEqual(decodeJournalRecord(new ByteReader(Buffer.from(bytes, 'hex'))), value)
     const out = new ByteWriter()
-    encodeRecord(out, value)
+    encodeJournalRecord(out, value)
     assert.equal(Buffer.from(out.view()).toString('hex'), bytes)
   }
 })
@@ -150,7 +155,7 @@ test('version 1 create and hard state records are still readable', () => {
   create.string('id')
   create.string('topic-0.7')
   for (const setting of [1, 2, 3]) create.i64(setting)
-  assert.deepEqual(decodeRecord(new ByteReader(create.view())), {
+  assert.deepEqual(decodeJournalRecord(new ByteReader(create.view())), {
     type: 'create',
     incarnation: 7,
     id: 'id',
@@ -165,6 +170,6 @@ test('version 1 create and hard state records are still readable', () => {
   vote.i64(2)
   const input = new ByteReader(vote.view())
   const hardState = { term: 5, votedFor: 2, suspect: false }
-  assert.deepEqual(decodeRecord(input), { type: 'hard-state', incarnation: 7, hardState })
+  assert.deepEqual(decodeJournalRecord(input), { type: 'hard-state', incarnation: 7, hardState })
   assert.equal(input.remaining, 0)
 })

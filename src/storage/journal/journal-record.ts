@@ -22,7 +22,7 @@ import {
 } from './raft-fields.ts'
 import type { StoredHardState, LogConfig } from '../store.ts'
 
-export interface CreateRecord {
+export interface CreateLogRecord {
   readonly type: 'create'
   readonly incarnation: number
   readonly id: LogId
@@ -32,7 +32,7 @@ export interface CreateRecord {
   readonly descriptor: Uint8Array
 }
 
-export interface DropRecord {
+export interface DropLogRecord {
   readonly type: 'drop'
   readonly incarnation: number
 }
@@ -41,7 +41,7 @@ export interface DropRecord {
  * The hard state that a removed replica leaves behind (law R7). It directly precedes the drop in the same frame. Recreating the log
  * clears it.
  */
-export interface TombstoneRecord {
+export interface ReplicaTombstoneRecord {
   readonly type: 'tombstone'
   readonly incarnation: number
   readonly hardState: StoredHardState
@@ -75,7 +75,7 @@ export interface JournalDataRecord {
 }
 
 /** Records that offsets `base` to `end` are fsynced in a segment file. They are either new data, or a tail that was journaled earlier. */
-export interface ExtentRecord {
+export interface SegmentExtentRecord {
   readonly type: 'extent'
   readonly incarnation: number
   /** The leader epoch at the end of the extent. */
@@ -140,13 +140,13 @@ export interface ReplaceSegmentsRecord {
 }
 
 export type JournalRecord =
-  | CreateRecord
-  | DropRecord
-  | TombstoneRecord
+  | CreateLogRecord
+  | DropLogRecord
+  | ReplicaTombstoneRecord
   | HardStateRecord
   | EpochStartRecord
   | JournalDataRecord
-  | ExtentRecord
+  | SegmentExtentRecord
   | TruncateRecord
   | SnapshotInstallRecord
   | ReplaceSegmentsRecord
@@ -181,7 +181,7 @@ const OLD_CREATE = 1
 const OLD_HARD_STATE = 3
 
 /** Upper bound of a record's encoded size without its id, directory, descriptor, epochs and voters. */
-export const RECORD_BYTES_MAX = 128
+export const JOURNAL_RECORD_BYTES_MAX = 128
 
 function typeOf(record: JournalRecord): number {
   if (record.type === 'hard-state' && record.hardState.floor !== undefined) return HARD_STATE_WITH_FLOOR
@@ -191,7 +191,7 @@ function typeOf(record: JournalRecord): number {
   return TYPES[record.type]
 }
 
-/** Encodes an append or copy. It is separate from `encodeRecord` so that this hot path stays monomorphic. */
+/** Encodes an append or copy. It is separate from `encodeJournalRecord` so that this hot path stays monomorphic. */
 export function encodeJournalDataRecord(out: ByteWriter, record: JournalDataRecord): void {
   out.u8(record.type === 'append' ? TYPES.append : TYPES.copy)
   out.i64(record.incarnation)
@@ -202,7 +202,7 @@ export function encodeJournalDataRecord(out: ByteWriter, record: JournalDataReco
   out.u32(record.crc)
 }
 
-export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
+export function encodeJournalRecord(out: ByteWriter, record: JournalRecord): void {
   if (record.type === 'append' || record.type === 'copy') return encodeJournalDataRecord(out, record)
   const type = typeOf(record)
   out.u8(type)
@@ -212,7 +212,7 @@ export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
       out.string(record.id)
       out.string(record.directory)
       encodeConfig(out, record.config)
-      writeDescriptor(out, record.descriptor)
+      writeLogDescriptor(out, record.descriptor)
       return
     case 'drop':
       return
@@ -262,8 +262,8 @@ export function encodeRecord(out: ByteWriter, record: JournalRecord): void {
   }
 }
 
-/** Throws FormatError on anything that `encodeRecord` could not have written. */
-export function decodeRecord(input: ByteReader): JournalRecord {
+/** Throws FormatError on anything that `encodeJournalRecord` could not have written. */
+export function decodeJournalRecord(input: ByteReader): JournalRecord {
   const type = input.u8()
   const incarnation = input.i64()
   switch (type) {
@@ -275,7 +275,7 @@ export function decodeRecord(input: ByteReader): JournalRecord {
         id: asLogId(input.string()),
         directory: input.string(),
         config: decodeConfig(input),
-        descriptor: type === OLD_CREATE ? NO_DESCRIPTOR : readDescriptor(input),
+        descriptor: type === OLD_CREATE ? EMPTY_LOG_DESCRIPTOR : readLogDescriptor(input),
       }
     case TYPES.drop:
       return { type: 'drop', incarnation }
@@ -349,7 +349,7 @@ function decodeBytes(input: ByteReader, type: JournalDataRecord['type'], incarna
   }
 }
 
-function decodeExtent(input: ByteReader, incarnation: number): ExtentRecord {
+function decodeExtent(input: ByteReader, incarnation: number): SegmentExtentRecord {
   return {
     type: 'extent',
     incarnation,
@@ -380,14 +380,14 @@ function decodeReplace(input: ByteReader, incarnation: number): ReplaceSegmentsR
 }
 
 /** The descriptor of logs that were created before descriptors existed. */
-export const NO_DESCRIPTOR = new Uint8Array(0)
+export const EMPTY_LOG_DESCRIPTOR = new Uint8Array(0)
 
-export function writeDescriptor(out: ByteWriter, descriptor: Uint8Array): void {
+export function writeLogDescriptor(out: ByteWriter, descriptor: Uint8Array): void {
   out.u32(descriptor.length)
   out.bytes(descriptor)
 }
 
-export function readDescriptor(input: ByteReader): Uint8Array {
+export function readLogDescriptor(input: ByteReader): Uint8Array {
   return new Uint8Array(input.bytes(input.u32()))
 }
 

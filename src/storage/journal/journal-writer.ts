@@ -14,7 +14,12 @@ import {
   type JournalGeneration,
   SLOT_HEADER_BYTES,
 } from './journal-frame.ts'
-import { encodeJournalDataRecord, encodeRecord, type JournalDataRecord, type JournalRecord } from './journal-record.ts'
+import {
+  encodeJournalDataRecord,
+  encodeJournalRecord,
+  type JournalDataRecord,
+  type JournalRecord,
+} from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { TailAppend } from '../cache/tail-append.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
@@ -55,7 +60,7 @@ export class JournalFrameBuilder {
   }
 
   add(record: JournalRecord): void {
-    encodeRecord(this.#meta, record)
+    encodeJournalRecord(this.#meta, record)
     this.records++
   }
 

@@ -16,8 +16,8 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type {
   JournalDataRecord,
-  CreateRecord,
-  ExtentRecord,
+  CreateLogRecord,
+  SegmentExtentRecord,
   SnapshotInstallRecord,
   JournalRecord,
   ReplaceSegmentsRecord,
@@ -44,7 +44,7 @@ export interface SegmentState {
   rolled?: boolean
 }
 
-export class LogState {
+export class JournaledLogState {
   readonly incarnation: number
   readonly id: LogId
   readonly directory: string
@@ -62,7 +62,7 @@ export class LogState {
   /** Every tombstone and transaction marker below this offset may have been removed by compaction (law R10). */
   tombstonesRemovedBelow = asOffset(0)
 
-  constructor(record: Omit<CreateRecord, 'type'>) {
+  constructor(record: Omit<CreateLogRecord, 'type'>) {
     this.incarnation = record.incarnation
     this.id = record.id
     this.directory = record.directory
@@ -71,7 +71,7 @@ export class LogState {
   }
 
   /** The record that creates the log. */
-  get createRecord(): CreateRecord {
+  get createRecord(): CreateLogRecord {
     const { incarnation, id, directory, config, descriptor } = this
     return { type: 'create', incarnation, id, directory, config, descriptor }
   }
@@ -194,7 +194,7 @@ export class LogState {
     this.tail[i] = copy
   }
 
-  #extent(record: ExtentRecord): void {
+  #extent(record: SegmentExtentRecord): void {
     assert(
       record.base === this.fileEnd || (this.tail.length === 0 && this.#mayBeginAt(record)),
       () => `extent at ${record.base}, files end at ${this.fileEnd}`,

@@ -3,15 +3,15 @@
 import type { Disk } from '../../env/disk.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { encodeCheckpoint, writeCheckpoint } from './checkpoint.ts'
-import type { LogCommit } from './commit-group.ts'
-import type { Committer } from './committer.ts'
+import type { CommitGroupLogChanges } from './commit-group.ts'
+import type { JournalCommitter } from './committer.ts'
 import { isDiskError } from '../files.ts'
 import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { JournalWriter } from './journal-writer.ts'
 import type { Log } from '../log/log.ts'
 import type { LogFiles } from '../segments/log-files.ts'
-import type { NodeState } from './node-state.ts'
+import type { JournaledNodeState } from './node-state.ts'
 import type { StoreOptions } from '../options.ts'
 import type { SegmentRollScheduler } from '../segments/segment-rolls.ts'
 import type { DiskSpaceManager } from '../directory/space.ts'
@@ -37,7 +37,7 @@ export class JournalMaintenance {
   }
 
   /** Called after each group commit. */
-  committed(commits: readonly LogCommit[]): void {
+  committed(commits: readonly CommitGroupLogChanges[]): void {
     const { space, slots, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
     if (slots.spares < 2) this.ensureSpace(0)
@@ -271,13 +271,13 @@ export interface JournalMaintenanceDeps {
   readonly options: StoreOptions
   readonly writer: JournalWriter
   readonly slots: JournalSlots
-  readonly state: NodeState
+  readonly state: JournaledNodeState
   readonly files: LogFiles
   readonly writebacks: WritebackScheduler
   readonly space: DiskSpaceManager
   readonly rolls: SegmentRollScheduler
   /** A function, because the committer is created later. */
-  readonly committer: () => Committer
+  readonly committer: () => JournalCommitter
   readonly logs: () => Iterable<Log>
   readonly onError: (error: unknown) => void
 }

@@ -4,12 +4,12 @@
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { JournalRecord } from './journal-record.ts'
-import { LogState } from './log-state.ts'
+import { JournaledLogState } from './log-state.ts'
 import type { TailAppend } from '../cache/tail-append.ts'
 import type { StoredHardState } from '../store.ts'
 
-export class NodeState {
-  readonly logs = new Map<number, LogState>()
+export class JournaledNodeState {
+  readonly logs = new Map<number, JournaledLogState>()
   /** The hard state of removed replicas (law R7). Removing an entry is not journaled; the next checkpoint just omits it. */
   readonly tombstones = new Map<LogId, StoredHardState>()
   /** Incarnations are never reused, so a folder that matches no live incarnation belongs to a dropped log. */
@@ -19,7 +19,7 @@ export class NodeState {
   apply(record: JournalRecord, piece?: TailAppend): void {
     if (record.type === 'create') {
       assert(!this.logs.has(record.incarnation), () => `incarnation ${record.incarnation} twice`)
-      this.add(new LogState(record))
+      this.add(new JournaledLogState(record))
       this.nextIncarnation = Math.max(this.nextIncarnation, record.incarnation + 1)
       return
     }
@@ -37,7 +37,7 @@ export class NodeState {
    * Adds a newly created log and deletes its replica tombstone. The same journal frame stores the tombstone as the new log's hard
    * state.
    */
-  add(log: LogState): void {
+  add(log: JournaledLogState): void {
     this.logs.set(log.incarnation, log)
     this.tombstones.delete(log.id)
   }

@@ -1,9 +1,9 @@
 // What the committer needs to know about each kind of operation: whether it changes segment files, how much of a frame it takes, and
 // whether it is still valid.
 
-import { RECORD_BYTES_MAX } from './journal-record.ts'
+import { JOURNAL_RECORD_BYTES_MAX } from './journal-record.ts'
 import type { Log } from '../log/log.ts'
-import type { QueuedOp, ReplaceOp } from '../log/log-op.ts'
+import type { QueuedOp, ReplaceSegmentsOp } from '../log/log-op.ts'
 import { epochsBytes, votersBytes } from './raft-fields.ts'
 
 /** An upper bound on the encoded size of a log's id and folder name. */
@@ -24,7 +24,7 @@ export const OP_CHANGES_FILES: { readonly [K in QueuedOp['kind']]: boolean } = {
 }
 
 /** Whether the segments that a replacement was built from are unchanged. */
-export function areReplacedSegmentsUnchanged(log: Log, op: ReplaceOp): boolean {
+export function areReplacedSegmentsUnchanged(log: Log, op: ReplaceSegmentsOp): boolean {
   const from = log.state.segments.findIndex((one) => one.baseOffset === op.replaced[0]?.baseOffset)
   return op.replaced.every((was, i) => {
     const is = log.state.segments[from + i]
@@ -53,22 +53,22 @@ export function truncationFrameBytes(log: Log): [number, number] {
 }
 
 /**
- * An upper bound on an operation's record and data bytes in a frame. `RECORD_BYTES_MAX` includes the hard state or tombstone (38
+ * An upper bound on an operation's record and data bytes in a frame. `JOURNAL_RECORD_BYTES_MAX` includes the hard state or tombstone (38
  * bytes) that may accompany a creation, an install or a drop.
  */
 export function journalBytesOfOp(log: Log, op: QueuedOp): [number, number] {
   switch (op.kind) {
     case 'append':
-      return [RECORD_BYTES_MAX, op.piece.bytes]
+      return [JOURNAL_RECORD_BYTES_MAX, op.piece.bytes]
     case 'create':
-      return [RECORD_BYTES_MAX + NAME_BYTES_MAX + log.descriptor.length, 0]
+      return [JOURNAL_RECORD_BYTES_MAX + NAME_BYTES_MAX + log.descriptor.length, 0]
     case 'install':
-      return [RECORD_BYTES_MAX + epochsBytes(op.to.epochs), 0]
+      return [JOURNAL_RECORD_BYTES_MAX + epochsBytes(op.to.epochs), 0]
     case 'epoch-start': {
       const { voters } = op.entry
-      return [RECORD_BYTES_MAX + (voters === undefined ? 0 : votersBytes(voters)), 0]
+      return [JOURNAL_RECORD_BYTES_MAX + (voters === undefined ? 0 : votersBytes(voters)), 0]
     }
     default:
-      return [RECORD_BYTES_MAX, 0]
+      return [JOURNAL_RECORD_BYTES_MAX, 0]
   }
 }

@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { position } from '../testing/world.ts'
-import { stricterTombstone } from './tombstone.ts'
+import { mergeReplicaTombstones } from './tombstone.ts'
 
 test('the higher floor is kept, whichever tombstone has it', () => {
   const low = { term: 7, votedFor: undefined, suspect: false, floor: position(5, 9) }
   const high = { ...low, floor: position(6, 4) }
-  assert.deepEqual([stricterTombstone(low, high), stricterTombstone(high, low)], [high, high])
+  assert.deepEqual([mergeReplicaTombstones(low, high), mergeReplicaTombstones(high, low)], [high, high])
 })

@@ -7,7 +7,7 @@ import type { StoredHardState } from '../store.ts'
  * Merges two tombstones of a replica, keeping the stricter values: the later term with its vote, and the higher `floor` (the minimum
  * log position required for a vote).
  */
-export function stricterTombstone(
+export function mergeReplicaTombstones(
   stored: StoredHardState | undefined,
   given: StoredHardState | undefined,
 ): StoredHardState | undefined {

@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
-import type { LogCommit } from '../journal/commit-group.ts'
+import type { CommitGroupLogChanges } from '../journal/commit-group.ts'
 import type { StoredHardState } from '../store.ts'
 import type { DurablePositionUpdate } from './log-op.ts'
 
@@ -56,7 +56,7 @@ export class DurableState {
   }
 
   /** Called once the frame is durable. Every truncation and install must be reported, in order. */
-  endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
+  endCommit({ cuts, last, hardState }: CommitGroupLogChanges, nowMs: number): void {
     this.#isCommitting = false
     this.#lastCommitMs = nowMs
     if (hardState !== undefined) this.#hardState = hardState

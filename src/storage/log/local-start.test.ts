@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
 
 /** Creates six one-record segments in two epochs, and releases the first three, with one snapshot from before and one from after. */
 async function begunLater(world: StoreTestMachine): Promise<{ store: Store; log: StoredLog }> {
   const store = await world.open(UNCACHED)
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 100 })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 100 })
   for (let at = 0; at < 6; at++) {
     if (at === 2) log.startEpoch(position(2, 0).epoch)
     appendTestBatch(log, LARGE, 1000 + at)

@@ -49,7 +49,7 @@ export function checkTruncation({ end, logStart, localStart, epochs }: AcceptedL
   )
 }
 
-export function checkInstall({ logStart, begin = logStart, epochs }: LogInstallState): void {
+export function checkSnapshotInstall({ logStart, begin = logStart, epochs }: LogInstallState): void {
   assert(logStart >= 0 && begin >= logStart, () => `install at ${logStart}, ${begin}`)
   const last = epochs.at(-1)
   assert((last?.start ?? 0) <= begin, () => `epoch ${last?.epoch} starts above ${begin}`)

@@ -44,7 +44,7 @@ export interface TruncateOp extends DurablePositionUpdate {
   keptBytes: number | undefined
 }
 
-export interface InstallOp extends DurablePositionUpdate {
+export interface SnapshotInstallOp extends DurablePositionUpdate {
   readonly kind: 'install'
   readonly to: LogInstallState
 }
@@ -56,7 +56,7 @@ export interface StartOffsetOp extends DurablePositionUpdate {
 }
 
 /** Replaces segments with a file that is already written and fsynced. Has no effect if the segments have changed in the meantime. */
-export interface ReplaceOp {
+export interface ReplaceSegmentsOp {
   readonly kind: 'replace'
   /** The segments as they were when the rewrite began, in order. */
   readonly replaced: readonly SegmentState[]
@@ -69,7 +69,7 @@ export interface ReplaceOp {
   readonly done: (counts: boolean) => void
 }
 
-export type SegmentReplacement = Omit<ReplaceOp, 'kind' | 'done'>
+export type SegmentReplacement = Omit<ReplaceSegmentsOp, 'kind' | 'done'>
 
 export interface DropOp {
   readonly kind: 'drop'
@@ -88,8 +88,8 @@ export type QueuedOp =
   | AppendOp
   | EpochStartOp
   | TruncateOp
-  | InstallOp
+  | SnapshotInstallOp
   | StartOffsetOp
-  | ReplaceOp
+  | ReplaceSegmentsOp
   | DropOp
   | BarrierOp

@@ -1,6 +1,6 @@
 // The read path of a log: reads from memory (synchronously) or from segment files, timestamp lookups, and the list of accepted segments.
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import {
   baseOffsetAt,
@@ -14,10 +14,10 @@ import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { Log } from './log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
 import type { ReadAheadCache } from '../cache/read-ahead.ts'
-import type { FileRead, ReadHint } from '../segments/read-batches.ts'
+import type { SegmentReadResult, SequentialReadPosition } from '../segments/read-batches.ts'
 import { isSegmentDamageError, type SegmentReader } from '../segments/segment-reader.ts'
 import type { SegmentDamage } from '../recovery/find-damage.ts'
-import { StoreError, type ReadRequest, type SegmentInfo, type StoredBytes } from '../store.ts'
+import { StoreError, type ReadRequest, type SegmentInfo, type LogReadResult } from '../store.ts'
 
 const HINTS_PER_LOG = 8
 const HINTS_MAX = 4096
@@ -26,14 +26,14 @@ export class LogReadPath {
   readonly #reader: SegmentReader
   readonly #next: ReadAheadCache
   /** The file positions at which sequential readers will continue, newest last. Every truncation invalidates them. */
-  readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: ReadHint[] }>()
+  readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: SequentialReadPosition[] }>()
 
   constructor(reader: SegmentReader, next: ReadAheadCache) {
     this.#next = next
     this.#reader = reader
   }
 
-  read(log: Log, request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+  read(log: Log, request: ReadRequest): LogReadResult | Promise<LogReadResult> {
     log.lifecycle.checkNotDropped()
     const { from } = request
     if (from < log.logStart || from > log.end.offset) {
@@ -169,7 +169,7 @@ export class LogReadPath {
     this.#next.close()
   }
 
-  async #readFile(log: Log, request: ReadRequest): Promise<StoredBytes> {
+  async #readFile(log: Log, request: ReadRequest): Promise<LogReadResult> {
     for (;;) {
       const memoryFrom = log.memoryStart
       const below = request.below < memoryFrom ? request.below : memoryFrom
@@ -201,7 +201,7 @@ export class LogReadPath {
     segment: SegmentState,
     request: ReadRequest,
     above?: SegmentDamage,
-  ): Promise<StoredBytes | undefined> {
+  ): Promise<LogReadResult | undefined> {
     const changed = changedSince(log, segment, request.from)
     const damage = log.damages.ofSegment(segment.baseOffset)
     try {
@@ -231,7 +231,7 @@ export class LogReadPath {
   }
 
   /** Starts reading ahead for a reader whose request `asked` returned `last`. */
-  #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: FileRead): void {
+  #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: SegmentReadResult): void {
     const request = { ...asked, from: last.read.next }
     if (request.from >= request.below || request.from >= segment.endOffset) return
     this.#next.begin(last.hint, {
@@ -264,13 +264,13 @@ export class LogReadPath {
     return found
   }
 
-  #hint(log: Log, segment: SegmentState, offset: Offset): ReadHint | undefined {
+  #hint(log: Log, segment: SegmentState, offset: Offset): SequentialReadPosition | undefined {
     const known = this.#hints.get(log)
     if (known === undefined || known.truncations !== log.truncations) return undefined
     return known.hints.findLast((hint) => hint.offset === offset && hint.segment === segment.baseOffset)
   }
 
-  #remember(log: Log, hint: ReadHint): void {
+  #remember(log: Log, hint: SequentialReadPosition): void {
     let known = this.#hints.get(log)
     if (known === undefined || known.truncations !== log.truncations) {
       known = { truncations: log.truncations, hints: [] }
@@ -314,7 +314,7 @@ function cutSince(log: Log, segment: SegmentState): () => boolean {
  * If the read begins with a filler (an empty batch left by compaction), trims the filler to start at `from`. A follower's log may end
  * in the middle of the filler's offset range.
  */
-function fillerFrom(from: Offset, read: StoredBytes): StoredBytes {
+function fillerFrom(from: Offset, read: LogReadResult): LogReadResult {
   const first = read.chunks[0]
   if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
   const filler = fillerBatch(from, lastOffsetAt(first, 0), leaderEpochAt(first, 0))
@@ -336,7 +336,7 @@ function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
  * Checks each batch's leader epoch against the epoch table (law R1), because the CRC does not cover that field. The lookup uses the
  * batch's last offset, because an empty batch left by compaction may start below the local start offset and span several epochs.
  */
-function checkEpochs(log: Log, read: StoredBytes): void {
+function checkEpochs(log: Log, read: LogReadResult): void {
   for (const chunk of read.chunks) {
     for (const at of batchPositionsIn(chunk)) {
       if (leaderEpochAt(chunk, at) === log.epochs.epochAt(lastOffsetAt(chunk, at))) continue
@@ -347,7 +347,7 @@ function checkEpochs(log: Log, read: StoredBytes): void {
 }
 
 function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentState | undefined {
-  return segments[partitionPoint(segments.length, (i) => segments[i]!.endOffset <= offset)]
+  return segments[binarySearchBoundary(segments.length, (i) => segments[i]!.endOffset <= offset)]
 }
 
 function segmentsInFiles({ state, localStart, cleanBelow }: Log): SegmentState[] {

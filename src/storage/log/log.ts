@@ -12,11 +12,11 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary } from '../../records/batch-header.ts'
 import { LogStartOffsets } from './start-offsets.ts'
 import { splitBatches } from './append-parts.ts'
-import { copyEpochs, type LogState } from '../journal/log-state.ts'
-import { SegmentFileWork } from '../segments/file-work.ts'
+import { copyEpochs, type JournaledLogState } from '../journal/log-state.ts'
+import { SegmentFileWorkState } from '../segments/file-work.ts'
 import type { QueuedOp, SegmentReplacement } from './log-op.ts'
 import { LogQueue } from './log-queue.ts'
-import { checkContiguous, checkTruncation, checkInstall } from './log-checks.ts'
+import { checkContiguous, checkTruncation, checkSnapshotInstall } from './log-checks.ts'
 import { DurableState } from './durable-state.ts'
 import { LogLifecycle } from './log-lifecycle.ts'
 import { LogDamage } from '../recovery/log-damage.ts'
@@ -37,24 +37,24 @@ import type {
   SegmentInfo,
   SegmentRange,
   SegmentRewriter,
-  Snapshots,
-  StoredBytes,
+  LogSnapshotStore,
+  LogReadResult,
   StoredLog,
 } from '../store.ts'
 import type { TxnIndexFiles } from '../indexes/txnindex-files.ts'
 
 export class Log implements StoredLog {
-  readonly state: LogState
+  readonly state: JournaledLogState
   /** Absolute path of the log's folder. */
   readonly path: string
   readonly priority: LogPriority
   readonly tail: LogTail
   readonly queue = new LogQueue()
-  readonly files = new SegmentFileWork()
+  readonly files = new SegmentFileWorkState()
   readonly lifecycle: LogLifecycle
   readonly durableState: DurableState
   readonly damages: LogDamage
-  readonly snapshots: Snapshots
+  readonly snapshots: LogSnapshotStore
   readonly txnIndex: TxnIndexFiles
   readonly #host: LogStoreCallbacks
   readonly #reads: LogReadPath
@@ -66,14 +66,14 @@ export class Log implements StoredLog {
   #truncations = 0
 
   constructor(
-    state: LogState,
+    state: JournaledLogState,
     deps: {
       readonly host: LogStoreCallbacks
       readonly path: string
       readonly priority: LogPriority
       readonly tail: LogTail
       readonly reads: LogReadPath
-      readonly snapshots: (log: StoredLog, path: string) => Snapshots
+      readonly snapshots: (log: StoredLog, path: string) => LogSnapshotStore
       readonly txnIndex: TxnIndexFiles
       readonly created: boolean
     },
@@ -212,7 +212,7 @@ export class Log implements StoredLog {
 
   install(to: LogInstallState): void {
     this.lifecycle.checkOpen()
-    checkInstall(to)
+    checkSnapshotInstall(to)
     if (hasVoters(to.epochs)) this.#checkVoters()
     this.damages.clear()
     const { logStart, begin = logStart, epochs } = to
@@ -280,7 +280,7 @@ export class Log implements StoredLog {
     this.durableState.listen(listener)
   }
 
-  read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+  read(request: ReadRequest): LogReadResult | Promise<LogReadResult> {
     this.lifecycle.checkOpen()
     return this.#reads.read(this, request)
   }

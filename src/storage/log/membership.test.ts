@@ -12,9 +12,9 @@ import { decodeCheckpoint, encodeCheckpoint } from '../journal/checkpoint.ts'
 import { logsInJournal } from '../recovery/damaged-logs.ts'
 import { dumpCheckpoint } from '../dump.ts'
 import { readWholeFile } from '../files.ts'
-import { decodeRecord, encodeRecord, type JournalRecord } from '../journal/journal-record.ts'
-import { JournalDamage, type Store, type StoredHardState } from '../store.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { decodeJournalRecord, encodeJournalRecord, type JournalRecord } from '../journal/journal-record.ts'
+import { JournalDamageError, type Store, type StoredHardState } from '../store.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
 const voters = (...nodes: number[]): Voter[] =>
@@ -60,11 +60,11 @@ const CHECKPOINT_BYTES = Buffer.from(
 test('the encoding of journal records with voters, floors and tombstones is unchanged', () => {
   const input = new ByteReader(RECORD_BYTES)
   assert.deepEqual(
-    RECORDS.map(() => decodeRecord(input)),
+    RECORDS.map(() => decodeJournalRecord(input)),
     RECORDS,
   )
   const out = new ByteWriter()
-  for (const record of RECORDS) encodeRecord(out, record)
+  for (const record of RECORDS) encodeJournalRecord(out, record)
   assert.deepEqual(out.view(), RECORD_BYTES)
 })
 
@@ -120,7 +120,7 @@ test('a replica is created from the stricter of its tombstone and the given one'
   await world.do(store.close())
   store = await world.open()
   const tombstone = { ...TOMBSTONE, term: 6, floor: position(6, 4) }
-  store.create(A, { directory: 'a', config: SMALL_LOG, tombstone })
+  store.create(A, { directory: 'a', config: SMALL_LOG_CONFIG, tombstone })
   await world.do(store.flush())
   world.host.powerCut()
   store = await world.open()
@@ -153,7 +153,7 @@ test('the latest voters are recovered from the journal if the checkpoint is dama
   world.host.kill()
   await world.do(world.env.disk.unlink(`${DIRECTORY}/checkpoint`))
   const damage = await world.open().catch((error: unknown) => error)
-  assert.ok(damage instanceof JournalDamage)
+  assert.ok(damage instanceof JournalDamageError)
   assert.deepEqual(
     damage.logs.map((each) => each.voters?.toString()),
     ['2,1'],

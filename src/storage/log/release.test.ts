@@ -9,10 +9,10 @@ import { summarizeBatches } from '../../records/batch-header.ts'
 import { CHECKPOINT_FILE, decodeCheckpoint } from '../journal/checkpoint.ts'
 import { readWholeFile } from '../files.ts'
 import { StoreError, type Store, type StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, DIRECTORY, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const UNCACHED = { tailCacheBytes: 1 }
 const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStart(20, '0')}.log`
 
@@ -23,7 +23,7 @@ async function sixAndOne(
 ): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
   await world.do(store.raiseLevel(FeatureLevel.TIERS))
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes })
   const sent: Uint8Array[] = []
   for (let i = 0; i < 6; i++) {
     if (i === 2) log.startEpoch(asLeaderEpoch(2))

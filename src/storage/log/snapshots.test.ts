@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_LOG, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, testBatch } from '../testing/batches.ts'
 import { position, StoreTestMachine } from '../testing/world.ts'
 
 const body = (text: string): Uint8Array => Buffer.from(text)
@@ -14,7 +14,7 @@ const body = (text: string): Uint8Array => Buffer.from(text)
 async function logTo(end: number): Promise<{ world: StoreTestMachine; log: StoredLog }> {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
+  const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG_CONFIG })
   log.startEpoch(asLeaderEpoch(1))
   for (let at = 0; at < end; at++) {
     const batch = testBatch({ baseOffset: at, epoch: 1 })

@@ -16,13 +16,13 @@ import type { Logger } from '../../env/env.ts'
 import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
 import { readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
 import { listIfExists } from '../segments/log-files.ts'
-import type { Snapshot, Snapshots, SnapshotListing, StoredLog } from '../store.ts'
+import type { Snapshot, LogSnapshotStore, SnapshotListing, StoredLog } from '../store.ts'
 
 const MAGIC = 0x4348534e
 const VERSION = 1
 const KEPT = 2
 
-export class SnapshotFiles implements Snapshots {
+export class SnapshotFiles implements LogSnapshotStore {
   readonly #disk: Disk
   readonly #logger: Logger
   readonly #log: StoredLog

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { MAGIC_FIELD_POS } from '../../records/batch-header.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import {
   appendTestBatch,
   createTestLog,
@@ -15,7 +15,7 @@ import {
   StoreTestMachine,
 } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 /** Corrupts the magic byte of the batch at offset `bad`. */

@@ -10,15 +10,15 @@ import {
   ATTRIBUTES_FIELD_POS,
   CRC_FIELD_POS,
   putInt32,
-  stampBatch,
+  setBatchOffsetAndEpoch,
   summarizeBatches,
 } from '../../records/batch-header.ts'
 import { StoreError, type DamagedRange, type StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
-const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
+const ONE_BATCH_SEGMENTS = { ...SMALL_LOG_CONFIG, segmentBytes: 100 }
 const UNCACHED = { tailCacheBytes: 1 }
 
 const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStart(20, '0')}.log`
@@ -230,7 +230,7 @@ function reCrc(batch: Uint8Array): Uint8Array {
   const copy = batch.slice()
   const crc = crc32c(copy.subarray(ATTRIBUTES_FIELD_POS))
   putInt32(copy, CRC_FIELD_POS, crc)
-  stampBatch(copy, 0, base, asLeaderEpoch(epoch))
+  setBatchOffsetAndEpoch(copy, 0, base, asLeaderEpoch(epoch))
   return copy
 }
 

@@ -4,7 +4,7 @@
 import type { EpochStart } from '../../base/epoch-table.ts'
 import type { Disk } from '../../env/disk.ts'
 import { readWholeFile } from '../files.ts'
-import { framesIn } from '../journal/journal-reader.ts'
+import { intactJournalFrames } from '../journal/journal-reader.ts'
 import type { JournalRecord } from '../journal/journal-record.ts'
 import { JournalSlots } from '../journal/journal-slots.ts'
 import type { DamagedLog } from '../store.ts'
@@ -16,7 +16,7 @@ export async function logsInJournal(disk: Disk, journal: string, known: readonly
   const latest = new Map<number, EpochStart>()
   for (const { name } of await disk.list(journal)) {
     if (!JournalSlots.isSlotName(name)) continue
-    for (const { records } of framesIn(await readWholeFile(disk, `${journal}/${name}`))) {
+    for (const { records } of intactJournalFrames(await readWholeFile(disk, `${journal}/${name}`))) {
       for (const { record } of records) {
         if (record.type === 'create') {
           logs.push({ id: record.id, directory: record.directory, descriptor: record.descriptor })

@@ -8,7 +8,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { openStore } from '../open-store.ts'
 import { StoreError } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from '../testing/batches.ts'
 
 const BATCHES = 5
 /** The position of each field's last byte. */
@@ -26,9 +26,9 @@ for (const [field, byteAt] of FIELDS) {
       const simulation = new Simulation(3)
       const env = simulation.host('node').boot()
       const settle = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
-      const options = { ...SMALL_STORE, directory: '/data', tailCacheBytes: 1 }
+      const options = { ...SMALL_STORE_OPTIONS, directory: '/data', tailCacheBytes: 1 }
       const store = await settle(openStore(env, options))
-      const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
+      const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG_CONFIG })
       log.startEpoch(asLeaderEpoch(1))
       const starts: number[] = []
       let bytes = 0
@@ -37,7 +37,7 @@ for (const [field, byteAt] of FIELDS) {
           baseOffset: log.end.offset,
           epoch: log.end.epoch,
           count: 3,
-          payloadBytes: SMALL_STORE.directBytesMin,
+          payloadBytes: SMALL_STORE_OPTIONS.directBytesMin,
           timestampMs: 1000 + i,
           seed: i,
         })

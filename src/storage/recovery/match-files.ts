@@ -7,8 +7,8 @@ import { isDiskError, unlinkIfExists } from '../files.ts'
 import { findDamage, type SegmentDamage } from './find-damage.ts'
 import { trimOffsetIndex } from '../indexes/index-files.ts'
 import { listIfExists } from '../segments/log-files.ts'
-import type { LogState, SegmentState } from '../journal/log-state.ts'
-import type { NodeState } from '../journal/node-state.ts'
+import type { JournaledLogState, SegmentState } from '../journal/log-state.ts'
+import type { JournaledNodeState } from '../journal/node-state.ts'
 import type { StoreEnv } from '../options.ts'
 import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from '../segments/segment-files.ts'
 
@@ -18,12 +18,12 @@ const DIRECTORIES_AT_ONCE = 8
 export async function reconcileSegmentFiles(
   env: StoreEnv,
   logsDirectory: string,
-  state: NodeState,
+  state: JournaledNodeState,
   level: number,
 ): Promise<Map<number, SegmentDamage[]>> {
   const { disk } = env
   const damaged = new Map<number, SegmentDamage[]>()
-  const byDirectory = new Map<string, LogState>()
+  const byDirectory = new Map<string, JournaledLogState>()
   for (const log of state.logs.values()) byDirectory.set(log.directory, log)
   const present = await disk.list(logsDirectory)
   // Skip stray files such as .DS_Store. A log's folder may be a symbolic link.
@@ -52,7 +52,7 @@ export async function reconcileSegmentFiles(
   return damaged
 }
 
-async function matchLog(env: StoreEnv, path: string, log: LogState, level: number): Promise<SegmentDamage[]> {
+async function matchLog(env: StoreEnv, path: string, log: JournaledLogState, level: number): Promise<SegmentDamage[]> {
   const { disk, clock } = env
   const mayBeStale = level < FeatureLevel.TRIMMED_INDEXES
   const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
@@ -96,7 +96,7 @@ async function matchLog(env: StoreEnv, path: string, log: LogState, level: numbe
  * Renames the swap files of journaled replacements into place and deletes all others. The renames are fsynced, because the previous
  * process may have died before it did that. Returns the folder's entries afterwards.
  */
-async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<DirectoryEntry[]> {
+async function finishSwaps(disk: Disk, path: string, log: JournaledLogState): Promise<DirectoryEntry[]> {
   const entries = await disk.list(path)
   for (const { name } of entries) {
     const swap = parseSwapFile(name)
@@ -116,7 +116,12 @@ function missing({ baseOffset, endOffset, bytes }: SegmentState): SegmentDamage 
   return { segment: baseOffset, from, to, position: 0, endPosition: bytes }
 }
 
-async function shortened(disk: Disk, path: string, log: LogState, segment: SegmentState): Promise<SegmentDamage[]> {
+async function shortened(
+  disk: Disk,
+  path: string,
+  log: JournaledLogState,
+  segment: SegmentState,
+): Promise<SegmentDamage[]> {
   const { baseOffset: base, endOffset: end, bytes } = segment
   const file = await disk.open(segmentFile(path, base, 'log'), 'read')
   try {
@@ -132,7 +137,7 @@ async function shortened(disk: Disk, path: string, log: LogState, segment: Segme
   }
 }
 
-async function cut(disk: Disk, path: string, base: LogState['endOffset'], bytes: number): Promise<void> {
+async function cut(disk: Disk, path: string, base: JournaledLogState['endOffset'], bytes: number): Promise<void> {
   await trimOffsetIndex(disk, path, base, bytes)
   const file = await disk.open(segmentFile(path, base, 'log'), 'write')
   try {
@@ -143,7 +148,7 @@ async function cut(disk: Disk, path: string, base: LogState['endOffset'], bytes:
 }
 
 /** Whether the name looks like a log's folder, and is not a copy of a live one such as `orders-0.7.20260101`. */
-function isDroppedLog(folder: string, live: ReadonlyMap<string, LogState>): boolean {
+function isDroppedLog(folder: string, live: ReadonlyMap<string, JournaledLogState>): boolean {
   const [, stem] = /^(.+)\.\d+$/.exec(folder) ?? []
   return stem !== undefined && !live.has(stem)
 }

@@ -11,7 +11,7 @@
 //    does not need may be reused only once it is durable.
 
 import type { DirectoryIdentity } from '../directory/identity.ts'
-import type { FeatureLevelAge } from '../directory/level-age.ts'
+import type { LatestLevelSupportTimer } from '../directory/level-age.ts'
 import type { ReplacedDirectories } from '../directory/replaced-directories.ts'
 import { assert } from '../../base/assert.ts'
 import type { DiskFile } from '../../env/disk.ts'
@@ -19,7 +19,7 @@ import { FormatError, NewerFormatError } from '../byte-io.ts'
 import { encodeCheckpoint, readCheckpoint, writeCheckpoint, type Checkpoint } from '../journal/checkpoint.ts'
 import { logsInJournal } from './damaged-logs.ts'
 import { isDiskError } from '../files.ts'
-import { loadTails } from '../journal/journal-blobs.ts'
+import { loadLogTailsFromJournal } from '../journal/journal-blobs.ts'
 import {
   decodeSlotHeader,
   sameGeneration,
@@ -31,18 +31,18 @@ import { replayJournal, type ReplayedFrame } from '../journal/journal-reader.ts'
 import { JournalSlots } from '../journal/journal-slots.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { reconcileSegmentFiles } from './match-files.ts'
-import type { NodeState } from '../journal/node-state.ts'
+import type { JournaledNodeState } from '../journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
 import { recoveredTailAppend } from '../cache/tail-append.ts'
 import type { FileSystemSpace } from '../directory/space.ts'
-import { JournalDamage, StoreError } from '../store.ts'
+import { JournalDamageError, StoreError } from '../store.ts'
 
 const SPARES_MIN = 2
 const SECTOR_BYTES = 512
 const READS_PER_FILE = 16
 
 export interface RecoveryResult {
-  readonly state: NodeState
+  readonly state: JournaledNodeState
   readonly generation: JournalGeneration
   /** The generation of the previous run. */
   readonly previous: JournalGeneration
@@ -70,9 +70,9 @@ export async function recoverDataDirectory(
   try {
     return await runRecovery(env, options, level)
   } catch (error) {
-    if (!(error instanceof JournalDamage)) throw error
+    if (!(error instanceof JournalDamageError)) throw error
     const logs = await logsInJournal(env.disk, `${options.directory}/journal`, error.logs)
-    throw new JournalDamage(error.message, logs)
+    throw new JournalDamageError(error.message, logs)
   }
 }
 
@@ -82,7 +82,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
   const journal = `${directory}/journal`
   for (const path of [directory, journal]) await disk.syncDirectory(path)
   const checkpoint = await asJournalDamage(`${directory}/checkpoint`, undefined, () => readCheckpoint(disk, directory))
-  if (checkpoint === undefined) throw new JournalDamage(`${directory} has no checkpoint`, [])
+  if (checkpoint === undefined) throw new JournalDamageError(`${directory} has no checkpoint`, [])
   const { state, cursor } = checkpoint
   const found = await asJournalDamage(journal, state, () => findSlots(env, journal))
   const neededBefore = state.neededSequences()
@@ -93,7 +93,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
     const used = slot.head !== undefined && (isOfCursor(slot.head, checkpoint) || needed.has(slot.head.sequence))
     if (used) await slot.file.sync()
   }
-  await asJournalDamage(journal, state, () => loadTails([...state.logs.values()], found))
+  await asJournalDamage(journal, state, () => loadLogTailsFromJournal([...state.logs.values()], found))
   const damaged = await reconcileSegmentFiles(env, `${directory}/logs`, state, level)
   const slots = new JournalSlots(disk, journal, {
     fileBytes: options.journalFileBytes,
@@ -126,7 +126,11 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
  * Turns format errors in `body` into JournalDamage, which stops the startup because anything may be lost. `known` is the state read
  * so far.
  */
-async function asJournalDamage<T>(what: string, known: NodeState | undefined, body: () => Promise<T>): Promise<T> {
+async function asJournalDamage<T>(
+  what: string,
+  known: JournaledNodeState | undefined,
+  body: () => Promise<T>,
+): Promise<T> {
   try {
     return await body()
   } catch (error) {
@@ -136,7 +140,7 @@ async function asJournalDamage<T>(what: string, known: NodeState | undefined, bo
     const message = `${what} can't be used: ${error.message}`
     if (error instanceof NewerFormatError) throw new StoreError('corrupt', message)
     const logs = [...(known?.logs.values() ?? [])]
-    throw new JournalDamage(
+    throw new JournalDamageError(
       message,
       logs.map(({ id, directory, descriptor, voters }) => ({ id, directory, descriptor, ...(voters && { voters }) })),
     )
@@ -220,7 +224,7 @@ async function openGeneration(
   options: StoreOptions,
   slots: JournalSlots,
   start: {
-    readonly state: NodeState
+    readonly state: JournaledNodeState
     readonly generation: JournalGeneration
     readonly nextLsn: number
     readonly nextSequence: number
@@ -261,7 +265,7 @@ export interface OpenedDirectory {
   readonly identity: DirectoryIdentity
   readonly replacedDirectories: ReplacedDirectories
   readonly recovered: RecoveryResult
-  readonly levelAge: FeatureLevelAge
+  readonly levelAge: LatestLevelSupportTimer
   readonly suspect: boolean
   readonly space: FileSystemSpace
   readonly lock: { release(): Promise<void> }

@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import type { Store, StoredLog } from '../store.ts'
-import { SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 const WAYS: Readonly<Record<string, (store: Store, log: StoredLog) => void>> = {

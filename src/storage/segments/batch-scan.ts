@@ -12,7 +12,7 @@ import {
   maxTimestampAt,
   type BatchSummary,
 } from '../../records/batch-header.ts'
-import type { ScanStart } from '../indexes/segment-index.ts'
+import type { SegmentScanStart } from '../indexes/segment-index.ts'
 import { StoreError } from '../store.ts'
 
 const BLOCK_BYTES = 64 * 1024
@@ -52,7 +52,7 @@ export function parseStoredBatchHeader(
  */
 export async function scanBatches(
   file: Pick<DiskFile, 'read'>,
-  range: { readonly from: ScanStart; readonly end: number; readonly base: Offset },
+  range: { readonly from: SegmentScanStart; readonly end: number; readonly base: Offset },
   onBatch: (batch: BatchSummary, position: number) => boolean,
 ): Promise<void> {
   const { from } = range

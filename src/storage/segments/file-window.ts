@@ -7,7 +7,7 @@ export interface SizedFile {
   readonly bytes: number
 }
 
-export class FileWindow {
+export class BufferedFileReader {
   #buffer: Uint8Array
   #source: SizedFile | undefined
   /** The byte range of the source file that is in the buffer. */

@@ -6,8 +6,8 @@
 // - no file is written before the journal is durable up to `barrierLsn` (law R3).
 
 import type { Offset } from '../../base/brand.ts'
-import type { DurablePositionUpdate, ReplaceOp } from '../log/log-op.ts'
-import type { Extent } from './segment-writer.ts'
+import type { DurablePositionUpdate, ReplaceSegmentsOp } from '../log/log-op.ts'
+import type { SegmentExtent } from './segment-writer.ts'
 
 /** The file changes that journaled records require. */
 export interface PendingFileChanges {
@@ -15,17 +15,17 @@ export interface PendingFileChanges {
   readonly remove: Set<Offset>
   /** The base offset of the segment to truncate. */
   cut: Offset | undefined
-  swap: ReplaceOp | undefined
+  swap: ReplaceSegmentsOp | undefined
 }
 
 /** Segment writes that are fsynced, and whose extent records are not journaled yet. */
 export interface UnjournaledExtents {
-  readonly extents: readonly Extent[]
+  readonly extents: readonly SegmentExtent[]
   /** The last append of a write that bypassed the journal; undefined for a writeback. */
   readonly mark: DurablePositionUpdate | undefined
 }
 
-export class SegmentFileWork {
+export class SegmentFileWorkState {
   #isBusy = false
   #isDirect = false
   #isJournalOnly = false
@@ -137,7 +137,7 @@ export class SegmentFileWork {
   }
 
   /** Records a journaled replacement. Its file is in place after `endSwap`. */
-  planSwap(base: Offset, op: ReplaceOp): void {
+  planSwap(base: Offset, op: ReplaceSegmentsOp): void {
     this.#planned().swap = op
     this.#swap = { base, done: Promise.withResolvers() }
   }

@@ -12,15 +12,15 @@ import { STORE_DEFAULTS } from '../options.ts'
 import { Log } from '../log/log.ts'
 import { LogFiles } from './log-files.ts'
 import { LogReadPath } from '../log/log-reads.ts'
-import { LogState, type SegmentState } from '../journal/log-state.ts'
+import { JournaledLogState, type SegmentState } from '../journal/log-state.ts'
 import { ReadAheadCache } from '../cache/read-ahead.ts'
-import { NodeState } from '../journal/node-state.ts'
+import { JournaledNodeState } from '../journal/node-state.ts'
 import { SegmentReader } from './segment-reader.ts'
 import { SegmentWriter } from './segment-writer.ts'
 import { SnapshotFiles } from '../log/snapshots.ts'
 import { LogTail } from '../cache/log-tail.ts'
 import { TailCache } from '../cache/tail-cache.ts'
-import { SMALL_LOG, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, testBatch } from '../testing/batches.ts'
 import { StoreTestMachine } from '../testing/world.ts'
 
 /** A log with one segment of one batch, whose index is in memory. */
@@ -32,11 +32,11 @@ async function oneSegment(world: StoreTestMachine) {
   const indexes = new IndexStore(disk, files, logger, STORE_DEFAULTS)
   const reader = new SegmentReader(files, indexes)
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
-  const state = new LogState({
+  const state = new JournaledLogState({
     incarnation: 1,
     id: asLogId('a'),
     directory: 'a',
-    config: SMALL_LOG,
+    config: SMALL_LOG_CONFIG,
     descriptor: new Uint8Array(),
   })
   const segment: SegmentState = {
@@ -49,7 +49,7 @@ async function oneSegment(world: StoreTestMachine) {
     indexed: false,
   }
   state.segments.push(segment)
-  const intervalBytes = SMALL_LOG.indexIntervalBytes
+  const intervalBytes = SMALL_LOG_CONFIG.indexIntervalBytes
   indexes.onWritten(
     { directory: path, base: asOffset(0), intervalBytes, bytes: batch.length },
     0,
@@ -83,7 +83,7 @@ async function oneSegment(world: StoreTestMachine) {
     indexes,
     reader,
     writer: new SegmentWriter(disk, files, '/logs'),
-    state: new NodeState(),
+    state: new JournaledNodeState(),
     logsDirectory: '/logs',
     hooks: { wake() {}, unqueued() {}, noteFull() {}, wrote() {}, durableLsn: () => 0 },
   })

@@ -11,14 +11,20 @@ import type { FileCache } from './file-cache.ts'
 import type { PendingFileChanges, UnjournaledExtents } from './file-work.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import type { Log } from '../log/log.ts'
-import type { AppendOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
+import type { AppendOp, ReplaceSegmentsOp, TruncateOp } from '../log/log-op.ts'
 import { indexedSegmentOf } from '../log/log-reads.ts'
-import type { NodeState } from '../journal/node-state.ts'
-import { coalescedViews, type TailAppend } from '../cache/tail-append.ts'
+import type { JournaledNodeState } from '../journal/node-state.ts'
+import { coalesceAppendBuffers, type TailAppend } from '../cache/tail-append.ts'
 import { StoreError } from '../store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
-import { extentOf, planSegmentWrites, type SegmentWrite, type SegmentWriter, type Extent } from './segment-writer.ts'
+import {
+  segmentExtentOf,
+  planSegmentWrites,
+  type SegmentWrite,
+  type SegmentWriter,
+  type SegmentExtent,
+} from './segment-writer.ts'
 
 export interface LogFilesHooks {
   wake(log: Log): void
@@ -38,7 +44,7 @@ export class LogFiles {
   readonly #indexes: IndexStore
   readonly #writer: SegmentWriter
   readonly #reader: SegmentReader
-  readonly #state: NodeState
+  readonly #state: JournaledNodeState
   readonly #logsDirectory: string
   readonly #hooks: LogFilesHooks
   readonly #running = new Set<Promise<void>>()
@@ -52,7 +58,7 @@ export class LogFiles {
     readonly indexes: IndexStore
     readonly writer: SegmentWriter
     readonly reader: SegmentReader
-    readonly state: NodeState
+    readonly state: JournaledNodeState
     readonly logsDirectory: string
     readonly hooks: LogFilesHooks
   }) {
@@ -156,7 +162,7 @@ export class LogFiles {
   }
 
   /** Writes the appends to segments and returns their extents, or undefined if the disk is full. */
-  async #write(log: Log, pieces: readonly TailAppend[]): Promise<Extent[] | undefined> {
+  async #write(log: Log, pieces: readonly TailAppend[]): Promise<SegmentExtent[] | undefined> {
     const last = log.state.segments.at(-1)
     // A damaged segment takes no more appends, so that it stays unchanged until it is repaired.
     const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined
@@ -181,14 +187,15 @@ export class LogFiles {
       this.#hooks.wrote(part.bytes)
       // Use loops, because `flatMap` is many times slower.
       const batches = []
-      for (const data of coalescedViews(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
+      for (const data of coalesceAppendBuffers(part.pieces))
+        for (const batch of summarizeBatches(data)) batches.push(batch)
       const segment = indexedSegmentOf(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
       if (this.#indexes.onWritten(segment, part.position, batches)) {
         void this.#run(() => this.#indexing(segment, () => this.#indexes.catchUp(segment)))
       }
     }
     this.#sealRolled(log, parts)
-    return parts.map(extentOf)
+    return parts.map(segmentExtentOf)
   }
 
   #sealRolled(log: Log, parts: readonly SegmentWrite[]): void {
@@ -263,7 +270,7 @@ export class LogFiles {
    * Renames the rewritten segment file into place, once its journal record is durable. Concurrent reads are restarted, so that they
    * don't mistake the new file's bytes for corruption of the old one.
    */
-  async #swap(log: Log, op: ReplaceOp): Promise<void> {
+  async #swap(log: Log, op: ReplaceSegmentsOp): Promise<void> {
     log.restartReads()
     const base = op.replaced[0]!.baseOffset
     const path = segmentFile(log.path, base, 'log')

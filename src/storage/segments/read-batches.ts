@@ -7,22 +7,22 @@ import { ATTRIBUTES_FIELD_POS, BATCH_HEADER_BYTES, crcAt } from '../../records/b
 import { parseStoredBatchHeader, scanBatches } from './batch-scan.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { MemoryPool } from '../cache/memory-pool.ts'
-import type { ScanStart } from '../indexes/segment-index.ts'
-import { StoreError, type ReadRequest, type StoredBytes } from '../store.ts'
+import type { SegmentScanStart } from '../indexes/segment-index.ts'
+import { StoreError, type ReadRequest, type LogReadResult } from '../store.ts'
 
 const READ_BYTES_MIN = 64 * 1024
 const READ_BYTES_MAX = 8 * 1024 * 1024
 
 /** The offset and file position at which a sequential reader will continue. */
-export interface ReadHint {
+export interface SequentialReadPosition {
   readonly segment: Offset
   readonly offset: Offset
   readonly position: number
 }
 
-export interface FileRead {
-  readonly read: StoredBytes
-  readonly hint: ReadHint
+export interface SegmentReadResult {
+  readonly read: LogReadResult
+  readonly hint: SequentialReadPosition
 }
 
 /** The first batch to read. `bytes` is its size, or 0 if unknown. */
@@ -37,8 +37,8 @@ export async function readBatches(
   file: Pick<DiskFile, 'read'>,
   segment: IndexedSegment,
   request: ReadRequest,
-  how: { readonly start: ScanStart; readonly buffers: MemoryPool },
-): Promise<FileRead> {
+  how: { readonly start: SegmentScanStart; readonly buffers: MemoryPool },
+): Promise<SegmentReadResult> {
   const { start, buffers } = how
   const first =
     start.baseOffset === request.from
@@ -74,7 +74,7 @@ async function findFirst(
   file: Pick<DiskFile, 'read'>,
   segment: IndexedSegment,
   offset: Offset,
-  start: ScanStart,
+  start: SegmentScanStart,
 ): Promise<First> {
   let first: First = { position: start.position, baseOffset: segment.base, bytes: 0 }
   const range = { from: start, end: segment.bytes, base: segment.base }
@@ -97,7 +97,7 @@ function collect(
   segment: IndexedSegment,
   request: ReadRequest,
   at: { readonly position: number; readonly baseOffset: Offset },
-): StoredBytes {
+): LogReadResult {
   let bytes = 0
   let next = request.from
   let { baseOffset } = at

@@ -7,11 +7,11 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import { baseOffsetAt, lastOffsetAt, summarizeBatches } from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import { StoreError, type SegmentRewriter, type Store, type StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
-const ONE_BATCH_SEGMENTS = { ...SMALL_LOG, segmentBytes: 100 }
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
+const ONE_BATCH_SEGMENTS = { ...SMALL_LOG_CONFIG, segmentBytes: 100 }
 const UNCACHED = { tailCacheBytes: 1 }
 
 const filler = (from: number, last: number, epoch = 1): Uint8Array =>

@@ -7,13 +7,13 @@ import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
 import { findDamage, type SegmentDamage, type SegmentToVerify } from '../recovery/find-damage.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
-import { type FileRead, readBatches, type ReadHint } from './read-batches.ts'
+import { type SegmentReadResult, readBatches, type SequentialReadPosition } from './read-batches.ts'
 import { MemoryPool } from '../cache/memory-pool.ts'
-import type { ScanStart } from '../indexes/segment-index.ts'
+import type { SegmentScanStart } from '../indexes/segment-index.ts'
 import { segmentFile } from './segment-files.ts'
 import { StoreError, type ReadRequest } from '../store.ts'
 
-const START: ScanStart = { position: 0 }
+const START: SegmentScanStart = { position: 0 }
 
 export class SegmentReader {
   readonly #files: FileCache
@@ -29,8 +29,8 @@ export class SegmentReader {
   async read(
     segment: IndexedSegment,
     request: ReadRequest,
-    how: { readonly hint: ReadHint | undefined; readonly damage: SegmentDamage | undefined },
-  ): Promise<FileRead> {
+    how: { readonly hint: SequentialReadPosition | undefined; readonly damage: SegmentDamage | undefined },
+  ): Promise<SegmentReadResult> {
     const path = segmentFile(segment.directory, segment.base, 'log')
     const { hint, damage } = how
     const buffers = this.#buffers
@@ -41,7 +41,7 @@ export class SegmentReader {
       )
     }
     const index = hint === undefined ? await this.#indexes.ensure(segment, 'offsets') : undefined
-    const from: ScanStart =
+    const from: SegmentScanStart =
       hint !== undefined ? { position: hint.position, baseOffset: hint.offset } : (index?.lookup(request.from) ?? START)
     try {
       return await this.#files.use(path, (file) => readBatches(file, segment, request, { start: from, buffers }))
@@ -54,7 +54,7 @@ export class SegmentReader {
   }
 
   /** Reads an undamaged segment at the hinted position. Unlike `read`, it fails if the hint is wrong, and has no side effects. */
-  readAt(segment: IndexedSegment, request: ReadRequest, hint: ReadHint): Promise<FileRead> {
+  readAt(segment: IndexedSegment, request: ReadRequest, hint: SequentialReadPosition): Promise<SegmentReadResult> {
     const start = { position: hint.position, baseOffset: hint.offset }
     return this.#files.use(segmentFile(segment.directory, segment.base, 'log'), (file) =>
       readBatches(file, segment, request, { start, buffers: this.#buffers }),
@@ -107,7 +107,7 @@ export class SegmentReader {
   async #positionIn(
     segment: IndexedSegment,
     offset: Offset,
-    range: { readonly from: ScanStart; readonly end: number; readonly base: Offset },
+    range: { readonly from: SegmentScanStart; readonly end: number; readonly base: Offset },
   ): Promise<number> {
     const path = segmentFile(segment.directory, segment.base, 'log')
     let found = range.end
@@ -135,7 +135,7 @@ export class SegmentReader {
     damage?: SegmentDamage,
   ): Promise<Offset | undefined> {
     const path = segmentFile(segment.directory, segment.base, 'log')
-    const search = async (start: ScanStart, end = segment.bytes): Promise<Offset | undefined> => {
+    const search = async (start: SegmentScanStart, end = segment.bytes): Promise<Offset | undefined> => {
       let found: Offset | undefined
       await this.#files.use(path, (file) =>
         scanBatches(file, { from: start, end, base: segment.base }, (batch) => {
@@ -172,7 +172,7 @@ function goodPart(
   segment: IndexedSegment,
   damage: SegmentDamage,
   request: ReadRequest,
-): { readonly segment: IndexedSegment; readonly request: ReadRequest; readonly start: ScanStart } {
+): { readonly segment: IndexedSegment; readonly request: ReadRequest; readonly start: SegmentScanStart } {
   if (request.from >= damage.to) {
     const start = { position: damage.endPosition, baseOffset: damage.to }
     return { segment, request, start }

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { StoredLog } from '../store.ts'
-import { SMALL_LOG } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, StoreTestMachine } from '../testing/world.ts'
 
-const CONFIG = { ...SMALL_LOG, segmentMs: 5000 }
+const CONFIG = { ...SMALL_LOG_CONFIG, segmentMs: 5000 }
 /** With these options, only a roll causes a writeback. */
 const OPTIONS = { idleWritebackMs: 3_600_000, writebackBytes: 1e6 }
 

@@ -8,8 +8,8 @@
 import type { Offset } from '../../base/brand.ts'
 import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../../env/env.ts'
 import type { Log } from '../log/log.ts'
-import type { LogState } from '../journal/log-state.ts'
-import { firstTimestampOf } from '../cache/tail-append.ts'
+import type { JournaledLogState } from '../journal/log-state.ts'
+import { firstBatchMaxTimestamp } from '../cache/tail-append.ts'
 
 interface ActiveSegment {
   readonly base: Offset
@@ -39,7 +39,7 @@ export class SegmentRollScheduler {
   /** Starts tracking a recovered log. */
   adopt(log: Log): void {
     const { segments, tail } = log.state
-    const firstMs = segments.at(-1)?.firstTimestampMs ?? (tail[0] ? firstTimestampOf(tail[0]) : -1)
+    const firstMs = segments.at(-1)?.firstTimestampMs ?? (tail[0] ? firstBatchMaxTimestamp(tail[0]) : -1)
     this.#track(log, firstMs < 0 ? 0 : Math.max(0, this.#deps.clock.nowMs() - firstMs))
   }
 
@@ -111,7 +111,7 @@ export class SegmentRollScheduler {
 }
 
 /** The base offset of the active segment, which may be in the journal only; undefined while it holds no record. */
-function activeBase({ segments, tail }: LogState): Offset | undefined {
+function activeBase({ segments, tail }: JournaledLogState): Offset | undefined {
   const last = segments.at(-1)
   return last === undefined || last.rolled === true ? tail[0]?.base : last.baseOffset
 }

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { crc32c } from '../../base/crc32c.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { tailAppendBytes, newTailAppend } from '../cache/tail-append.ts'
-import { extentOf, planSegmentWrites } from './segment-writer.ts'
-import { SMALL_LOG, testBatch } from '../testing/batches.ts'
+import { segmentExtentOf, planSegmentWrites } from './segment-writer.ts'
+import { SMALL_LOG_CONFIG, testBatch } from '../testing/batches.ts'
 
 test('the CRC of an extent matches its bytes, even if it is combined from the CRCs of the batches', () => {
   const sizes = [[100], [5_000], [4_000, 70_000, 30], [9_000, 9_000]]
@@ -21,8 +21,8 @@ test('the CRC of an extent matches its bytes, even if it is combined from the CR
     const piece = { base, end: end as typeof base, bytes: data.length, maxTimestampMs: 1 }
     return newTailAppend(piece, data, 0)
   })
-  const parts = planSegmentWrites(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
+  const parts = planSegmentWrites(undefined, pieces, { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 20 })
   assert.equal(parts.length, 1)
   const all = Buffer.concat(pieces.map(tailAppendBytes))
-  assert.equal(extentOf(parts[0]!).crc, crc32c(all))
+  assert.equal(segmentExtentOf(parts[0]!).crc, crc32c(all))
 })

@@ -7,9 +7,14 @@ import type { Disk } from '../../env/disk.ts'
 import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
-import type { ExtentRecord } from '../journal/journal-record.ts'
+import type { SegmentExtentRecord } from '../journal/journal-record.ts'
 import type { SegmentState } from '../journal/log-state.ts'
-import { coalescedViews, tailAppendBytes, firstTimestampOf, type TailAppend } from '../cache/tail-append.ts'
+import {
+  coalesceAppendBuffers,
+  tailAppendBytes,
+  firstBatchMaxTimestamp,
+  type TailAppend,
+} from '../cache/tail-append.ts'
 import { segmentFile } from './segment-files.ts'
 import { RELATIVE_OFFSET_MAX } from '../indexes/segment-index.ts'
 import type { LogConfig } from '../store.ts'
@@ -18,7 +23,7 @@ const FILE_BYTES_MAX = 0x7fff_ffff
 /** Below this size, checksumming a batch again is as fast as combining its stored CRC. */
 const REREAD_BYTES_MAX = 4096
 
-export type Extent = Omit<ExtentRecord, 'type' | 'incarnation' | 'epoch'>
+export type SegmentExtent = Omit<SegmentExtentRecord, 'type' | 'incarnation' | 'epoch'>
 
 /** The appends to write to one segment, starting at one file position. */
 export interface SegmentWrite {
@@ -39,7 +44,7 @@ export function planSegmentWrites(
     last === undefined ? undefined : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
   let open = false
   for (const piece of pieces) {
-    const firstMs = firstTimestampOf(piece)
+    const firstMs = firstBatchMaxTimestamp(piece)
     const roll =
       current === undefined ||
       current.bytes + piece.bytes > Math.min(config.segmentBytes, FILE_BYTES_MAX) ||
@@ -83,7 +88,7 @@ export class SegmentWriter {
     let created = false
     for (const part of parts) {
       const path = segmentFile(directory, part.segment, 'log')
-      const chunks = coalescedViews(part.pieces)
+      const chunks = coalesceAppendBuffers(part.pieces)
       if (part.position > 0) {
         await this.#files.use(path, async (file) => {
           await file.write(chunks, part.position)
@@ -161,7 +166,7 @@ export class SegmentWriter {
   }
 }
 
-export function extentOf(part: SegmentWrite): Extent {
+export function segmentExtentOf(part: SegmentWrite): SegmentExtent {
   let crc = 0
   let maxTimestampMs = -1
   for (const piece of part.pieces) {
@@ -176,7 +181,7 @@ export function extentOf(part: SegmentWrite): Extent {
     bytes: part.bytes,
     crc,
     maxTimestampMs,
-    firstTimestampMs: firstTimestampOf(part.pieces[0]!),
+    firstTimestampMs: firstBatchMaxTimestamp(part.pieces[0]!),
   }
 }
 

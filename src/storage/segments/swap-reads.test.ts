@@ -5,16 +5,16 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { fillerBatch } from '../../records/filler.ts'
 import type { DamagedRange } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
 
-const LARGE = SMALL_STORE.directBytesMin + 500
+const LARGE = SMALL_STORE_OPTIONS.directBytesMin + 500
 const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 test('a lookup that opens the new file before the swap completes reports no damage', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ tailCacheBytes: 1, maxOpenFiles: 1 })
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 3 * LARGE })
   for (let i = 0; i < 6; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   const heard: DamagedRange[] = []
@@ -52,7 +52,7 @@ test('a lookup that opens the new file before the swap completes reports no dama
 test('appends after a truncation that waits for a swap are read from memory', async () => {
   const world = new StoreTestMachine()
   const store = await world.open()
-  const log = createTestLog(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 3 * (LARGE + 100) })
   for (let i = 0; i < 6; i++) appendTestBatch(log, LARGE)
   await world.do(store.flush())
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(3) }))

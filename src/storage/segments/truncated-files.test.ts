@@ -6,14 +6,14 @@ import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { openStore } from '../open-store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from '../testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from '../testing/batches.ts'
 
 test('truncating a log truncates its segment file', async () => {
   const simulation = new Simulation(2)
   const env = simulation.host('node').boot()
   const settle = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
-  const store = await settle(openStore(env, { ...SMALL_STORE, directory: '/data' }))
-  const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
+  const store = await settle(openStore(env, { ...SMALL_STORE_OPTIONS, directory: '/data' }))
+  const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG_CONFIG })
   log.startEpoch(asLeaderEpoch(1))
   const sizes: number[] = []
   for (let i = 0; i < 3; i++) {
@@ -21,7 +21,7 @@ test('truncating a log truncates its segment file', async () => {
       baseOffset: log.end.offset,
       epoch: log.end.epoch,
       count: 1,
-      payloadBytes: SMALL_STORE.directBytesMin,
+      payloadBytes: SMALL_STORE_OPTIONS.directBytesMin,
       timestampMs: 1000,
       seed: i,
     })

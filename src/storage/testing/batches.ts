@@ -20,14 +20,18 @@ import {
   putInt32,
   putInt64,
   RECORD_COUNT_FIELD_POS,
-  stampBatch,
+  setBatchOffsetAndEpoch,
 } from '../../records/batch-header.ts'
 import type { LogConfig } from '../store.ts'
 
-export const SMALL_LOG: LogConfig = { segmentBytes: 16 * 1024, segmentMs: 1_000_000_000, indexIntervalBytes: 512 }
+export const SMALL_LOG_CONFIG: LogConfig = {
+  segmentBytes: 16 * 1024,
+  segmentMs: 1_000_000_000,
+  indexIntervalBytes: 512,
+}
 
 /** Sizes small enough that every limit is hit often. */
-export const SMALL_STORE = {
+export const SMALL_STORE_OPTIONS = {
   journalFileBytes: 16 * 1024,
   journalFirstFileBytes: 8 * 1024,
   journalBytesMax: 256 * 1024,
@@ -64,6 +68,6 @@ export function testBatch(batch: {
   putInt32(bytes, BASE_SEQUENCE_FIELD_POS, -1)
   putInt32(bytes, RECORD_COUNT_FIELD_POS, count)
   putInt32(bytes, CRC_FIELD_POS, crc32c(bytes.subarray(ATTRIBUTES_FIELD_POS)))
-  stampBatch(bytes, 0, asOffset(baseOffset), asLeaderEpoch(epoch))
+  setBatchOffsetAndEpoch(bytes, 0, asOffset(baseOffset), asLeaderEpoch(epoch))
   return bytes
 }

@@ -17,8 +17,8 @@ import {
   type LogInstallState,
   type ReadRequest,
   type SegmentInfo,
-  type Snapshots,
-  type StoredBytes,
+  type LogSnapshotStore,
+  type LogReadResult,
   StoreError,
 } from '../store.ts'
 import { MemoryTxnIndex } from './memory-txnindex.ts'
@@ -135,7 +135,7 @@ export class MemoryLog {
     this.epochs.advanceLogStart(offset)
   }
 
-  read({ from, below, maxBytes }: ReadRequest): StoredBytes {
+  read({ from, below, maxBytes }: ReadRequest): LogReadResult {
     if (from < this.logStart || from > this.end.offset) {
       throw new StoreError('offset-out-of-range', `${from} of ${this.logStart}…${this.end.offset}`)
     }
@@ -181,7 +181,7 @@ export class MemoryLog {
     return this.epochs.holds(at, this.end.offset) && at.offset >= this.localStart
   }
 
-  readonly snapshots: Snapshots = {
+  readonly snapshots: LogSnapshotStore = {
     save: (at, bytes) => {
       this.#snapshots.push({ at, bytes: bytes.slice() })
       return Promise.resolve(true)

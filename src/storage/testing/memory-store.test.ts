@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
-import { stampBatches } from '../../records/batch-header.ts'
+import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../store.ts'
 import { testBatch } from './batches.ts'
 import { MemoryStoredLog, MemoryStore } from './memory-store.ts'
@@ -14,7 +14,7 @@ const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 409
 
 function append(log: StoredLog, records: number): void {
   const bytes = testBatch({ baseOffset: 0, epoch: 0, count: records })
-  log.append(bytes, stampBatches(bytes, log.end.offset, log.end.epoch))
+  log.append(bytes, assignBatchOffsetsAndEpoch(bytes, log.end.offset, log.end.epoch))
 }
 
 function fiveRecords(): { readonly store: MemoryStore; readonly log: StoredLog } {
@@ -107,7 +107,7 @@ test('a damaged range is unreadable until it is repaired', async () => {
   assert.throws(() => read(3), StoreError)
   assert.equal(read(5).next, 6)
   const bytes = testBatch({ baseOffset: 0, epoch: 0, count: 3 })
-  const summary = stampBatches(bytes, asOffset(2), asLeaderEpoch(1))
+  const summary = assignBatchOffsetsAndEpoch(bytes, asOffset(2), asLeaderEpoch(1))
   assert.equal(await log.repair(bytes, summary), 5)
   assert.equal(log.damage, undefined)
   assert.equal(read(0).next, 6)

@@ -10,20 +10,20 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
 import { previousLogPosition } from '../log/previous-position.ts'
 import {
-  type CreateOptions,
+  type CreateLogOptions,
   type DamagedRange,
-  DESCRIPTOR_BYTES_MAX,
+  LOG_DESCRIPTOR_BYTES_MAX,
   type StoredHardState,
   type LogInstallState,
   type LogConfig,
   type ReadRequest,
   type SegmentInfo,
   type Store,
-  type StoredBytes,
+  type LogReadResult,
   type StoredLog,
   StoreError,
 } from '../store.ts'
-import { stricterTombstone } from '../journal/tombstone.ts'
+import { mergeReplicaTombstones } from '../journal/tombstone.ts'
 import { MemoryLog } from './memory-log.ts'
 
 export class MemoryStore implements Store {
@@ -69,11 +69,11 @@ export class MemoryStore implements Store {
     return this.#logs.get(id)
   }
 
-  create(id: LogId, options: CreateOptions): MemoryStoredLog {
+  create(id: LogId, options: CreateLogOptions): MemoryStoredLog {
     if (this.#logs.has(id)) throw new StoreError('exists', id)
     if (this.full) throw new StoreError('storage-full', options.directory)
     const log = new MemoryStoredLog(id, this, options.descriptor)
-    const tombstone = stricterTombstone(this.tombstones.get(id), options.tombstone)
+    const tombstone = mergeReplicaTombstones(this.tombstones.get(id), options.tombstone)
     if (tombstone !== undefined) log.saveHardState(tombstone)
     this.tombstones.delete(id)
     this.#logs.set(id, log)
@@ -146,7 +146,7 @@ export class MemoryStoredLog implements StoredLog {
   durableHardState: StoredHardState = this.hardState
 
   constructor(id: LogId, store: MemoryStore, descriptor: Uint8Array = new Uint8Array(0)) {
-    assert(descriptor.length <= DESCRIPTOR_BYTES_MAX, `descriptor of ${descriptor.length} bytes`)
+    assert(descriptor.length <= LOG_DESCRIPTOR_BYTES_MAX, `descriptor of ${descriptor.length} bytes`)
     this.id = id
     this.#store = store
     this.descriptor = descriptor.slice()
@@ -275,11 +275,11 @@ export class MemoryStoredLog implements StoredLog {
     this.#listeners.push(listener)
   }
 
-  read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+  read(request: ReadRequest): LogReadResult | Promise<LogReadResult> {
     return this.readNow(request)
   }
 
-  readNow(request: ReadRequest): StoredBytes {
+  readNow(request: ReadRequest): LogReadResult {
     const { damage } = this
     if (damage === undefined || request.from >= damage.to) return this.#log.read(request)
     if (request.from >= damage.from) {

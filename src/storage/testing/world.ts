@@ -11,7 +11,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { openStore, type OpenStoreOptions } from '../open-store.ts'
 import type { Store, StoredLog } from '../store.ts'
-import { SMALL_LOG, SMALL_STORE, testBatch } from './batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from './batches.ts'
 
 export const DIRECTORY = '/data'
 
@@ -122,7 +122,7 @@ export class StoreTestMachine {
 
   /** Starts opening the store without running the simulation, for tests that stall one of the steps. */
   opening(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
-    return openStore(this.env, { ...SMALL_STORE, directory: DIRECTORY, ...options })
+    return openStore(this.env, { ...SMALL_STORE_OPTIONS, directory: DIRECTORY, ...options })
   }
 
   open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
@@ -201,7 +201,7 @@ export class StoreTestMachine {
   }
 }
 
-export function createTestLog(store: Store, id = 'a', config = SMALL_LOG): StoredLog {
+export function createTestLog(store: Store, id = 'a', config = SMALL_LOG_CONFIG): StoredLog {
   const log = store.create(asLogId(id), { directory: id, config })
   log.startEpoch(asLeaderEpoch(1))
   return log

@@ -10,13 +10,13 @@ import type { TierMetadata } from './clean-metadata.ts'
 import { tieredPartitionOf } from '../object-names.ts'
 import { type Bucket, objectsOfTopic } from './orphans.ts'
 
-export type DeletedTiers = readonly (readonly [LogId, TierState])[]
+export type DeletedTopicTierStates = readonly (readonly [LogId, TierState])[]
 
 /** Returns the tier states of topics that no longer exist, by topic id. */
 export async function findDeletedTieredTopics(
   metadata: TierMetadata,
   turns: Turns,
-): Promise<ReadonlyMap<string, DeletedTiers>> {
+): Promise<ReadonlyMap<string, DeletedTopicTierStates>> {
   const deleted = new Map<string, [LogId, TierState][]>()
   for await (const [log, state] of turns.each(metadata.tiers)) {
     const { topicId } = tieredPartitionOf(log)
@@ -36,7 +36,7 @@ export async function cleanDeletedTopic(
   store: Bucket['store'],
   metadata: TierMetadata,
   topicId: string,
-  tiers: DeletedTiers,
+  tiers: DeletedTopicTierStates,
 ): Promise<void> {
   assert(!metadata.hasTopic(topicId), () => `the objects of topic ${topicId} go while it exists`)
   // Delete the committed manifests last, because `DeletionGuard` needs them as proof that no clone of the cluster has taken over the

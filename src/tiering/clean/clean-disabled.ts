@@ -15,7 +15,7 @@ export interface TieringDisabledReplica {
 }
 
 /** Advances the log start offset past the tiered data if tiering was disabled with deletion. Otherwise does nothing. */
-export async function truncateDisabledTier(
+export async function advanceLogStartPastTier(
   replica: TieringDisabledReplica,
   metadata: Pick<TierMetadata, 'catchUp' | 'change' | 'tiers'>,
 ): Promise<void> {

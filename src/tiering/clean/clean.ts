@@ -10,15 +10,15 @@ import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { cleanDeletedTopic, findDeletedTieredTopics } from './clean-deleted.ts'
-import { truncateDisabledTier } from './clean-disabled.ts'
+import { advanceLogStartPastTier } from './clean-disabled.ts'
 import { fenceEarlierTierEpochs } from './clean-epoch.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { TierCleanupMetrics } from './clean-metrics.ts'
 import {
   type FoundOrphans,
-  type PartitionInspector,
+  type OrphanScanPartitionFilter,
   OrphanCheck,
-  type OrphanPage,
+  type OrphanCheckPage,
   DELETED_TOPICS_CURSOR,
 } from './orphan-check.ts'
 import { findOrphanedObjects } from './orphans.ts'
@@ -83,7 +83,7 @@ export class TierCleaner {
    * Runs one page of the manual orphan check, starting after the cursor `after`. Covers all partitions, not just those that this node
    * leads. Throws ObjectStoreError.
    */
-  async checkOrphans(remove: boolean, after?: string, inspect?: PartitionInspector): Promise<OrphanPage> {
+  async checkOrphans(remove: boolean, after?: string, inspect?: OrphanScanPartitionFilter): Promise<OrphanCheckPage> {
     const page = await this.#check.checkPage({ remove }, after, inspect)
     this.#metrics.count(page, remove)
     return page
@@ -94,7 +94,7 @@ export class TierCleaner {
     const { bucket, metadata, env, isController, replicas } = this.#options
     const turns = new Turns(env.timers)
     for await (const replica of turns.each([...replicas()])) {
-      await this.#attempt(() => truncateDisabledTier(replica, metadata))
+      await this.#attempt(() => advanceLogStartPastTier(replica, metadata))
     }
     if (!isController()) return
     for (const [topicId, tiers] of await findDeletedTieredTopics(metadata, turns)) {

@@ -31,7 +31,7 @@ export interface FoundOrphans {
 
 const NOTHING: FoundOrphans = { objects: [], count: 0, bytes: 0 }
 
-export interface OrphanPage extends FoundOrphans {
+export interface OrphanCheckPage extends FoundOrphans {
   /** The cursor of the next page, or undefined on the last page. */
   readonly next: string | undefined
 }
@@ -48,7 +48,7 @@ export interface OrphanCheckOptions {
 }
 
 /** Called for each partition before it is scanned for orphans. Returning false skips the partition. */
-export type PartitionInspector = (log: LogId) => Promise<boolean>
+export type OrphanScanPartitionFilter = (log: LogId) => Promise<boolean>
 
 export class OrphanCheck {
   readonly #bucket: Bucket
@@ -62,7 +62,11 @@ export class OrphanCheck {
   }
 
   /** Scans one page of partitions or deleted topics after the cursor `after`. Throws ObjectStoreError. */
-  async checkPage(options: OrphanCheckOptions, after = '', inspect?: PartitionInspector): Promise<OrphanPage> {
+  async checkPage(
+    options: OrphanCheckOptions,
+    after = '',
+    inspect?: OrphanScanPartitionFilter,
+  ): Promise<OrphanCheckPage> {
     if (after.startsWith(DELETED_TOPICS_CURSOR)) {
       return this.#ofGoneTopics(options, after.slice(DELETED_TOPICS_CURSOR.length) || undefined)
     }
@@ -98,7 +102,7 @@ export class OrphanCheck {
    * Scans one page of deleted topics for orphans. Skips topics that still have tier states, because the regular cleanup deletes their
    * objects.
    */
-  async #ofGoneTopics(options: OrphanCheckOptions, after?: string): Promise<OrphanPage> {
+  async #ofGoneTopics(options: OrphanCheckOptions, after?: string): Promise<OrphanCheckPage> {
     const { store } = this.#bucket
     const tiered = new Set<string>()
     for await (const log of new Turns(this.#env.timers).each(this.#metadata.tiers.keys())) {

@@ -9,7 +9,7 @@ import { ObjectStoreError } from '../../objects/object-store.ts'
 import { encodeManifest, encodeManifestPage } from '../manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
 import { TierObjectNamer, partitionFolder } from '../object-names.ts'
-import { OrphanCheck, type OrphanPage, DELETED_TOPICS_CURSOR } from './orphan-check.ts'
+import { OrphanCheck, type OrphanCheckPage, DELETED_TOPICS_CURSOR } from './orphan-check.ts'
 import { listKeyAfterTopic, parseTierObjectName } from './orphan-names.ts'
 import { tieredManifest, TIERED_PARTITION } from '../testing/manifests.ts'
 import { InMemoryObjectStore } from '../testing/memory-objects.ts'
@@ -210,7 +210,7 @@ test('deleted topics are found among many existing ones, page by page', async ()
   const counts: number[] = []
   let after: string | undefined = DELETED_TOPICS_CURSOR
   while (after !== undefined) {
-    const page: OrphanPage = await check.checkPage({ remove: true }, after)
+    const page: OrphanCheckPage = await check.checkPage({ remove: true }, after)
     counts.push(page.count)
     after = page.next
   }

@@ -2,7 +2,7 @@
 
 import type { Counter, Metrics, ScrapeYieldPoint, MetricSeries } from '../../base/metrics/registry.ts'
 
-export interface CopyLag {
+export interface TierUploadLag {
   readonly topic: string
   readonly segments: number
   readonly bytes: number
@@ -10,12 +10,12 @@ export interface CopyLag {
 
 export interface TierUploadGauges {
   /** Yields the upload lag of each partition that this node uploads. An undefined item lets the caller yield to the event loop. */
-  readonly lags: () => Iterable<CopyLag | ScrapeYieldPoint>
+  readonly lags: () => Iterable<TierUploadLag | ScrapeYieldPoint>
   /** How long segments have been waiting without any upload succeeding. */
   readonly stalledMs: () => number
 }
 
-export class CopyMetrics {
+export class TierUploadMetrics {
   readonly copiedBytes: Counter
   readonly copiedSegments: Counter
   readonly failures: Counter
@@ -43,7 +43,7 @@ export class CopyMetrics {
       name: 'chronik_remote_repaired_objects_total',
       help: 'Objects that were missing or damaged in the bucket, and that this node uploaded again from its disk',
     })
-    const lag = (name: string, help: string, value: (lag: CopyLag) => number): void => {
+    const lag = (name: string, help: string, value: (lag: TierUploadLag) => number): void => {
       metrics.readEach('gauge', { name, help, labels: ['topic'] }, () => byTopic(readings.lags(), value))
     }
     lag(
@@ -68,8 +68,8 @@ export class CopyMetrics {
 }
 
 function* byTopic(
-  lags: Iterable<CopyLag | ScrapeYieldPoint>,
-  value: (lag: CopyLag) => number,
+  lags: Iterable<TierUploadLag | ScrapeYieldPoint>,
+  value: (lag: TierUploadLag) => number,
 ): Iterable<(MetricSeries & { readonly value: number }) | ScrapeYieldPoint> {
   const sums = new Map<string, number>()
   for (const lag of lags) {

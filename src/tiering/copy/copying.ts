@@ -9,12 +9,12 @@ import { raceTimeout } from '../../env/retry.ts'
 import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
-import { type CopyLag, CopyMetrics } from './copy-metrics.ts'
+import { type TierUploadLag, TierUploadMetrics } from './copy-metrics.ts'
 import { TierUploadThrottle } from './upload-throttle.ts'
 import { type UploadableLog, CopyingOver, TierWriter, type TierWriterOptions } from './tier-writer.ts'
 import { DelayedObjectDeleter } from '../clean/delayed-deleter.ts'
 import { LogChanged } from './segment-body.ts'
-import { SegmentRepair } from './segment-repair.ts'
+import { TieredSegmentRepair } from './segment-repair.ts'
 import type { PartitionTxnState } from './segment-upload.ts'
 import { outageBackoffMs, StoreOutageBackoff } from '../store-outage.ts'
 import type { TierLimits } from '../tier-limits.ts'
@@ -70,9 +70,9 @@ export class TierUploader {
   readonly #pace: TierIntervals
   readonly #budget: TierUploadThrottle
   readonly #disposal: DelayedObjectDeleter
-  readonly #repair: SegmentRepair
+  readonly #repair: TieredSegmentRepair
   readonly #outage: StoreOutageBackoff
-  readonly #metrics: CopyMetrics
+  readonly #metrics: TierUploadMetrics
   readonly #quietLog: QuietLog
   readonly #led = new Map<LogId, LedPartition>()
   /** Partitions with work to do, longest waiting first. */
@@ -93,11 +93,11 @@ export class TierUploader {
     this.#outage = new StoreOutageBackoff(env, this.#pace)
     this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS })
     this.#workedMs = env.clock.monotonicMs()
-    this.#metrics = new CopyMetrics(metrics, {
+    this.#metrics = new TierUploadMetrics(metrics, {
       lags: () => this.#lags(),
       stalledMs: () => (this.#isBehind() ? env.clock.monotonicMs() - this.#workedMs : 0),
     })
-    this.#repair = new SegmentRepair({
+    this.#repair = new TieredSegmentRepair({
       env,
       store,
       lists,
@@ -312,7 +312,7 @@ export class TierUploader {
     return false
   }
 
-  *#lags(): Iterable<CopyLag | undefined> {
+  *#lags(): Iterable<TierUploadLag | undefined> {
     for (const { writer, copies } of this.#led.values()) {
       yield copies ? writer.lag() : undefined
     }

@@ -34,7 +34,7 @@ export interface SegmentUploadRange {
   readonly bytes: number
 }
 
-export class SegmentBody implements ObjectBody {
+export class SegmentUploadBody implements ObjectBody {
   readonly bytes: number
   readonly index: SegmentIndex
   firstTimestampMs = -1

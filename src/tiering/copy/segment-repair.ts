@@ -13,12 +13,12 @@ import { encodeAbortedIndex } from '../aborted-index.ts'
 import type { UploadableLog } from './tier-writer.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { tieredPartitionOf } from '../object-names.ts'
-import { LogChanged, SegmentBody } from './segment-body.ts'
+import { LogChanged, SegmentUploadBody } from './segment-body.ts'
 import { encodeSegmentExtras } from '../segment-extras.ts'
 import { inMemoryBody, type PartitionTxnState } from './segment-upload.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
-import { expectedObjects, findObjectProblem, verifyAbortedList } from '../verify-object.ts'
+import { expectedObjects, findObjectProblem, verifyAbortedTxnIndex } from '../verify-object.ts'
 
 const LOG_INTERVAL_MS = 3_600_000
 
@@ -28,7 +28,7 @@ export interface LocalReplica {
   readonly transactions: PartitionTxnState
 }
 
-export interface SegmentRepairOptions {
+export interface TieredSegmentRepairOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   /** The store, with writes checked against the bucket lease and verified by reading back. */
   readonly store: Pick<ObjectStore, 'get' | 'put'>
@@ -43,14 +43,14 @@ export interface SegmentRepairOptions {
 
 class RepairEnded extends Error {}
 
-export class SegmentRepair {
-  readonly #options: SegmentRepairOptions
+export class TieredSegmentRepair {
+  readonly #options: TieredSegmentRepairOptions
   readonly #quietLog: QuietLog
   /** The partitions to repair. The first is in progress. */
   readonly #queue = new Set<LogId>()
   #isClosed = false
 
-  constructor(options: SegmentRepairOptions) {
+  constructor(options: TieredSegmentRepairOptions) {
     this.#options = options
     const { clock, log } = options.env
     this.#quietLog = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
@@ -106,7 +106,7 @@ export class SegmentRepair {
     const extrasProblem = ofExtras ?? (await abortedListProblem(store, segment))
     const { from, to, bytes } = segment
     // Reading this body throws unless the local batches have exactly the offsets and size in the manifest, so wrong data is never uploaded.
-    const body = new SegmentBody(replica.log, { from, readFrom: from, to, bytes }, async (read) => {
+    const body = new SegmentUploadBody(replica.log, { from, readFrom: from, to, bytes }, async (read) => {
       await pace(read)
       if (this.#isClosed) throw new RepairEnded()
     })
@@ -152,7 +152,7 @@ async function abortedListProblem(
   segment: TieredSegment,
 ): Promise<string | undefined> {
   try {
-    await verifyAbortedList(store, segment)
+    await verifyAbortedTxnIndex(store, segment)
     return undefined
   } catch (error) {
     if (error instanceof ObjectStoreError && error.code === 'corrupt') return 'is corrupt'
@@ -167,7 +167,7 @@ async function abortedListProblem(
 async function extrasOf(
   { log, transactions }: LocalReplica,
   { from, to, aborted: expected }: TieredSegment,
-  { index }: SegmentBody,
+  { index }: SegmentUploadBody,
 ): Promise<Uint8Array> {
   const aborted = (await transactions.abortedIn(from, to)).filter((one) => one.firstOffset < to)
   const isFinal = (transactions.lastStableOffset ?? -1) >= to

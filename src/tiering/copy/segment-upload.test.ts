@@ -8,7 +8,7 @@ import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import { dumpOffsetIndex, dumpSegment, dumpTimeIndex } from '../../storage/dump.ts'
 import type { SegmentInfo, StoredLog } from '../../storage/store.ts'
 import { appendTestBatch, createTestLog, StoreTestMachine } from '../../storage/testing/world.ts'
-import { abortedBetween } from '../aborted-index.ts'
+import { abortedTransactionsBetween } from '../aborted-index.ts'
 import { TierObjectNamer } from '../object-names.ts'
 import { LogChanged } from './segment-body.ts'
 import { decodeSegmentExtras, decodeAndCheckSegmentExtras } from '../segment-extras.ts'
@@ -105,7 +105,7 @@ test('a segment with too many abort markers is uploaded in parts, each with its 
   assert.ok(records.equals(await bytesOf(world, log, first!)))
   const producers = [head, rest].map((one) => {
     const { abortedIndex } = decodeAndCheckSegmentExtras(one, store.objects.get(one.extras)!)
-    return abortedBetween(abortedIndex, asOffset(0), one.to).map(({ producerId }) => producerId)
+    return abortedTransactionsBetween(abortedIndex, asOffset(0), one.to).map(({ producerId }) => producerId)
   })
   assert.deepEqual(producers, [
     [0, 1, 3],

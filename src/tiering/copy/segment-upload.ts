@@ -8,7 +8,7 @@ import type { SegmentInfo } from '../../storage/store.ts'
 import { encodeAbortedIndex } from '../aborted-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { TierObjectNamer } from '../object-names.ts'
-import { type SegmentUploadRange, LogChanged, measureUploadRange, SegmentBody } from './segment-body.ts'
+import { type SegmentUploadRange, LogChanged, measureUploadRange, SegmentUploadBody } from './segment-body.ts'
 import { encodeSegmentExtras } from '../segment-extras.ts'
 
 /** The range to upload: a whole local segment, or its remainder after a tiered segment that another replica uploaded. */
@@ -94,7 +94,7 @@ export class SegmentUpload {
   async #copy(range: SegmentUploadRange, aborted: readonly AbortedRange[], isFirst: boolean): Promise<TieredSegment> {
     const { log, store, names, pace, onFailed } = this.#options
     const { records, extras } = names.segment(range.from)
-    const body = new SegmentBody(log, range, pace)
+    const body = new SegmentUploadBody(log, range, pace)
     try {
       await store.put(records, body)
       const { index, firstTimestampMs, maxTimestampMs } = body

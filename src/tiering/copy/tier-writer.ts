@@ -10,7 +10,7 @@ import type { Env } from '../../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
-import type { CopyLag } from './copy-metrics.ts'
+import type { TierUploadLag } from './copy-metrics.ts'
 import type { DelayedObjectDeleter } from '../clean/delayed-deleter.ts'
 import { CommittedLogStart } from './committed-log-start.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
@@ -28,7 +28,7 @@ import {
 import { TIER_LIMITS, type TierLimits } from '../tier-limits.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import type { TierIntervals } from '../tier-intervals.ts'
-import { type LostRecords, type CommittedManifest, ManifestWriter } from '../manifest-writer.ts'
+import { type TieredRecordsLostFromLog, type CommittedManifest, ManifestWriter } from '../manifest-writer.ts'
 import type { TierStateStore } from '../tier-state-store.ts'
 
 const NOT_IDLE = { upTo: asOffset(-1), sinceMs: 0, untilMs: 0 }
@@ -192,7 +192,7 @@ export class TierWriter {
   }
 
   /** Counts the closed segments that are not uploaded yet. */
-  lag(): CopyLag {
+  lag(): TierUploadLag {
     const { log, topic } = this.#options
     const end = this.#copied.at(-1)?.to ?? this.#state()?.end.offset ?? 0
     let [segments, bytes] = [0, 0]
@@ -374,7 +374,7 @@ export class TierWriter {
   async #commitManifest(
     replaced: CommittedManifest | undefined,
     draft: Manifest,
-    lost?: LostRecords,
+    lost?: TieredRecordsLostFromLog,
   ): Promise<boolean> {
     // Assert that the new manifest drops only records below the log start offset that a majority has persisted. `#cut` skips this
     // check, because it keeps the old manifest for the operator.

@@ -9,7 +9,7 @@
 // The state is not stored: each check derives it from the bucket and the metadata. Timing only determines how long a node waits,
 // never whether a marker belongs to another cluster.
 
-import type { BucketLease, BucketLeaseChange } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../../base/bucket-lease.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env, Timer } from '../../env/env.ts'
@@ -32,8 +32,8 @@ export type FenceStatus =
   | { readonly state: 'fenced'; readonly reason: string }
 
 /** The cluster's metadata, as applied on this node. */
-export interface LeaseMetadata {
-  readonly lease: BucketLease | undefined
+export interface BucketLeaseClusterMetadata {
+  readonly lease: ObjectStoreLease | undefined
   /** True if the cluster's feature level supports the lease. */
   readonly supportsLease: boolean
   readonly hasTiers: boolean
@@ -41,14 +41,14 @@ export interface LeaseMetadata {
   /** True once this node has applied everything that was committed before the call. */
   catchUp(): Promise<boolean>
   /** Resolves to true once the change is committed and applied on this node. */
-  change(change: BucketLeaseChange): Promise<boolean>
+  change(change: ObjectStoreLeaseChange): Promise<boolean>
 }
 
 export interface BucketFenceOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
   /** The cluster's folder in the store, accessed without the fence. */
   readonly store: LeaseMarkerStore
-  readonly metadata: LeaseMetadata
+  readonly metadata: BucketLeaseClusterMetadata
   readonly mark: Pick<DirectoryCopyDetector, 'adopt' | 'isCopy'>
   readonly metrics: Metrics
   /** The interval between renewals. */
@@ -77,7 +77,7 @@ const REMEDY =
 /** The markers in the bucket, and the lease that they were compared with. */
 interface Listing {
   readonly markers: readonly LeaseMarker[]
-  readonly lease: BucketLease | undefined
+  readonly lease: ObjectStoreLease | undefined
   readonly foreign: LeaseMarker | undefined
 }
 
@@ -323,7 +323,7 @@ export class BucketFence {
   }
 
   /** Commits the next lease generation and writes its marker. Returns false if another node renewed first, or the outcome is unknown. */
-  async #renew(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<boolean> {
+  async #renew(lease: ObjectStoreLease | undefined, listed: readonly LeaseMarker[]): Promise<boolean> {
     // Publish the current marker first, so that failed writes never leave the bucket more than one generation behind.
     const markers = await this.#publish(lease, listed)
     const renewed = await this.#commit(lease, (lease?.generation ?? 0) + 1)
@@ -331,12 +331,12 @@ export class BucketFence {
     return renewed !== undefined
   }
 
-  async #publish(lease: BucketLease | undefined, listed: readonly LeaseMarker[]): Promise<readonly LeaseMarker[]> {
+  async #publish(lease: ObjectStoreLease | undefined, listed: readonly LeaseMarker[]): Promise<readonly LeaseMarker[]> {
     this.#requireRunning()
     return lease === undefined ? listed : publishLeaseMarker(this.#options.store, lease, listed)
   }
 
-  async #commit(replaced: BucketLease | undefined, generation: number): Promise<BucketLease | undefined> {
+  async #commit(replaced: ObjectStoreLease | undefined, generation: number): Promise<ObjectStoreLease | undefined> {
     const { env, metadata } = this.#options
     const id = Buffer.from(env.random.bytes(ID_BYTES)).toString('hex')
     const isDone = await metadata.change({ replaces: replaced?.ids[0] ?? null, generation, id })

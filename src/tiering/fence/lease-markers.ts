@@ -2,7 +2,7 @@
 // ever given other content, so the store needs no conditional writes.
 
 import { assert } from '../../base/assert.ts'
-import type { BucketLease } from '../../base/bucket-lease.ts'
+import type { ObjectStoreLease } from '../../base/bucket-lease.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 
@@ -40,7 +40,7 @@ export const newestGeneration = (markers: readonly LeaseMarker[]): number =>
 /** Returns a marker of the newest generation that another cluster wrote, if there is one. Markers of older generations are ignored. */
 export function findForeignLeaseMarker(
   markers: readonly LeaseMarker[],
-  lease: BucketLease | undefined,
+  lease: ObjectStoreLease | undefined,
 ): LeaseMarker | undefined {
   const newest = newestGeneration(markers)
   const ownId = lease?.ids[lease.generation - newest]
@@ -53,7 +53,7 @@ export function findForeignLeaseMarker(
  */
 export async function publishLeaseMarker(
   store: LeaseMarkerStore,
-  { generation, ids: [id] }: BucketLease,
+  { generation, ids: [id] }: ObjectStoreLease,
   listed: readonly LeaseMarker[],
 ): Promise<readonly LeaseMarker[]> {
   assert(id !== undefined, 'a bucket lease without an id')

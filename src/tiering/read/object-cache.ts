@@ -7,7 +7,7 @@
 import type { Clock } from '../../env/env.ts'
 import { type ByteRange, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import type { CacheFiles } from './cache-files.ts'
-import { type ObjectRequest, ObjectReadScheduler } from './object-read-scheduler.ts'
+import { type ScheduledObjectRead, ObjectReadScheduler } from './object-read-scheduler.ts'
 import type { TierReadMetrics } from './read-metrics.ts'
 
 /** A byte range of an object whose size is known. */
@@ -46,7 +46,7 @@ interface PendingPart {
   readonly used: Promise<void>
   readonly users: PartConsumer[]
   /** The store request, or undefined if the part is being read from disk. */
-  readonly request: ObjectRequest | undefined
+  readonly request: ScheduledObjectRead | undefined
 }
 
 /**
@@ -190,7 +190,7 @@ export class ObjectCache {
     const users: PartConsumer[] = []
     const bytes = part.to - part.from
     const end = (): void => void this.#pending.delete(key)
-    const request: ObjectRequest = {
+    const request: ScheduledObjectRead = {
       begun: false,
       isAwaited: false,
       hasRoom: () => this.#hasRoom(bytes, request.isAwaited),

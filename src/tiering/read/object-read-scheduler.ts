@@ -2,7 +2,7 @@
 
 import { FairQueue } from '../../base/fair-queue.ts'
 
-export interface ObjectRequest {
+export interface ScheduledObjectRead {
   /** Must not reject. */
   run(): Promise<void>
   /** Called instead of `run` if the queue is full. */
@@ -18,11 +18,11 @@ const AHEAD_MAX = 1_000
 
 export class ObjectReadScheduler {
   readonly #max: () => number
-  readonly #awaited = new FairQueue<ObjectRequest>(WAITING_MAX)
-  readonly #ahead = new FairQueue<ObjectRequest>(AHEAD_MAX)
+  readonly #awaited = new FairQueue<ScheduledObjectRead>(WAITING_MAX)
+  readonly #ahead = new FairQueue<ScheduledObjectRead>(AHEAD_MAX)
   /** The requests at the head of each queue that are waiting for memory. */
-  #first: ObjectRequest | undefined
-  #firstAhead: ObjectRequest | undefined
+  #first: ScheduledObjectRead | undefined
+  #firstAhead: ScheduledObjectRead | undefined
   #running = 0
 
   constructor(max: () => number) {
@@ -34,13 +34,13 @@ export class ObjectReadScheduler {
   }
 
   /** Queues a request that a reader is waiting for. It may already be queued as read-ahead. */
-  addAwaited(caller: string, request: ObjectRequest): void {
+  addAwaited(caller: string, request: ScheduledObjectRead): void {
     request.isAwaited = true
     this.#awaited.push(caller, request)?.refuse()
     this.next()
   }
 
-  addAhead(caller: string, request: ObjectRequest): void {
+  addAhead(caller: string, request: ScheduledObjectRead): void {
     const crowded = this.#ahead.push(caller, request)
     if (crowded?.isAwaited === false) crowded.refuse()
     this.next()
@@ -63,7 +63,7 @@ export class ObjectReadScheduler {
     }
   }
 
-  #run(request: ObjectRequest): void {
+  #run(request: ScheduledObjectRead): void {
     request.begun = true
     this.#running++
     void request.run().then(() => {
@@ -73,7 +73,7 @@ export class ObjectReadScheduler {
   }
 }
 
-function notBegun(queue: FairQueue<ObjectRequest>): ObjectRequest | undefined {
+function notBegun(queue: FairQueue<ScheduledObjectRead>): ScheduledObjectRead | undefined {
   for (;;) {
     const request = queue.shift()
     if (request?.begun !== true) return request

@@ -1,11 +1,11 @@
 // The offset, time and transaction indexes of tiered segments, fetched with their extras and cached for all partitions of a node.
 
-import { partitionPoint } from '../../base/binary-search.ts'
+import { binarySearchBoundary } from '../../base/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At } from '../../records/batch-header.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
-import { OFFSET_ENTRY_BYTES, type ScanStart, TIME_ENTRY_BYTES } from '../../storage/indexes/segment-index.ts'
-import { abortedBetween } from '../aborted-index.ts'
+import { OFFSET_ENTRY_BYTES, type SegmentScanStart, TIME_ENTRY_BYTES } from '../../storage/indexes/segment-index.ts'
+import { abortedTransactionsBetween } from '../aborted-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { decodeAndCheckSegmentExtras, type SegmentExtras } from '../segment-extras.ts'
@@ -42,23 +42,23 @@ export class TieredIndex {
   }
 
   abortedIn(from: Offset, to: Offset): readonly AbortedRange[] {
-    return abortedBetween(this.#aborted, from, to)
+    return abortedTransactionsBetween(this.#aborted, from, to)
   }
 
   /** Where to scan from for the batch that holds `offset`. */
-  lookup(offset: Offset): ScanStart {
+  lookup(offset: Offset): SegmentScanStart {
     return this.#startAt(offset - this.#base)
   }
 
   /** Where to scan from for the first batch with a timestamp of at least `timestampMs`. */
-  lookupTimestamp(timestampMs: number): ScanStart {
+  lookupTimestamp(timestampMs: number): SegmentScanStart {
     const times = this.#times
     const i = entriesBefore(times, TIME_ENTRY_BYTES, (at) => int64At(times, at) < timestampMs) - 1
     return i < 0 ? { position: 0 } : this.#startAt(int32At(times, i * TIME_ENTRY_BYTES + 8))
   }
 
   /** Finds the scan start for a relative offset. Each index entry holds a batch's last offset and its byte position. */
-  #startAt(relative: number): ScanStart {
+  #startAt(relative: number): SegmentScanStart {
     const offsets = this.#offsets
     const i = entriesBefore(offsets, OFFSET_ENTRY_BYTES, (at) => int32At(offsets, at) <= relative) - 1
     if (i < 0) return { position: 0 }
@@ -69,10 +69,10 @@ export class TieredIndex {
 
 /** Returns the number of leading entries for which `isBefore` is true. */
 function entriesBefore({ length }: Uint8Array, entryBytes: number, isBefore: (at: number) => boolean): number {
-  return partitionPoint(Math.floor(length / entryBytes), (i) => isBefore(i * entryBytes))
+  return binarySearchBoundary(Math.floor(length / entryBytes), (i) => isBefore(i * entryBytes))
 }
 
-export class TieredIndexes {
+export class TieredIndexCache {
   readonly #cache: ObjectCache
   /** Keyed by the name of the extras object, least recently used first. */
   readonly #kept = new Map<string, KeptIndex>()

@@ -2,14 +2,14 @@
 
 import type { LogId, Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import type { ReadHint } from '../../storage/segments/read-batches.ts'
-import type { ScanStart } from '../../storage/indexes/segment-index.ts'
+import type { SequentialReadPosition } from '../../storage/segments/read-batches.ts'
+import type { SegmentScanStart } from '../../storage/indexes/segment-index.ts'
 import type { TieredSegment } from '../manifest.ts'
 
 export interface TierReadPosition {
   /** Undefined at a segment boundary, where the next segment must be looked up. */
   readonly segment: TieredSegment | undefined
-  readonly start: ScanStart
+  readonly start: SegmentScanStart
   /** How many parts to read ahead. 0 until the reader has proved sequential. */
   readonly ahead: number
   /** The id of the reader, used for fair queuing. */
@@ -43,7 +43,7 @@ export class TierReadPositions {
   }
 
   /** Creates the position of a new reader. */
-  begin(segment: TieredSegment, start: ScanStart): TierReadPosition {
+  begin(segment: TieredSegment, start: SegmentScanStart): TierReadPosition {
     return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }
 
@@ -59,7 +59,7 @@ export class TierReadPositions {
     readonly from: Offset
     readonly place: TierReadPosition
     readonly segment: TieredSegment
-    readonly hint: ReadHint
+    readonly hint: SequentialReadPosition
     readonly state: TierState
     readonly hasWaited: boolean
   }): number {

@@ -14,17 +14,17 @@ import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts
 import { scanBatches } from '../../storage/segments/batch-scan.ts'
 import { readBatches } from '../../storage/segments/read-batches.ts'
 import type { MemoryPool } from '../../storage/cache/memory-pool.ts'
-import type { ScanStart } from '../../storage/indexes/segment-index.ts'
-import { type ReadRequest, type SegmentInfo, type StoredBytes, StoreError } from '../../storage/store.ts'
+import type { SegmentScanStart } from '../../storage/indexes/segment-index.ts'
+import { type ReadRequest, type SegmentInfo, type LogReadResult, StoreError } from '../../storage/store.ts'
 import type { TieredSegment } from '../manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { tieredPartitionOf } from '../object-names.ts'
 import { type ReadAheadRequest, readAhead } from './read-ahead.ts'
-import type { TieredIndexes } from './read-indexes.ts'
+import type { TieredIndexCache } from './read-indexes.ts'
 import { type TierReadPosition, TierReadPositions } from './read-places.ts'
 import type { TieredSegmentList } from '../tiered-segment-list.ts'
-import { TieredObject } from './tiered-object.ts'
-import { verifyRange } from '../verify-range.ts'
+import { TieredObjectReader } from './tiered-object.ts'
+import { verifyTieredRange } from '../verify-range.ts'
 
 /** The resources that the tiered readers of a node share. */
 export interface TierReaderResources {
@@ -32,7 +32,7 @@ export interface TierReaderResources {
   readonly store: Pick<ObjectStore, 'get'>
   readonly isFenced: () => boolean
   readonly cache: ObjectCache
-  readonly indexes: TieredIndexes
+  readonly indexes: TieredIndexCache
   readonly lists: { open(manifest: string): Promise<TieredSegmentList> }
   readonly buffers: MemoryPool
   readonly partBytes: number
@@ -58,7 +58,7 @@ interface Reading {
 
 /** The number of attempts per read. A retry helps if the manifest was replaced meanwhile, or the bytes were corrupted in transit. */
 const TRIES = 3
-const START: ScanStart = { position: 0 }
+const START: SegmentScanStart = { position: 0 }
 /** An offset above every log's end. */
 const END_MAX = asOffset(Infinity)
 
@@ -82,7 +82,7 @@ export class TierReader implements RemoteLog {
   async verifiedUpTo(from: Offset, to: Offset): Promise<Offset> {
     const { state } = this
     if (state === undefined || this.#shared.isFenced()) return from
-    const { upTo, failure, isDamaged } = await verifyRange(this.#shared, state, { from, to })
+    const { upTo, failure, isDamaged } = await verifyTieredRange(this.#shared, state, { from, to })
     // Discard the result if this node was fenced meanwhile, or if another leader committed a manifest, which may list different objects.
     if (this.state?.epoch !== state.epoch || this.#shared.isFenced()) return from
     if (failure !== undefined && this.state === state) {
@@ -93,7 +93,7 @@ export class TierReader implements RemoteLog {
     return upTo
   }
 
-  read(request: ReadRequest): Promise<StoredBytes> {
+  read(request: ReadRequest): Promise<LogReadResult> {
     return this.#withRetries((state, reading) => this.#read(state, request, reading))
   }
 
@@ -186,7 +186,7 @@ export class TierReader implements RemoteLog {
     })
   }
 
-  async #read(state: TierState, request: ReadRequest, reading: Reading): Promise<StoredBytes> {
+  async #read(state: TierState, request: ReadRequest, reading: Reading): Promise<LogReadResult> {
     const { from } = request
     if (from < state.start || from >= state.end.offset) {
       throw this.#notThere(
@@ -257,7 +257,7 @@ export class TierReader implements RemoteLog {
     return this.#places.begin(segment, start)
   }
 
-  async #lookUp(segment: TieredSegment, from: Offset): Promise<ScanStart> {
+  async #lookUp(segment: TieredSegment, from: Offset): Promise<SegmentScanStart> {
     if (this.#isSmall(segment)) return START
     return (await this.#shared.indexes.of(segment, this.#log.id)).lookup(from)
   }
@@ -290,9 +290,9 @@ export class TierReader implements RemoteLog {
     return found
   }
 
-  #open(segment: TieredSegment, caller: string): TieredObject {
+  #open(segment: TieredSegment, caller: string): TieredObjectReader {
     const { cache, partBytes } = this.#shared
-    return new TieredObject(segment, { cache, partBytes, caller })
+    return new TieredObjectReader(segment, { cache, partBytes, caller })
   }
 
   async #segmentAt(state: TierState, offset: Offset): Promise<TieredSegment> {
@@ -328,7 +328,7 @@ export class TierReader implements RemoteLog {
    * Checks each batch's leader epoch against the log's epoch history. This detects uploaded records that the log has since lost and
    * replaced, and corruption of that field, which the CRC does not cover.
    */
-  #checkEpochs({ chunks }: StoredBytes): void {
+  #checkEpochs({ chunks }: LogReadResult): void {
     const epochs = this.#log.epochs()
     for (const chunk of chunks) {
       for (const at of batchPositionsIn(chunk)) {

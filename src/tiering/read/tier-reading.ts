@@ -9,7 +9,7 @@ import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import { MemoryPool } from '../../storage/cache/memory-pool.ts'
 import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
-import { TieredIndexes } from './read-indexes.ts'
+import { TieredIndexCache } from './read-indexes.ts'
 import { TierReadMetrics } from './read-metrics.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
 import { TierReader, type TieredLog, type TierReaderResources } from './tier-reader.ts'
@@ -66,7 +66,7 @@ export class TierReadService {
       isFenced: options.isFenced,
       cache,
       lists,
-      indexes: new TieredIndexes(cache),
+      indexes: new TieredIndexCache(cache),
       buffers: new MemoryPool(),
       partBytes: options.partBytes ?? CACHED_PART_BYTES,
     }

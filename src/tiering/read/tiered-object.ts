@@ -7,20 +7,20 @@ import type { TieredSegment } from '../manifest.ts'
 /** The size of a cached part. Each part costs one store request. */
 export const CACHED_PART_BYTES = 4 * 1024 * 1024
 
-export interface TieredObjectOptions {
+export interface TieredObjectReaderOptions {
   readonly cache: ObjectCache
   readonly caller: string
   readonly partBytes: number
 }
 
-export class TieredObject implements Pick<DiskFile, 'read'> {
+export class TieredObjectReader implements Pick<DiskFile, 'read'> {
   readonly #segment: TieredSegment
-  readonly #options: TieredObjectOptions
+  readonly #options: TieredObjectReaderOptions
   readonly #read = new Set<ObjectPart>()
   /** True once a read had to wait for a part that was not in memory. */
   hasWaited = false
 
-  constructor(segment: TieredSegment, options: TieredObjectOptions) {
+  constructor(segment: TieredSegment, options: TieredObjectReaderOptions) {
     this.#segment = segment
     this.#options = options
   }

@@ -6,7 +6,7 @@ import type { Env } from '../../env/env.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
-import type { StoredBytes } from '../../storage/store.ts'
+import type { LogReadResult } from '../../storage/store.ts'
 import { ManifestCache } from '../tiered-segment-list.ts'
 import { TierReadService, type TierReadServiceOptions } from '../read/tier-reading.ts'
 import { InMemoryObjectStore } from './memory-objects.ts'
@@ -76,4 +76,4 @@ export class TierReadHarness {
   }
 }
 
-export const contentOf = ({ chunks }: StoredBytes): Buffer => Buffer.concat(chunks)
+export const contentOf = ({ chunks }: LogReadResult): Buffer => Buffer.concat(chunks)

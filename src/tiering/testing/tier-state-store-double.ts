@@ -9,13 +9,13 @@ import type { TierChangeOutcome, TierStateStore } from '../tier-state-store.ts'
  * What happens to a change. `answered` is the normal case. The others get no response: `lost` is never applied, `unheard` is applied
  * at once, and `late` is applied later.
  */
-export type TierChangeDelivery = 'answered' | 'lost' | 'unheard' | 'late'
+export type TierChangeFaultMode = 'answered' | 'lost' | 'unheard' | 'late'
 
 export class TierStateStoreDouble {
   /** Every state that was ever committed, by log. */
   readonly #states = new Map<LogId, (TierState | undefined)[]>()
   /** Decides the fate of each change. It may also delay the change. */
-  fate: (change: TierStateUpdate) => Promise<TierChangeDelivery> = () => Promise.resolve('answered')
+  fate: (change: TierStateUpdate) => Promise<TierChangeFaultMode> = () => Promise.resolve('answered')
   /** Schedules the decision on a `late` change. */
   later: (decide: () => void) => void = (decide) => decide()
   onChange: (state: TierState | undefined) => void = () => {}

@@ -3,7 +3,7 @@
 import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import { type BatchSummary, stampBatches } from '../../records/batch-header.ts'
+import { type BatchSummary, assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import { SegmentIndex } from '../../storage/indexes/segment-index.ts'
@@ -11,7 +11,7 @@ import { encodeAbortedIndex } from '../aborted-index.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { encodeSegmentExtras, INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
-import { positionAt } from '../tier-drafts.ts'
+import { logPositionBeforeOffset } from '../tier-drafts.ts'
 import { tieredManifest, TIERED_FOLDER } from './manifests.ts'
 import type { InMemoryObjectStore } from './memory-objects.ts'
 
@@ -65,7 +65,7 @@ export class TieredLogDouble {
     const epoch = this.epochs.last
     const value = Buffer.alloc(valueBytes, `${this.end} `)
     const content = buildBatch(Array.from({ length: records }, () => ({ key: null, value, timestampMs })))
-    const [summary] = stampBatches(content, this.end, epoch)
+    const [summary] = assignBatchOffsetsAndEpoch(content, this.end, epoch)
     const batch = { ...summary!, content, epoch }
     this.batches.push(batch)
     return batch
@@ -110,7 +110,7 @@ export class TieredLogDouble {
   decide(segments: readonly TieredSegment[], table = this.epochs): void {
     this.#segments = segments
     const epoch = this.epochs.last
-    const end = positionAt(table, segments.at(-1)?.to ?? asOffset(0))
+    const end = logPositionBeforeOffset(table, segments.at(-1)?.to ?? asOffset(0))
     const manifest = `${TIERED_FOLDER}manifest-${epoch}-${this.#manifests++}.json`
     const epochs = table.entries.filter((entry) => entry.epoch <= end.epoch)
     const content = tieredManifest(segments, { end, epochs })

@@ -4,13 +4,13 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type LogId, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import { baseOffsetAt, stampBatches, summarizeBatches } from '../../records/batch-header.ts'
+import { baseOffsetAt, assignBatchOffsetsAndEpoch, summarizeBatches } from '../../records/batch-header.ts'
 import { COMMITTED } from '../../replicated-log/commit-waiters.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { CommitOutcome, Role } from '../../replicated-log/replicated-log.ts'
 import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { MemoryLog } from '../../storage/testing/memory-log.ts'
-import type { ReadRequest, SegmentInfo, StoredBytes } from '../../storage/store.ts'
+import type { ReadRequest, SegmentInfo, LogReadResult } from '../../storage/store.ts'
 import type { UploadableLog } from '../copy/tier-writer.ts'
 import type { PartitionTxnState } from '../copy/segment-upload.ts'
 
@@ -74,7 +74,7 @@ export class TieredReplica implements UploadableLog, PartitionTxnState {
     })
   }
 
-  async read(request: ReadRequest): Promise<StoredBytes> {
+  async read(request: ReadRequest): Promise<LogReadResult> {
     await this.beforeRead()
     return this.#log.read(request)
   }
@@ -162,7 +162,7 @@ export class TieredReplicas {
 
   append(records: number, payload: number): void {
     const batch = opaqueBatch(records, { payload, timestampMs: this.#end })
-    stampBatches(batch, this.#end, asLeaderEpoch(this.#epoch))
+    assignBatchOffsetsAndEpoch(batch, this.#end, asLeaderEpoch(this.#epoch))
     this.#end = asOffset(this.#end + records)
     this.#entries.push({ batch })
     this.#replicate()

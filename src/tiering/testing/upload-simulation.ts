@@ -13,7 +13,7 @@ import { TierUploader } from '../copy/copying.ts'
 import { decodeManifest, decodeManifestPage } from '../manifest-codec.ts'
 import type { TieredSegment } from '../manifest.ts'
 import { decodeSegmentExtras } from '../segment-extras.ts'
-import { type TierChangeDelivery, TierStateStoreDouble } from './tier-state-store-double.ts'
+import { type TierChangeFaultMode, TierStateStoreDouble } from './tier-state-store-double.ts'
 import { InMemoryObjectStore, type InjectedStoreFailure } from './memory-objects.ts'
 import { type TieredReplica, TieredReplicas } from './tiered-replicas.ts'
 import { ManifestCache } from '../tiered-segment-list.ts'
@@ -107,7 +107,7 @@ export class TierUploadSimulation {
     return { when: this.#random.pick(['before', 'after']), code: 'unavailable' }
   }
 
-  async #fate(): Promise<TierChangeDelivery> {
+  async #fate(): Promise<TierChangeFaultMode> {
     await this.#step()
     if (this.#isCalm || this.#random.chance(0.7)) return 'answered'
     return this.#random.pick(['lost', 'unheard', 'late'])

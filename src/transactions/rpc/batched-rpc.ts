@@ -9,7 +9,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import type { BatchedRpcSpec } from './messages.ts'
 
 /** Resolves with the spec's `unknown` result if the node is unreachable or times out. */
-export type SendItem<Item, Result> = (to: NodeId, item: Item) => Promise<Result>
+export type BatchedRpcSender<Item, Result> = (to: NodeId, item: Item) => Promise<Result>
 
 /** Returns one promise per item, in the same order. */
 type HandleItems<Item, Result> = (items: readonly Item[]) => readonly Promise<Result>[]
@@ -45,7 +45,10 @@ export class BatchedRpcs {
   }
 
   /** Serves the RPC on this node, and returns the function that sends it to any node. */
-  open<Item, Result>(spec: BatchedRpcSpec<Item, Result>, handle: HandleItems<Item, Result>): SendItem<Item, Result> {
+  open<Item, Result>(
+    spec: BatchedRpcSpec<Item, Result>,
+    handle: HandleItems<Item, Result>,
+  ): BatchedRpcSender<Item, Result> {
     this.#serve(spec, handle)
     const outboxes = new Map<NodeId, Outbox<Item, Result>>()
     const flush = (to: NodeId, outbox: Outbox<Item, Result>): void => {

@@ -17,7 +17,7 @@ import {
   type DecodedValue,
   string,
   struct,
-  type Type,
+  type WireType,
   uuid,
 } from '../../protocol/schema.ts'
 
@@ -31,7 +31,7 @@ export interface BatchedRpcSpec<Item, Result> {
   readonly unknown: Result
 }
 
-function itemList<Item>(name: string, item: Type<Item>): RpcBody<ItemList<Item>, unknown> {
+function itemList<Item>(name: string, item: WireType<Item>): RpcBody<ItemList<Item>, unknown> {
   // The compiler can't infer a struct's type from a field that is still generic.
   return structBody(name, [field('items', array(item))]) as unknown as RpcBody<ItemList<Item>, unknown>
 }

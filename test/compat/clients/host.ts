@@ -30,7 +30,7 @@ export function readRecords(path: string, from: number, to: number): InputRecord
 }
 
 /** A SHA-256 over a partition's records in order. Every client computes it the same way. */
-export class Digest {
+export class PartitionRecordHasher {
   count = 0
   private readonly sha = createHash('sha256')
 

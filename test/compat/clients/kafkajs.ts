@@ -2,7 +2,7 @@
 
 import kafkajs from 'kafkajs'
 import type { Consumer, Message } from 'kafkajs'
-import { check, Digest, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
+import { check, PartitionRecordHasher, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
 import type { Request } from './host.ts'
 import { registerCodecs } from './kafkajs-codecs.ts'
 import { transactionScenarios } from './kafkajs-transactions.ts'
@@ -44,7 +44,7 @@ function consumer(groupId: string): Consumer {
 
 async function consume(request: Request): Promise<object[]> {
   const client = consumer(`${request.topic}-kafkajs-${process.pid}-${request.id}`)
-  const digests = request.counts.map(() => new Digest())
+  const digests = request.counts.map(() => new PartitionRecordHasher())
   let left = request.counts.reduce((a, b) => a + b, 0)
   await client.connect()
   await client.subscribe({ topic: request.topic, fromBeginning: true })

@@ -2,7 +2,7 @@
 
 import { Admin, Consumer, Producer } from '@platformatic/kafka'
 import type { MessagesStream, MessageToProduce } from '@platformatic/kafka'
-import { check, Digest, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
+import { check, PartitionRecordHasher, equal, readRecords, ReceivedOffsets, serve } from './host.ts'
 import type { Request } from './host.ts'
 import { transactionScenarios } from './platformatic-transactions.ts'
 
@@ -52,7 +52,7 @@ async function open(topic: string, groupId: string, take: Take) {
 }
 
 async function consume(request: Request): Promise<object[]> {
-  const digests = request.counts.map(() => new Digest())
+  const digests = request.counts.map(() => new PartitionRecordHasher())
   let left = request.counts.reduce((a, b) => a + b, 0)
   const take: Take = (partition, _, key, value) => {
     digests[partition]?.add(key, value)

@@ -17,7 +17,7 @@ import { MESSAGES, versionsOf } from '../../../src/protocol/testing/catalogue.ts
 import { generateRandomMessage, type GeneratedSizeLimits } from '../../../src/protocol/testing/generate.ts'
 import { fromKafkaJson, toKafkaJson, withRecordSizes } from '../../../src/protocol/testing/kafka-json.ts'
 import { mulberry32 } from '../../../src/protocol/testing/random.ts'
-import { commandLine } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { writeFixtures, type CodecTestVector } from './fixtures.ts'
 import { KafkaCodecOracle, type KafkaApi, type KafkaError } from './oracle.ts'
 
@@ -106,7 +106,7 @@ function compareErrors(theirs: readonly KafkaError[]): void {
 }
 
 async function main(): Promise<void> {
-  const { values } = commandLine(import.meta.filename, {
+  const { values } = parseProgramArguments(import.meta.filename, {
     options: {
       cases: { type: 'string', default: '50' },
       seed: { type: 'string', default: '1' },

@@ -30,7 +30,7 @@ export function workerProperties(options: WorkerOptions, ...more: string[]): str
   ].join('\n')
 }
 
-export function untilHealthy(worker: Program, url: string): Promise<unknown> {
+export function waitForHealthyWorker(worker: Program, url: string): Promise<unknown> {
   return worker.until('the REST API', () =>
     fetch(`${url}/health`).then(
       ({ ok }) => ok,

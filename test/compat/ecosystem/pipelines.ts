@@ -1,4 +1,4 @@
-// The exactly-once modes of the frameworks, as pipelines for `runUnderKills`.
+// The exactly-once modes of the frameworks, as pipelines for `runPipelineUnderKills`.
 
 import { globSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -6,11 +6,11 @@ import { check } from '../clients/host.ts'
 import type { Pipeline } from '../exactly-once/kill-run.ts'
 import { wordCounts } from '../exactly-once/lines.ts'
 import type { SuiteContext } from '../suite.ts'
-import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from './connect.ts'
-import { javaProgram } from './java.ts'
+import { CONNECT_MAIN, createConnector, waitForHealthyWorker, workerProperties } from './connect.ts'
+import { prepareJavaLauncher } from './java.ts'
 
 export async function streamsPipeline(context: SuiteContext): Promise<Pipeline> {
-  const java = await javaProgram(context, 'streams', 'StreamsWordCount')
+  const java = await prepareJavaLauncher(context, 'streams', 'StreamsWordCount')
   return {
     name: 'streams',
     kills: 30,
@@ -23,7 +23,7 @@ export async function streamsPipeline(context: SuiteContext): Promise<Pipeline> 
 }
 
 export async function connectPipeline(context: SuiteContext): Promise<Pipeline> {
-  const java = await javaProgram(context, 'connect', CONNECT_MAIN)
+  const java = await prepareJavaLauncher(context, 'connect', CONNECT_MAIN)
   const instances = 2
   const firstPort = await context.freePorts(instances)
   const urlOf = (instance: number): string => `http://127.0.0.1:${firstPort + instance}`
@@ -42,7 +42,7 @@ export async function connectPipeline(context: SuiteContext): Promise<Pipeline> 
       return java(file)
     },
     async configure({ input, output }, workers) {
-      await Promise.all(workers.map((worker, instance) => untilHealthy(worker, urlOf(instance))))
+      await Promise.all(workers.map((worker, instance) => waitForHealthyWorker(worker, urlOf(instance))))
       await createConnector(urlOf(0), 'source', {
         'connector.class': 'FileStreamSource',
         'exactly.once.support': 'required',
@@ -55,7 +55,7 @@ export async function connectPipeline(context: SuiteContext): Promise<Pipeline> 
 }
 
 export async function flinkPipeline(context: SuiteContext): Promise<Pipeline> {
-  const java = await javaProgram(context, 'flink', 'FlinkExactlyOnce')
+  const java = await prepareJavaLauncher(context, 'flink', 'FlinkExactlyOnce')
   let starts = 0
   return {
     name: 'flink',
@@ -80,7 +80,7 @@ function latestCheckpoint(directory: string): string {
 }
 
 export async function springPipeline(context: SuiteContext): Promise<Pipeline> {
-  const java = await javaProgram(context, 'spring', 'SpringCopy')
+  const java = await prepareJavaLauncher(context, 'spring', 'SpringCopy')
   return {
     name: 'spring',
     kills: 4,

@@ -4,7 +4,7 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { aptInstallIfMissing, throwIfMissing } from '../../../harness/install/provide.ts'
+import { aptInstallIfMissing, throwIfInstallFailed } from '../../../harness/install/provide.ts'
 import type { SuiteContext } from '../suite.ts'
 
 const VERSIONS = '/usr/lib/postgresql'
@@ -19,7 +19,7 @@ export interface Postgres {
 export async function startPostgres(context: SuiteContext): Promise<Postgres> {
   const binary = (name: string): string => path.join(VERSIONS, readdirSync(VERSIONS)[0] ?? '', 'bin', name)
   const isThere = () => Promise.resolve(existsSync(VERSIONS) && existsSync(binary('initdb')))
-  throwIfMissing(await aptInstallIfMissing(isThere, ['postgresql']))
+  throwIfInstallFailed(await aptInstallIfMissing(isThere, ['postgresql']))
   const cwd = mkdtempSync(path.join(tmpdir(), 'chronik-postgres-'))
   // PostgreSQL does not run as root.
   const isRoot = process.getuid?.() === 0

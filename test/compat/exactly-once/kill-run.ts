@@ -39,7 +39,7 @@ export interface Pipeline {
   expected?(lines: readonly string[]): string[]
 }
 
-/** The timeout of a test that calls `runUnderKills`. */
+/** The timeout of a test that calls `runPipelineUnderKills`. */
 export const KILL_RUN_TIMEOUT_MS = 3_600_000
 const PROGRESS_TIMEOUT_MS = 180_000
 const FEED_INTERVAL_MS = 100
@@ -54,7 +54,7 @@ const NODE_SETTINGS = [
 /** The kill targets, used in rotation. */
 const VICTIMS = [['node'], ['instance'], ['node', 'instance'], ['node'], ['instance']] as const
 
-export async function runUnderKills(context: SuiteContext, pipeline: Pipeline): Promise<void> {
+export async function runPipelineUnderKills(context: SuiteContext, pipeline: Pipeline): Promise<void> {
   const run = new KillRun(context, pipeline, await context.freePorts(PORTS_PER_CLUSTER))
   try {
     await run.open()

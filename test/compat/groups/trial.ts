@@ -9,11 +9,11 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { describeGroupsAt, type DescribedGroup } from '../../../src/client/admin/group-descriptions.ts'
+import { describeGroupsAtCoordinator, type DescribedGroup } from '../../../src/client/admin/group-descriptions.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import type { SuiteContext } from '../suite.ts'
-import { buildWorkers, Workers } from './workers.ts'
+import { buildWorkers, GroupWorkerPool } from './workers.ts'
 
 export const TOPIC = 'work'
 export const GROUP = 'workers'
@@ -39,7 +39,7 @@ export const recordKey = (record: { partition: number; offset: number }): string
 export class GroupFixture {
   readonly nodes: ClusterProcesses
   readonly cluster: Cluster
-  readonly workers: Workers
+  readonly workers: GroupWorkerPool
   /** The values of the acknowledged records, by `recordKey`. */
   readonly produced = new Map<string, string>()
   readonly #directory: string
@@ -54,7 +54,7 @@ export class GroupFixture {
     const bootstrap = this.nodes.bootstrap()
     this.cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(bootstrap) })
     this.#producer = new Producer(this.cluster, { deliveryTimeoutMs: TIMEOUT_MS })
-    this.workers = new Workers({ bootstrap, topic: TOPIC, group: GROUP })
+    this.workers = new GroupWorkerPool({ bootstrap, topic: TOPIC, group: GROUP })
   }
 
   /** Starts the fixture, which is closed when the suite ends. */
@@ -89,7 +89,7 @@ export class GroupFixture {
   async describeGroup(): Promise<DescribedGroup & { readonly coordinator: number }> {
     const coordinator = new Coordinator(this.cluster, GROUP)
     return coordinator.call({ timeoutMs: TIMEOUT_MS, repeatable: true }, async (connection) => {
-      const group = (await describeGroupsAt(connection, [GROUP])).get(GROUP)!
+      const group = (await describeGroupsAtCoordinator(connection, [GROUP])).get(GROUP)!
       if (group instanceof Error) throw group
       return { ...group, coordinator: coordinator.nodeId! }
     })

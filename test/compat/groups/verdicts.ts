@@ -74,7 +74,7 @@ export function redeliveryViolations(events: readonly WorkerEvent[], deadLetters
  * Counts deliveries of records that were already accepted. Unlike `redeliveryViolations`, it includes those explained by client
  * buffering.
  */
-export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
+export function countDeliveriesAfterAccept(events: readonly WorkerEvent[]): number {
   const accepted = events.filter(({ type }) => type === 'accepted')
   const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))
   return events.filter(

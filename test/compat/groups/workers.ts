@@ -6,7 +6,7 @@
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { LineProtocolProcess } from '../../../src/chaos/processes/line-protocol-process.ts'
-import { newestPython } from '../../../harness/install/provide.ts'
+import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import { javaClients } from '../needs.ts'
 
 export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic'
@@ -41,7 +41,7 @@ function commandOf(library: Library): string[] {
       return ['java', ...small, quiet, '-cp', javaClients.path, 'GroupWorker']
     }
     case 'librdkafka':
-      return [newestPython, here('worker.py')]
+      return [pythonWithNewestClients, here('worker.py')]
     case 'franz-go':
       return [goWorker.path]
     case 'platformatic':
@@ -55,7 +55,7 @@ export interface Worker {
   readonly protocol: Protocol
 }
 
-export class Workers {
+export class GroupWorkerPool {
   readonly events: WorkerEvent[] = []
   readonly #subscription: Subscription
   readonly #programs = new Map<Worker, LineProtocolProcess>()

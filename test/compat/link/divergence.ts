@@ -4,11 +4,11 @@
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { dumpTopic, type Migration, produce } from './migration.ts'
+import { dumpTopic, type MigrationFixture, produce } from './migration.ts'
 
 const values = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
 
-export async function testLinkStopsOnDivergence(migration: Migration): Promise<void> {
+export async function testLinkStopsOnDivergence(migration: MigrationFixture): Promise<void> {
   const { from, to, source } = migration
   const [first, second] = [source.brokers[0]!, source.brokers[1]!]
   const unclean = { 'unclean.leader.election.enable': 'true' }

@@ -8,7 +8,7 @@ import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { ProcessServer } from '../../../src/chaos/processes/server.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { SECURITY_PROTOCOLS } from '../../../src/security/security-protocol.ts'
-import { SMALL_JVM } from '../ecosystem/java.ts'
+import { SMALL_JVM_FLAGS } from '../ecosystem/java.ts'
 import { jarsOf } from '../../../harness/install/java-libraries.ts'
 import { kafkaLibraries } from '../../../harness/install/provide.ts'
 
@@ -56,7 +56,7 @@ export interface KafkaSource {
 export async function startKafkaSource(options: KafkaSourceOptions): Promise<KafkaSource> {
   const isKraft = options.version === '4.4'
   const jars = isKraft ? kafkaLibraries : await jarsOf('oldest-kafka')
-  const jvm = [...SMALL_JVM, '-cp', path.join(jars, '*')]
+  const jvm = [...SMALL_JVM_FLAGS, '-cp', path.join(jars, '*')]
   const controllerPort = await freePorts(options.brokers + 1)
   const configure = async (name: string, lines: readonly string[]): Promise<string> => {
     const directory = path.join(options.directory, name)

@@ -6,7 +6,7 @@ import kafkajs from 'kafkajs'
 import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { dumpTopic, stopApplication, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'
+import { dumpTopic, stopApplication, ISOLATION_LEVELS, type MigrationFixture, produce } from './migration.ts'
 
 const COPY_KILLS = 36
 const PROMOTION_KILLS = 14
@@ -15,7 +15,7 @@ const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.clea
 /** The number of early records that applications.py writes: eight producers each write one record to three partitions. */
 const EARLY_RECORDS = 24
 
-export async function migrateUnderKills(migration: Migration): Promise<void> {
+export async function migrateUnderKills(migration: MigrationFixture): Promise<void> {
   const { from, to } = migration
   for (const [topic, count] of Object.entries(PARTITIONS)) await migration.createTopic(topic, count)
   await migration.createTopic('compacted', 1, COMPACTED)
@@ -49,7 +49,7 @@ export async function migrateUnderKills(migration: Migration): Promise<void> {
 }
 
 /** Creates a topic that is compacted exactly once, so that both clusters must show the same offset gaps. */
-async function createTopicWithGaps(migration: Migration): Promise<void> {
+async function createTopicWithGaps(migration: MigrationFixture): Promise<void> {
   const { from, admin } = migration
   await migration.createTopic('gaps', 1, COMPACTED)
   let count = 0
@@ -66,14 +66,14 @@ async function createTopicWithGaps(migration: Migration): Promise<void> {
 }
 
 /** Deletes all but the last 50 records of `trimmed`. Batches have three records, so the new log start offset falls inside a batch. */
-async function trim({ admin }: Migration): Promise<void> {
+async function trim({ admin }: MigrationFixture): Promise<void> {
   const [offsets] = await admin.fetchTopicOffsets('trimmed')
   const partitions = [{ partition: 0, offset: String(Number(offsets?.high) - 50) }]
   await admin.deleteTopicRecords({ topic: 'trimmed', partitions })
 }
 
 /** Repeatedly kills processes while the link copies. Returns the link process that is still running at the end. */
-async function killWhileCopying(migration: Migration): Promise<Program> {
+async function killWhileCopying(migration: MigrationFixture): Promise<Program> {
   let link = migration.spawnLink('start')
   for (let kill = 1; kill <= COPY_KILLS; kill++) {
     await link.until('the start of the link', () => link.output !== '')
@@ -94,7 +94,7 @@ async function killWhileCopying(migration: Migration): Promise<Program> {
 }
 
 /** Kills each promotion later than the previous one, so that the kills hit all of its steps. */
-async function killWhilePromoting(migration: Migration): Promise<void> {
+async function killWhilePromoting(migration: MigrationFixture): Promise<void> {
   for (let kill = 1; kill <= PROMOTION_KILLS; kill++) {
     const promotion = migration.spawnLink('promote', '--yes')
     await sleep(400 * kill + randomInt(400))
@@ -104,7 +104,7 @@ async function killWhilePromoting(migration: Migration): Promise<void> {
   }
 }
 
-async function killNode({ nodes }: Migration): Promise<void> {
+async function killNode({ nodes }: MigrationFixture): Promise<void> {
   const id = 1 + randomInt(nodes.ids.length)
   await nodes.kill(id)
   await nodes.start(id)
@@ -114,7 +114,7 @@ async function killNode({ nodes }: Migration): Promise<void> {
  * Kills and restarts a Kafka broker, then waits until it is back in sync. Killing the second broker sooner could lose acknowledged
  * records.
  */
-async function killBroker(migration: Migration, id: number, also?: Program): Promise<void> {
+async function killBroker(migration: MigrationFixture, id: number, also?: Program): Promise<void> {
   const { source } = migration
   await source.brokers[id]!.kill()
   await also?.kill()
@@ -127,7 +127,7 @@ async function killBroker(migration: Migration, id: number, also?: Program): Pro
   })
 }
 
-async function compareDumps({ from, to }: Migration): Promise<void> {
+async function compareDumps({ from, to }: MigrationFixture): Promise<void> {
   for (const topic of [...Object.keys(PARTITIONS), 'gaps']) {
     for (const isolation of ISOLATION_LEVELS) {
       const expected = await dumpTopic(from, topic, isolation)
@@ -143,7 +143,7 @@ async function compareDumps({ from, to }: Migration): Promise<void> {
 }
 
 /** Checks that the group consumes in Chronik exactly the records that it had not consumed in the source. */
-async function checkGroupResumes(migration: Migration, inSource: Program): Promise<void> {
+async function checkGroupResumes(migration: MigrationFixture, inSource: Program): Promise<void> {
   const readBy = ({ output }: Program): string[] => output.match(/^read \d+ \d+$/gm) ?? []
   const before = new Set(readBy(inSource))
   const all = (await dumpTopic(migration.to, 'codecs')).map(([partition, offset]) => `read ${partition} ${offset}`)

@@ -15,7 +15,7 @@ const COMMAND_TIMEOUT_MS = 300_000
 
 export const ISOLATION_LEVELS = ['read_committed', 'read_uncommitted'] as const
 
-export class Migration {
+export class MigrationFixture {
   readonly context: SuiteContext
   readonly source: KafkaSource
   readonly nodes: ClusterProcesses
@@ -103,13 +103,13 @@ export class Migration {
 export async function withMigration(
   context: SuiteContext,
   kafka: { readonly version: SourceVersion; readonly brokers: number },
-  test: (migration: Migration) => Promise<void>,
+  test: (migration: MigrationFixture) => Promise<void>,
 ): Promise<void> {
   const directory = mkdtempSync(path.join(context.directory, 'migration-'))
   const settings = ['log.cleaner.backoff.ms=500', 'auto.create.topics.enable=false']
   const source = await startKafkaSource({ ...kafka, directory, settings })
   const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: await context.freePorts(PORTS_PER_CLUSTER) })
-  const migration = new Migration(context, source, nodes)
+  const migration = new MigrationFixture(context, source, nodes)
   try {
     await Promise.all([nodes.open(), migration.admin.connect()])
     await test(migration)

@@ -9,7 +9,7 @@ import type { SuiteContext } from '../suite.ts'
 import { type SourceVersion, startKafkaSource } from './kafka-source.ts'
 
 export const PASSWORD = 'link-secret'
-export const SESSION_MS = 10_000
+export const SASL_SESSION_MS = 10_000
 const SECURITY = 'org.apache.kafka.common.security'
 const PLAIN = `${SECURITY}.plain.PlainLoginModule required`
 const SCRAM = `${SECURITY}.scram.ScramLoginModule required`
@@ -128,7 +128,7 @@ const brokerSettings = (version: SourceVersion): string[] => [
   'super.users=User:ANONYMOUS',
   'log.cleaner.backoff.ms=500',
   'log.retention.hours=1000',
-  `connections.max.reauth.ms=${SESSION_MS}`,
+  `connections.max.reauth.ms=${SASL_SESSION_MS}`,
   'listener.name.ssl.ssl.client.auth=required',
   'ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/',
   'listener.name.sasl_plaintext.sasl.enabled.mechanisms=PLAIN',

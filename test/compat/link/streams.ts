@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict'
 import path from 'node:path'
-import { javaProgram } from '../ecosystem/java.ts'
-import { dumpTopic, type Migration, produce } from './migration.ts'
+import { prepareJavaLauncher } from '../ecosystem/java.ts'
+import { dumpTopic, type MigrationFixture, produce } from './migration.ts'
 
 const LINES_PER_ROUND = 200
 
-export async function moveStreamsApplication(migration: Migration): Promise<void> {
+export async function moveStreamsApplication(migration: MigrationFixture): Promise<void> {
   const { context, from, to } = migration
   for (const topic of ['lines', 'counts']) await migration.createTopic(topic, 3)
-  const start = await javaProgram(context, 'streams', 'StreamsWordCount')
+  const start = await prepareJavaLauncher(context, 'streams', 'StreamsWordCount')
   const startAt = (bootstrap: string, state: string) =>
     start(bootstrap, 'lines', 'counts', path.join(context.directory, context.topic(state)))
   const counts = new Map<string, number>()

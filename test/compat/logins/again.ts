@@ -1,6 +1,6 @@
 // Tests that clients with SASL re-authentication keep their connection across several sessions, and that no write fails.
 
-import { clientAuthSupport, type LoginClientName } from '../../../harness/docs/client-logins.ts'
+import { clientAuthSupport, type AuthTestedClientName } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
@@ -10,10 +10,10 @@ export const SASL_SESSION_MS_MAX = 2_000
 /** Long enough for several re-authentications. */
 const STAY_MS = 7_000
 
-const names = (Object.keys(clientAuthSupport) as LoginClientName[]).filter((name) => clientAuthSupport[name].again)
+const names = (Object.keys(clientAuthSupport) as AuthTestedClientName[]).filter((name) => clientAuthSupport[name].again)
 
 export function reauthenticationTest({ node, clients }: LoginFixture): Test {
-  const stay = async (name: LoginClientName, way: 'SCRAM-SHA-512' | 'OAUTHBEARER') => {
+  const stay = async (name: AuthTestedClientName, way: 'SCRAM-SHA-512' | 'OAUTHBEARER') => {
     const request = { access: node.accessOf(name, way), topic: name, forMs: STAY_MS }
     const written = await clients.get(name)?.stay(request)
     check((written ?? 0) > 1, `${name} wrote ${written} records`)

@@ -4,10 +4,10 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import type { LoginClientName } from '../../../harness/docs/client-logins.ts'
+import type { AuthTestedClientName } from '../../../harness/docs/client-logins.ts'
 import { SubprocessClient } from '../client.ts'
 import { check } from '../clients/host.ts'
-import { newestPython } from '../../../harness/install/provide.ts'
+import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import type { SuiteContext } from '../suite.ts'
 import type { RoundTripRequest, SustainedProduceRequest } from './access.ts'
 import type { SecuredNode } from './secured-node.ts'
@@ -19,15 +19,15 @@ export interface LoginClient {
   stay(request: SustainedProduceRequest): Promise<number>
 }
 
-type ProgramName = Exclude<LoginClientName, 'kcat' | 'java'>
+type ProgramName = Exclude<AuthTestedClientName, 'kcat' | 'java'>
 
 const program = (file: string): string => path.join(import.meta.dirname, '../clients', file)
 
 const programs: Readonly<Record<ProgramName, () => readonly [string, ...string[]]>> = {
   'confluent-1': () => ['/usr/bin/python3', program('logins.py'), 'confluent'],
-  'confluent-2': () => [newestPython, program('logins.py'), 'confluent'],
+  'confluent-2': () => [pythonWithNewestClients, program('logins.py'), 'confluent'],
   'kafka-python-2': () => ['/usr/bin/python3', program('logins.py'), 'kafka-python'],
-  'kafka-python-3': () => [newestPython, program('logins.py'), 'kafka-python'],
+  'kafka-python-3': () => [pythonWithNewestClients, program('logins.py'), 'kafka-python'],
   kafkajs: () => [process.execPath, program('logins.ts'), 'kafkajs'],
   platformatic: () => [process.execPath, program('logins.ts'), 'platformatic'],
   'franz-go': () => [goClients.path, 'franz-go'],
@@ -35,7 +35,7 @@ const programs: Readonly<Record<ProgramName, () => readonly [string, ...string[]
 }
 
 export function openLoginClient(
-  name: LoginClientName,
+  name: AuthTestedClientName,
   { context, node }: { readonly context: SuiteContext; readonly node: SecuredNode },
 ): LoginClient {
   if (name === 'kcat') return new KcatLogin(node)

@@ -2,7 +2,11 @@
 
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { clientAuthSupport, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import {
+  clientAuthSupport,
+  type AuthTestedClientName,
+  type ClientAuthMethod,
+} from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginFixture } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
@@ -24,13 +28,13 @@ interface Refusal {
   readonly wrong: Partial<ClientAuthSettings> & { readonly topic?: string }
   readonly says: RegExp
   /** Overrides `says` for clients whose error messages are less specific. */
-  readonly others?: Partial<Readonly<Record<LoginClientName, RegExp>>>
+  readonly others?: Partial<Readonly<Record<AuthTestedClientName, RegExp>>>
   readonly logged: readonly RegExp[]
 }
 
-const names = Object.keys(clientAuthSupport) as LoginClientName[]
+const names = Object.keys(clientAuthSupport) as AuthTestedClientName[]
 
-export function refusalTests(bench: LoginFixture): Test[] {
+export function loginRejectionTests(bench: LoginFixture): Test[] {
   const { elsewhere } = bench.node
   const refusals: readonly Refusal[] = [
     {
@@ -91,7 +95,7 @@ export function disabledMechanismTest(bench: LoginFixture): Test {
 function refusalTest({ node, clients }: LoginFixture, refusal: Refusal): Test {
   const { name, way, wrong, says, others = {}, logged } = refusal
   const { topic, ...differently } = wrong
-  const hear = async (client: LoginClientName): Promise<string | undefined> => {
+  const hear = async (client: AuthTestedClientName): Promise<string | undefined> => {
     const access = { ...node.accessOf(client, way), ...differently }
     const asked = { topic: topic ?? client, group: client, value: 'refused', patienceMs: CLIENT_TIMEOUT_MS }
     const heard = await clients

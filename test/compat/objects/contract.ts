@@ -21,10 +21,10 @@ import { S3Client } from '../../../src/objects/s3-client.ts'
 import { staticS3CredentialsProvider } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
-import { commandLine } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
 
-const { values: given } = commandLine(import.meta.filename, {
+const { values: given } = parseProgramArguments(import.meta.filename, {
   options: { directory: { type: 'string', default: '' }, port: { type: 'string', default: '' } },
 })
 const ports = { plain: Number(given.port), encrypted: Number(given.port) + 1 }

@@ -10,10 +10,10 @@ import { CONTRACT_PAGE_OBJECTS, objectStoreContract } from '../../../src/objects
 import { objectBody } from '../../../src/objects/object-body.ts'
 import { abortAbandonedUploads } from '../../../src/objects/s3-abandoned-uploads.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
-import { commandLine } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { createTestS3Client, PART_BYTES_MIN } from './client-of.ts'
 
-const { values: given } = commandLine(import.meta.filename, {
+const { values: given } = parseProgramArguments(import.meta.filename, {
   options: { endpoint: { type: 'string', default: '' }, bucket: { type: 'string', default: '' } },
 })
 

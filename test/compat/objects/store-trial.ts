@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
-import { CommandProcess } from '../../../src/chaos/processes/command-process.ts'
+import { BackgroundCliProcess } from '../../../src/chaos/processes/command-process.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import { runOrThrow, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
@@ -43,7 +43,7 @@ export class ObjectStoreFixture {
   readonly #portBase: number
   readonly #server: ObjectServer
   #cluster: ClusterProcesses
-  #command: CommandProcess | undefined
+  #command: BackgroundCliProcess | undefined
   /** The records read from the original cluster, by partition, for comparison with the restored cluster. */
   #original: readonly (readonly string[])[] = []
 
@@ -187,10 +187,10 @@ export class ObjectStoreFixture {
     })
   }
 
-  #begin(command: 'backup' | 'restore'): CommandProcess {
+  #begin(command: 'backup' | 'restore'): BackgroundCliProcess {
     const log = path.join(this.#directory, `${command}.out`)
     const cluster = command === 'backup' ? this.#nodes : this.#bootstrap
-    this.#command = new CommandProcess([CHRONIK, command, ...cluster, ...this.#store], log)
+    this.#command = new BackgroundCliProcess([CHRONIK, command, ...cluster, ...this.#store], log)
     return this.#command
   }
 

@@ -6,7 +6,7 @@ import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
 import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { aptInstallIfMissing, runsSuccessfully, throwIfMissing } from '../../../harness/install/provide.ts'
+import { aptInstallIfMissing, runsSuccessfully, throwIfInstallFailed } from '../../../harness/install/provide.ts'
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
@@ -39,7 +39,7 @@ async function cached(pins: string, fill: (directory: string) => Promise<void>):
 export async function installPython(): Promise<string> {
   const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
     const hasVenv = () => runsSuccessfully('python3', ['-c', 'import ensurepip, venv'])
-    throwIfMissing(await aptInstallIfMissing(hasVenv, ['python3-venv']))
+    throwIfInstallFailed(await aptInstallIfMissing(hasVenv, ['python3-venv']))
     await runOrThrow('python3', ['-m', 'venv', directory], patient)
     await runOrThrow(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
   })

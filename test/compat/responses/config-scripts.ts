@@ -1,7 +1,7 @@
 // A script that compares the brokers' handling of group configs.
 
 import { APIS } from '../../../src/protocol/apis.ts'
-import { GROUP_RESOURCE_TYPE, type Script } from './conversation.ts'
+import { GROUP_RESOURCE_TYPE, type BrokerRequestScript } from './conversation.ts'
 
 const [SET, DELETE, APPEND] = [0, 1, 2]
 
@@ -32,7 +32,7 @@ const VALUES: Readonly<Record<string, readonly (string | null)[]>> = {
   'retention.ms': ['1'],
 }
 
-const groupConfigs: Script = async (c) => {
+const groupConfigs: BrokerRequestScript = async (c) => {
   const resource = { resourceType: GROUP_RESOURCE_TYPE, resourceName: c.id }
   const alter = (
     label: string,
@@ -62,4 +62,4 @@ const groupConfigs: Script = async (c) => {
   await c.ask('list', APIS.ListConfigResources, { resourceTypes: [GROUP_RESOURCE_TYPE] })
 }
 
-export const configScripts: Readonly<Record<string, Script>> = { 'group-configs': groupConfigs }
+export const configScripts: Readonly<Record<string, BrokerRequestScript>> = { 'group-configs': groupConfigs }

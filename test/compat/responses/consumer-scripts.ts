@@ -6,7 +6,7 @@ import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
 } from '../../../src/protocol/persisted/consumer-protocol.ts'
-import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { type ScriptedBrokerSession, type BrokerRequestScript, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 type Heartbeat = Partial<RequestInputOf<typeof APIS.ConsumerGroupHeartbeat>>
 
@@ -20,7 +20,7 @@ function beat(c: ScriptedBrokerSession, label: string, memberId: string, memberE
 }
 
 /** Joins the group and returns the member epoch. */
-export async function join(
+export async function joinWithConsumerProtocol(
   c: ScriptedBrokerSession,
   label: string,
   memberId: string,
@@ -59,7 +59,7 @@ function fetch(
   return c.ask(label, APIS.OffsetFetch, { groups }, { version })
 }
 
-const invalidHeartbeats: Script = async (c) => {
+const invalidHeartbeats: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 1)
   const joins: Record<string, Heartbeat> = {
     'an empty group id': { groupId: '' },
@@ -78,7 +78,8 @@ const invalidHeartbeats: Script = async (c) => {
     'epoch -3': { memberEpoch: -3 },
     'epoch -2 and no instance id': { memberEpoch: -2 },
   }
-  for (const [what, fields] of Object.entries(joins)) await join(c, `join with ${what}`, 'a', topic, fields)
+  for (const [what, fields] of Object.entries(joins))
+    await joinWithConsumerProtocol(c, `join with ${what}`, 'a', topic, fields)
   await beat(c, 'heartbeat without a group', 'a', 1)
   await beat(c, 'leave without a group', 'a', -1)
   await describe(c, 'describe without a group')
@@ -86,22 +87,22 @@ const invalidHeartbeats: Script = async (c) => {
   await commit(c, 'commit without a group', ['a', 1], topic)
   await commit(c, 'commit v8 without a group', ['a', 1], topic, { version: 8 })
   await fetch(c, 'fetch without a group', ['a', 1], topic)
-  await join(c, 'join with an empty subscription', 'a', topic, { subscribedTopicNames: [] })
-  await join(c, 'join for an unknown topic', 'b', UNKNOWN_TOPIC)
-  await join(c, 'join for an illegal topic name', 'c', { ...topic, name: 'a b' })
-  await join(c, 'join a full group', 'd', topic)
+  await joinWithConsumerProtocol(c, 'join with an empty subscription', 'a', topic, { subscribedTopicNames: [] })
+  await joinWithConsumerProtocol(c, 'join for an unknown topic', 'b', UNKNOWN_TOPIC)
+  await joinWithConsumerProtocol(c, 'join for an illegal topic name', 'c', { ...topic, name: 'a b' })
+  await joinWithConsumerProtocol(c, 'join a full group', 'd', topic)
   await beat(c, 'heartbeat of a stranger', 'd', 1)
   await beat(c, 'leave of a stranger', 'd', -1)
   await describe(c, 'describe')
 }
 
-const rebalance: Script = async (c) => {
+const rebalance: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
-  const first = await join(c, 'a joins', 'a', topic, { rackId: 'r' })
+  const first = await joinWithConsumerProtocol(c, 'a joins', 'a', topic, { rackId: 'r' })
   await beat(c, 'a confirms', 'a', first, owning(topic, 0, 1))
   await beat(c, 'a is idle', 'a', first)
   await describe(c, 'describe one member')
-  const second = await join(c, 'b joins', 'b', topic)
+  const second = await joinWithConsumerProtocol(c, 'b joins', 'b', topic)
   await describe(c, 'describe before the revocation')
   const kept = (await beat(c, 'a is told to revoke', 'a', first)).assignment!.topicPartitions[0]!.partitions[0]!
   await beat(c, 'a has missed that', 'a', first)
@@ -119,7 +120,7 @@ const rebalance: Script = async (c) => {
   await commit(c, 'old epoch, lost partition', ['a', first], topic, { partitionIndex: 1 - kept })
   await commit(c, 'current epoch, lost partition', ['a', second], topic, { partitionIndex: 1 - kept })
   await fetch(c, 'fetch with the old epoch', ['a', first], topic)
-  await join(c, 'a joins again', 'a', topic)
+  await joinWithConsumerProtocol(c, 'a joins again', 'a', topic)
   await beat(c, 'b leaves', 'b', -1)
   await describe(c, 'describe after the leave')
   const third = (await beat(c, 'a gets everything', 'a', second, owning(topic, kept))).memberEpoch
@@ -134,10 +135,10 @@ const rebalance: Script = async (c) => {
   )
 }
 
-const offsets: Script = async (c) => {
+const offsets: BrokerRequestScript = async (c) => {
   const [topic, other] = [await c.createTopic('t', 2), await c.createTopic('u', 1)]
   await commit(c, 'commit before the group exists', ['', -1], other)
-  const epoch = await join(c, 'join', 'a', topic)
+  const epoch = await joinWithConsumerProtocol(c, 'join', 'a', topic)
   const claims = {
     'the member': ['a', epoch],
     'a future epoch': ['a', epoch + 1],
@@ -172,11 +173,11 @@ const offsets: Script = async (c) => {
   await fetch(c, 'fetch after the deletion', [null, -1], null)
 }
 
-const staticMembers: Script = async (c) => {
+const staticMembers: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
   const instance = { instanceId: 'i' }
-  const epoch = await join(c, 'a joins', 'a', topic, instance)
-  await join(c, 'b claims the instance id', 'b', topic, instance)
+  const epoch = await joinWithConsumerProtocol(c, 'a joins', 'a', topic, instance)
+  await joinWithConsumerProtocol(c, 'b claims the instance id', 'b', topic, instance)
   await beat(c, 'b heartbeats with it', 'b', epoch, instance)
   await beat(c, 'b leaves with it', 'b', -2, instance)
   await beat(c, 'a names another instance id', 'a', epoch, { instanceId: 'j' })
@@ -184,7 +185,7 @@ const staticMembers: Script = async (c) => {
   await describe(c, 'describe meanwhile')
   await beat(c, 'a heartbeats meanwhile', 'a', epoch, instance)
   await commit(c, 'a commits meanwhile', ['a', epoch], topic)
-  const next = await join(c, 'b takes over', 'b', topic, instance)
+  const next = await joinWithConsumerProtocol(c, 'b takes over', 'b', topic, instance)
   await beat(c, 'a is fenced', 'a', epoch, instance)
   await commit(c, 'b commits', ['b', next], topic)
   await describe(c, 'describe the successor')
@@ -193,11 +194,11 @@ const staticMembers: Script = async (c) => {
   await beat(c, 'b is gone', 'b', next, instance)
 }
 
-const patterns: Script = async (c) => {
+const patterns: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
   await c.createTopic('tt', 1)
   const subscription = { subscribedTopicNames: null, subscribedTopicRegex: `${c.id}-[st]` }
-  const epoch = await join(c, '', 'a', topic, subscription)
+  const epoch = await joinWithConsumerProtocol(c, '', 'a', topic, subscription)
   const request = {
     groupId: c.id,
     memberId: 'a',
@@ -213,7 +214,7 @@ const patterns: Script = async (c) => {
   await beat(c, 'the pattern is dropped', 'a', memberEpoch, { subscribedTopicRegex: '' })
 }
 
-const migration: Script = async (c) => {
+const migration: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 1)
   const metadata = encodeVersioned(consumerProtocolSubscription, 3, { topics: [topic.name] })
   const joinClassic = (label: string, memberId: string, protocolType = 'consumer', name = 'range') =>
@@ -235,7 +236,7 @@ const migration: Script = async (c) => {
   await c.ask('classic sync', APIS.SyncGroup, { ...member, ...protocol, assignments: [{ memberId, assignment }] })
   await describe(c, 'describe the classic group')
   await beat(c, 'heartbeat to the classic group', 'z', 1)
-  await join(c, 'z converts the group', 'z', topic)
+  await joinWithConsumerProtocol(c, 'z converts the group', 'z', topic)
   await describe(c, 'describe the converted group')
   await c.ask('classic heartbeat', APIS.Heartbeat, member)
   await c.ask('classic heartbeat of a wrong generation', APIS.Heartbeat, { ...member, generationId: 9 })
@@ -252,7 +253,7 @@ const migration: Script = async (c) => {
   await c.ask('classic heartbeat after the downgrade', APIS.Heartbeat, again)
 }
 
-export const consumerScripts: Readonly<Record<string, Script>> = {
+export const consumerScripts: Readonly<Record<string, BrokerRequestScript>> = {
   'consumer-errors': invalidHeartbeats,
   'consumer-rebalance': rebalance,
   'consumer-offsets': offsets,

@@ -11,7 +11,7 @@ import { dataRecordsIn } from '../../../src/records/read.ts'
 
 /** The fields of a response by their paths, such as `topics.0.errorCode`. */
 export type FlattenedResponse = Map<string, string>
-export type Script = (conversation: ScriptedBrokerSession) => Promise<void>
+export type BrokerRequestScript = (conversation: ScriptedBrokerSession) => Promise<void>
 
 export interface Topic {
   readonly name: string

@@ -4,8 +4,8 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import type { RequestInputOf } from '../../../src/protocol/message.ts'
 import { AcknowledgeType } from '../../../src/protocol/messages/share-acknowledge.ts'
-import { join as joinConsumerGroup } from './consumer-scripts.ts'
-import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { joinWithConsumerProtocol as joinConsumerGroup } from './consumer-scripts.ts'
+import { type ScriptedBrokerSession, type BrokerRequestScript, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const EARLIEST = { 'share.auto.offset.reset': 'earliest' }
@@ -103,7 +103,7 @@ async function queue(c: ScriptedBrokerSession, batches: readonly number[], confi
   return { topic, a: new Session(c, 'a', topic), b: new Session(c, 'b', topic) }
 }
 
-const membership: Script = async (c) => {
+const membership: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
   const subscription = { subscribedTopicNames: [topic.name] }
   const joins: Record<string, Heartbeat> = {
@@ -155,7 +155,7 @@ const membership: Script = async (c) => {
   await deleteOffsets(c, 'delete offsets of the consumer group', topic)
 }
 
-const sessions: Script = async (c) => {
+const sessions: BrokerRequestScript = async (c) => {
   const { topic, a, b } = await queue(c, [3])
   await a.fetch('fetch without a session', { shareSessionEpoch: 1 })
   await a.fetch('close without a session', { shareSessionEpoch: -1 })
@@ -187,7 +187,7 @@ const sessions: Script = async (c) => {
   await b.acknowledge('acknowledge in an unknown partition', [], { topics: topicsOf(topic, [[0, 0, ACCEPT]], 7) })
 }
 
-const acknowledgements: Script = async (c) => {
+const acknowledgements: BrokerRequestScript = async (c) => {
   const { topic, a, b } = await queue(c, [5, 5])
   await a.take('a takes one batch', { maxRecords: 2 })
   await b.fetch('b wants no bytes', { maxBytes: 0 })
@@ -231,7 +231,7 @@ const acknowledgements: Script = async (c) => {
   await a.fetch('renew in a fetch that wants records', { isRenewAck: true }, [[0, 0, RENEW]])
 }
 
-const redelivery: Script = async (c) => {
+const redelivery: BrokerRequestScript = async (c) => {
   const { topic, a, b } = await queue(c, [1], {
     'share.delivery.count.limit': '3',
     'share.record.lock.duration.ms': '3000',
@@ -248,7 +248,7 @@ const redelivery: Script = async (c) => {
   await describeOffsets(c, 'offsets', topic)
 }
 
-const offsets: Script = async (c) => {
+const offsets: BrokerRequestScript = async (c) => {
   const [topic, other] = [await c.createTopic('t', 2), await c.createTopic('u', 1)]
   await c.produce('', topic, 5)
   await describeOffsets(c, 'describe without a group', topic)
@@ -277,7 +277,7 @@ const offsets: Script = async (c) => {
   await describeOffsets(c, 'describe after the deletion', null)
 }
 
-export const shareScripts: Readonly<Record<string, Script>> = {
+export const shareScripts: Readonly<Record<string, BrokerRequestScript>> = {
   'share-membership': membership,
   'share-sessions': sessions,
   'share-acknowledgements': acknowledgements,

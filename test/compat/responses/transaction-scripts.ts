@@ -1,8 +1,8 @@
 // Scripts for transactions, in version 1 (KIP-98) and version 2 (KIP-890).
 
 import { APIS } from '../../../src/protocol/apis.ts'
-import { join } from './consumer-scripts.ts'
-import { type ScriptedBrokerSession, type Script, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
+import { joinWithConsumerProtocol } from './consumer-scripts.ts'
+import { type ScriptedBrokerSession, type BrokerRequestScript, type Topic, UNKNOWN_TOPIC } from './conversation.ts'
 
 interface Producer {
   readonly transactionalId: string
@@ -108,7 +108,7 @@ async function initToEpochTwo(c: ScriptedBrokerSession): Promise<Producer> {
   return init(c, 'init')
 }
 
-const initialization: Script = async (c) => {
+const initialization: BrokerRequestScript = async (c) => {
   await init(c, 'an empty id', { transactionalId: '' })
   for (const transactionTimeoutMs of [-1, 0, 900_001])
     await init(c, `a timeout of ${transactionTimeoutMs}`, { transactionTimeoutMs })
@@ -141,7 +141,7 @@ const initialization: Script = async (c) => {
   await list('list by a broken pattern', { transactionalIdPattern: '(' })
 }
 
-const versionOne: Script = async (c) => {
+const versionOne: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
   const producer = await initToEpochTwo(c)
   await end(c, 'commit nothing', V1.endTxn, producer, true)
@@ -200,7 +200,7 @@ const versionOne: Script = async (c) => {
   await end(c, 'the fenced producer commits', V1.endTxn, producer, true)
 }
 
-const versionTwo: Script = async (c) => {
+const versionTwo: BrokerRequestScript = async (c) => {
   const topic = await c.createTopic('t', 2)
   const idle = await initToEpochTwo(c)
   await end(c, 'commit nothing', V2.endTxn, idle, true)
@@ -238,7 +238,7 @@ const versionTwo: Script = async (c) => {
 }
 
 const timeout =
-  (versions: Versions): Script =>
+  (versions: Versions): BrokerRequestScript =>
   async (c) => {
     const topic = await c.createTopic('t', 1)
     const producer = await init(c, 'init', { transactionTimeoutMs: 3_000 })
@@ -258,7 +258,7 @@ const timeout =
   }
 
 const offsets =
-  (versions: Versions): Script =>
+  (versions: Versions): BrokerRequestScript =>
   async (c) => {
     const topic = await c.createTopic('t', 1)
     const producer = await initToEpochTwo(c)
@@ -290,7 +290,7 @@ const offsets =
     for (const [what, impostor] of Object.entries(impostorsOf(producer))) await commit(`commit with ${what}`, impostor)
     await commit('commit to an unknown topic', {}, { to: UNKNOWN_TOPIC })
     await commit('commit to an unknown partition', {}, { partitionIndex: 7 })
-    const epoch = await join(c, 'join', 'a', topic)
+    const epoch = await joinWithConsumerProtocol(c, 'join', 'a', topic)
     for (const version of versions === V1 ? [4] : [5, 6]) {
       const claims = {
         'the member': ['a', epoch],
@@ -309,7 +309,7 @@ const offsets =
     await commit('commit after the end')
   }
 
-export const transactionScripts: Readonly<Record<string, Script>> = {
+export const transactionScripts: Readonly<Record<string, BrokerRequestScript>> = {
   'transaction-init': initialization,
   'transaction-v1': versionOne,
   'transaction-v2': versionTwo,

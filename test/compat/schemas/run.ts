@@ -10,11 +10,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { commandLine } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { compareWithApacheAvro } from './avro.ts'
 import { compareWithProtoc } from './protobuf.ts'
 
-const { values } = commandLine(import.meta.filename, {
+const { values } = parseProgramArguments(import.meta.filename, {
   options: {
     only: { type: 'string' },
     pairs: { type: 'string', default: '10000' },

@@ -18,7 +18,7 @@ import type { Suite } from '../suite.ts'
 const fixture = path.resolve(import.meta.dirname, '../../../src/security/fixtures/kafka-4.3.0-decisions.txt')
 const program = path.resolve(import.meta.dirname, '../access/Decisions.java')
 
-export const accessSuite: Suite = {
+export const authorizerParitySuite: Suite = {
   name: 'access',
   needs: ['java'],
   tests: () => [

@@ -6,7 +6,7 @@ import { createServerOfKind } from '../../../harness/kafka/kafka-server.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
-import { newestPython } from '../../../harness/install/provide.ts'
+import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 const SETTINGS = [
@@ -27,7 +27,7 @@ export const aclsSuite: Suite = {
         name: 'librdkafka',
         run: async () => {
           const program = path.join(import.meta.dirname, '../clients/acls.py')
-          await runOrThrow(newestPython, [program, server.bootstrap, context.topic('acls')])
+          await runOrThrow(pythonWithNewestClients, [program, server.bootstrap, context.topic('acls')])
         },
       },
     ]

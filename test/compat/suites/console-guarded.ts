@@ -7,7 +7,7 @@ import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { ConsoleFixture } from './console.ts'
 
-export const SASL_WITH_ACLS: readonly string[] = [
+export const SASL_WITH_ACLS_SETTINGS: readonly string[] = [
   'first.user.file=FILE',
   'listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT',
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -3,7 +3,7 @@
 import { equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import { withSecuredConsole, SASL_WITH_ACLS } from './console-guarded.ts'
+import { withSecuredConsole, SASL_WITH_ACLS_SETTINGS } from './console-guarded.ts'
 import type { ConsoleFixture } from './console.ts'
 
 export function securityTests(bench: ConsoleFixture): readonly Test[] {
@@ -30,7 +30,11 @@ async function submit(console: ConsolePage, action: string): Promise<void> {
 }
 
 function usersAndAcls(bench: ConsoleFixture): Promise<void> {
-  const given = { name: 'with-acls', secret: 'admin:right', settings: [...SASL_WITH_ACLS, 'super.users=User:admin'] }
+  const given = {
+    name: 'with-acls',
+    secret: 'admin:right',
+    settings: [...SASL_WITH_ACLS_SETTINGS, 'super.users=User:admin'],
+  }
   return withSecuredConsole(bench, given, async (console) => {
     const { page } = console
     /** Requests a nonexistent topic and returns the HTTP status: 401 if unauthenticated, 403 if unauthorized, and 404 if authorized. */

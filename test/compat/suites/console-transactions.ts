@@ -2,7 +2,7 @@
 
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { ShareConsumer, type SharedRecord } from '../../../src/client/share/share-consumer.ts'
+import { ShareConsumer, type ShareConsumerRecord } from '../../../src/client/share/share-consumer.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { check, equal } from '../clients/host.ts'
@@ -87,7 +87,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
       async () => wanted,
     )
   try {
-    const held: SharedRecord[] = []
+    const held: ShareConsumerRecord[] = []
     for (let i = 0; i < 60 && held.length < 3; i++) {
       held.push(...(await worker.poll(500, 3 - held.length)))
     }

@@ -4,7 +4,7 @@ import type { RecordPage, TopicDetail } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
 import type { Test } from '../suite.ts'
-import { withSecuredConsole, SASL_WITH_ACLS } from './console-guarded.ts'
+import { withSecuredConsole, SASL_WITH_ACLS_SETTINGS } from './console-guarded.ts'
 import type { ConsoleFixture } from './console.ts'
 
 export function consoleWorkflowTests(bench: ConsoleFixture): readonly Test[] {
@@ -173,7 +173,7 @@ function token(bench: ConsoleFixture): Promise<void> {
 
 function login(bench: ConsoleFixture): Promise<void> {
   const user = '<b>admin</b>'
-  const given = { name: 'with-login', secret: `${user}:right`, settings: SASL_WITH_ACLS }
+  const given = { name: 'with-login', secret: `${user}:right`, settings: SASL_WITH_ACLS_SETTINGS }
   return withSecuredConsole(bench, given, async (console) => {
     await console.fill('User', user)
     await console.fill('Password', 'wrong')

@@ -5,12 +5,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import type { Program } from '../../../harness/program.ts'
 import { equal } from '../clients/host.ts'
-import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from '../ecosystem/connect.ts'
+import { CONNECT_MAIN, createConnector, waitForHealthyWorker, workerProperties } from '../ecosystem/connect.ts'
 import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from '../ecosystem/pipelines.ts'
-import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
+import { KILL_RUN_TIMEOUT_MS, runPipelineUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
-import { javaProgram } from '../ecosystem/java.ts'
-import { tryInstallJava, throwIfMissing } from '../../../harness/install/provide.ts'
+import { prepareJavaLauncher } from '../ecosystem/java.ts'
+import { tryInstallJava, throwIfInstallFailed } from '../../../harness/install/provide.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 /** Includes the download of the libraries. */
@@ -20,7 +20,7 @@ export const ecosystemSuite: Suite = {
   name: 'ecosystem',
   needs: ['kcat'],
   async tests(context) {
-    throwIfMissing(await tryInstallJava())
+    throwIfInstallFailed(await tryInstallJava())
     const tests = {
       'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,
@@ -40,7 +40,7 @@ export const ecosystemSuite: Suite = {
       ...Object.entries(context.server.kind === 'chronik' ? pipelines : {}).map(([name, pipeline]) => ({
         name: `${name} exactly once under kills`,
         timeoutMs: KILL_RUN_TIMEOUT_MS,
-        run: async () => runUnderKills(context, await pipeline(context)),
+        run: async () => runPipelineUnderKills(context, await pipeline(context)),
       })),
     ]
   },
@@ -76,7 +76,7 @@ function committed(context: SuiteContext, program: Program, groupId: string, top
 
 async function streams(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
-  const java = await javaProgram(context, 'streams', 'StreamsCount')
+  const java = await prepareJavaLauncher(context, 'streams', 'StreamsCount')
   const start = (state: string) => java(context.server.bootstrap, input, output, path.join(context.directory, state))
   const counted = (program: Program, counts: string[]) =>
     program.until(counts.join(), async () => {
@@ -111,9 +111,9 @@ async function connect(context: SuiteContext): Promise<void> {
   writeFileSync(file('worker.properties'), workerProperties(options))
   writeFileSync(file('in.txt'), 'a\nb\nc\n')
   await context.createTopics({ topic })
-  const java = await javaProgram(context, 'connect', CONNECT_MAIN)
+  const java = await prepareJavaLauncher(context, 'connect', CONNECT_MAIN)
   const worker = java(file('worker.properties'))
-  await untilHealthy(worker, url)
+  await waitForHealthyWorker(worker, url)
   const connectors = {
     source: { 'connector.class': 'FileStreamSource', file: file('in.txt'), topic },
     sink: { 'connector.class': 'FileStreamSink', file: file('out.txt'), topics: topic },
@@ -132,7 +132,7 @@ async function connect(context: SuiteContext): Promise<void> {
 
 async function flink(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
-  const java = await javaProgram(context, 'flink', 'FlinkCopy')
+  const java = await prepareJavaLauncher(context, 'flink', 'FlinkCopy')
   const job = java(context.server.bootstrap, input, output)
   await job.says(/EXACTLY_ONCE failed.*timeout is larger.*transaction\.max\.timeout\.ms/)
   await copied(context, job, output)
@@ -143,7 +143,7 @@ async function flink(context: SuiteContext): Promise<void> {
 async function debezium(context: SuiteContext): Promise<void> {
   const topic = context.topic('changes')
   await context.createTopics({ topic })
-  const java = await javaProgram(context, 'debezium', 'DebeziumCapture')
+  const java = await prepareJavaLauncher(context, 'debezium', 'DebeziumCapture')
   const postgres = await startPostgres(context)
   try {
     await postgres.sql('create table orders (id int primary key, n int); insert into orders values (1, 1)')
@@ -166,7 +166,7 @@ async function debezium(context: SuiteContext): Promise<void> {
 
 async function spark(context: SuiteContext): Promise<void> {
   const [input, output] = await topics(context)
-  const java = await javaProgram(context, 'spark', 'SparkCopy')
+  const java = await prepareJavaLauncher(context, 'spark', 'SparkCopy')
   const query = java(context.server.bootstrap, input, output, path.join(context.directory, 'spark'))
   await copied(context, query, output)
   await query.kill()

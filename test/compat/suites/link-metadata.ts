@@ -15,7 +15,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { SOURCE_VERSIONS, type SourceVersion } from '../link/kafka-source.ts'
-import { PASSWORD, type SecuredSource, SESSION_MS, startSecuredSource } from '../link/secured-source.ts'
+import { PASSWORD, type SecuredSource, SASL_SESSION_MS, startSecuredSource } from '../link/secured-source.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 
 const WAIT_MS = 60_000
@@ -106,7 +106,7 @@ async function reauthenticate({ logins }: Bench): Promise<void> {
     const config = await readCommandConfig(logins[login]!, readFile)
     const options = { ...CONNECTION_DEFAULTS, ...config.connection }
     const connection = await BrokerConnection.open(nodeEnv(), parseAddress(config.bootstrap!, login), options)
-    await sleep(SESSION_MS + 500)
+    await sleep(SASL_SESSION_MS + 500)
     await Promise.all([1, 2, 3].map(() => connection.request(metadata, () => ({ topics: [] }))))
     connection.close()
   }

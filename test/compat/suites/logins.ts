@@ -2,21 +2,25 @@
 // node must log it.
 
 import path from 'node:path'
-import { clientAuthSupport, type LoginClientName, type ClientAuthMethod } from '../../../harness/docs/client-logins.ts'
+import {
+  clientAuthSupport,
+  type AuthTestedClientName,
+  type ClientAuthMethod,
+} from '../../../harness/docs/client-logins.ts'
 import { reauthenticationTest, SASL_SESSION_MS_MAX } from '../logins/again.ts'
 import { commandConfigTests } from '../logins/command-config.ts'
 import { type LoginClient, openLoginClient } from '../logins/login-clients.ts'
-import { refusalTests, disabledMechanismTest } from '../logins/refusals.ts'
+import { loginRejectionTests, disabledMechanismTest } from '../logins/refusals.ts'
 import { SecuredNode } from '../logins/secured-node.ts'
 import type { SuiteContext, Suite, Test } from '../suite.ts'
 
 const PATIENCE_MS = 20_000
-const names = Object.keys(clientAuthSupport) as LoginClientName[]
+const names = Object.keys(clientAuthSupport) as AuthTestedClientName[]
 
 /** The shared fixture of the authentication tests. */
 export interface LoginFixture {
   readonly node: SecuredNode
-  readonly clients: ReadonlyMap<LoginClientName, LoginClient>
+  readonly clients: ReadonlyMap<AuthTestedClientName, LoginClient>
   readonly context: SuiteContext
 }
 
@@ -36,13 +40,13 @@ export const loginsSuite: Suite = {
     return [
       ...names.map((name) => entering(bench, name)),
       ...commandConfigTests(bench),
-      ...refusalTests(bench),
+      ...loginRejectionTests(bench),
       ...withOtherSettings(bench, [disabledMechanismTest(bench), reauthenticationTest(bench)]),
     ]
   },
 }
 
-function entering({ node, clients }: LoginFixture, name: LoginClientName): Test {
+function entering({ node, clients }: LoginFixture, name: AuthTestedClientName): Test {
   const { client, ways } = clientAuthSupport[name]
   const enter = async (way: ClientAuthMethod): Promise<void> => {
     const asked = { topic: name, group: `${name}-${way}`, value: way, patienceMs: PATIENCE_MS }

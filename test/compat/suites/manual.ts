@@ -7,7 +7,7 @@ import type { Program } from '../../../harness/program.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { commandLines } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
-import { aptInstallIfMissing, runsSuccessfully, throwIfMissing } from '../../../harness/install/provide.ts'
+import { aptInstallIfMissing, runsSuccessfully, throwIfInstallFailed } from '../../../harness/install/provide.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 import { followTutorial } from './tutorial.ts'
 
@@ -71,12 +71,12 @@ const ADAPTED: readonly [RegExp, string][] = [
   [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
 
-export const manualSuite: Suite = {
+export const manualCommandsSuite: Suite = {
   name: 'manual',
   needs: ['kcat'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    throwIfMissing(
+    throwIfInstallFailed(
       await aptInstallIfMissing(
         async () =>
           (await runsSuccessfully('jq', ['-V'])) &&

@@ -8,7 +8,7 @@ import type { SuiteContext, Suite } from '../suite.ts'
 const CONTRACT = path.resolve(import.meta.dirname, '../objects/contract.ts')
 const MS_MAX = 120_000
 
-export const objectsSuite: Suite = {
+export const s3ClientSuite: Suite = {
   name: 'objects',
   needs: ['s3-server'],
   tests: (context) => [

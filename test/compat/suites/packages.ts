@@ -10,7 +10,7 @@ import type { ClientName, SuiteContext, Suite, Test } from '../suite.ts'
 
 const partitions = 3
 
-export const packagesSuite: Suite = {
+export const debianIndexRoundTripSuite: Suite = {
   name: 'packages',
   needs: [],
   async tests(context) {

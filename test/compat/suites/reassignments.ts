@@ -5,7 +5,7 @@ import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
 import type { JavaClient, ToolResult } from '../client.ts'
-import { check, Digest, equal } from '../clients/host.ts'
+import { check, PartitionRecordHasher, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
 import { type SuiteContext, startClient, type Suite } from '../suite.ts'
 
@@ -146,7 +146,7 @@ const TARGETS = [[2, 3, 4], [4, 1, 2], [3], [1], [2, 3, 4], [1, 2, 3, 4], [4, 1]
 
 async function tenMoves(tools: Tools): Promise<void> {
   await tools.create('moved', '1:2:3')
-  const digest = new Digest()
+  const digest = new PartitionRecordHasher()
   let count = 0
   for (const target of TARGETS) {
     const plan = tools.plan('moved', target)

@@ -9,7 +9,7 @@ import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { check } from '../clients/host.ts'
 import { configScripts } from '../responses/config-scripts.ts'
 import { consumerScripts } from '../responses/consumer-scripts.ts'
-import { ScriptedBrokerSession, diffResponses, type Script } from '../responses/conversation.ts'
+import { ScriptedBrokerSession, diffResponses, type BrokerRequestScript } from '../responses/conversation.ts'
 import { INTENDED_DIFFERENCES } from '../responses/intended.ts'
 import { shareScripts } from '../responses/share-scripts.ts'
 import { transactionScripts } from '../responses/transaction-scripts.ts'
@@ -37,7 +37,7 @@ const KAFKA_SETTINGS = [
   'share.coordinator.state.topic.min.isr=1',
 ]
 
-export const responsesSuite: Suite = {
+export const responseParitySuite: Suite = {
   name: 'responses',
   needs: ['java'],
   async tests(context) {
@@ -73,14 +73,14 @@ export const responsesSuite: Suite = {
   },
 }
 
-const createInternalTopics: Script = async (c) => {
+const createInternalTopics: BrokerRequestScript = async (c) => {
   for (const keyType of [0, 1]) await c.ask('', APIS.FindCoordinator, { keyType, coordinatorKeys: [c.id] })
 }
 
 async function converse(
   server: Server,
   name: string,
-  script: Script,
+  script: BrokerRequestScript,
   directory: string,
 ): Promise<ScriptedBrokerSession> {
   const conversation = new ScriptedBrokerSession(name, server.port)

@@ -10,7 +10,7 @@ import { check } from '../clients/host.ts'
 import { GROUP, TIMEOUT_MS, GroupFixture } from '../groups/trial.ts'
 import {
   assertNoViolations,
-  readsAfterAcceptance,
+  countDeliveriesAfterAccept,
   recordKeysWithEvent,
   redeliveryViolations,
   unfinishedRecords,
@@ -96,7 +96,7 @@ async function judge(trial: GroupFixture): Promise<void> {
   const confirmed = recordKeysWithEvent('accepted', workers.events).size
   console.log(
     `        ${produced.size} records: ${confirmed} confirmed acceptances, ${deadLetters.size} dead-lettered, ` +
-      `${readsAfterAcceptance(workers.events)} reads after a confirmed acceptance`,
+      `${countDeliveriesAfterAccept(workers.events)} reads after a confirmed acceptance`,
   )
 }
 

@@ -17,7 +17,7 @@ const NEEDS: Readonly<Record<ServerKind, SuiteDependency>> = {
 }
 
 /** One suite per S3 server. A suite's tests depend on each other and must run in order. */
-export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
+export const objectStoreSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
   name: `store-${kind.toLowerCase()}`,
   needs: [NEEDS[kind], 'kcat'],
   async tests(context) {

@@ -7,7 +7,7 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 import { dumpSegmentOffsets } from '../segment-dump.ts'
 import type { ClientName, SuiteContext, Suite } from '../suite.ts'
-import { TieredTopic } from '../tiered-topic.ts'
+import { TieredTopicFixture } from '../tiered-topic.ts'
 
 const READERS: readonly ClientName[] = ['java', 'kcat', 'confluent', 'kafkajs']
 const AWAY_MS = 10_000
@@ -18,7 +18,7 @@ export const tieringSuite: Suite = {
   needs: ['s3-server', 'java', 'kcat', 'confluent'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    const tiered = await TieredTopic.start(context)
+    const tiered = await TieredTopicFixture.start(context)
     context.afterSuite(() => tiered.close())
     return [
       ...READERS.map((name) => ({
@@ -45,12 +45,12 @@ export const tieringSuite: Suite = {
   },
 }
 
-async function readAll(tiered: TieredTopic, name: ClientName): Promise<void> {
+async function readAll(tiered: TieredTopicFixture, name: ClientName): Promise<void> {
   const counts = tiered.expected.map(({ count }) => count)
   equal(await tiered.client(name).consume(tiered.topic, counts), tiered.expected, 'what it read')
 }
 
-async function consoleConsumer(tiered: TieredTopic): Promise<void> {
+async function consoleConsumer(tiered: TieredTopicFixture): Promise<void> {
   const count = tiered.expected.reduce((sum, partition) => sum + partition.count, 0)
   const limits = ['--from-beginning', '--max-messages', String(count), '--timeout-ms', '30000']
   const shown = ['print.partition=true', 'print.offset=true', 'print.value=false']
@@ -70,14 +70,14 @@ async function consoleConsumer(tiered: TieredTopic): Promise<void> {
 }
 
 /** `time` is a timestamp in milliseconds, or the name or number of one of Kafka's special timestamps. */
-async function offsetAt(tiered: TieredTopic, partition: number, time: string): Promise<number> {
+async function offsetAt(tiered: TieredTopicFixture, partition: number, time: string): Promise<number> {
   const at = ['--topic-partitions', `${tiered.topic}:${partition}`, '--time', time]
   const out = await tiered.tool('GetOffsetShell', at)
   return Number(/:(\d+)$/.exec(out.trim())?.[1])
 }
 
 /** Checks the `earliest-local` (-4) and `latest-tiered` (-5) offsets. */
-async function ends(tiered: TieredTopic): Promise<void> {
+async function ends(tiered: TieredTopicFixture): Promise<void> {
   for (const [partition, { count }] of tiered.expected.entries()) {
     equal(await offsetAt(tiered, partition, 'earliest'), 0, 'earliest')
     const onDisk = await offsetAt(tiered, partition, '-4')
@@ -89,7 +89,7 @@ async function ends(tiered: TieredTopic): Promise<void> {
   }
 }
 
-async function byTime(tiered: TieredTopic): Promise<void> {
+async function byTime(tiered: TieredTopicFixture): Promise<void> {
   const all = ['-C', '-t', tiered.topic, '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%T\\n']
   const { stdout } = await tiered.kcat.kcat(all)
   const times = stdout.toString().trim().split('\n').map(Number)
@@ -101,7 +101,7 @@ async function byTime(tiered: TieredTopic): Promise<void> {
   }
 }
 
-async function dump(context: SuiteContext, tiered: TieredTopic): Promise<void> {
+async function dump(context: SuiteContext, tiered: TieredTopicFixture): Promise<void> {
   const directory = path.join(context.directory, 'dumped')
   for (const file of tiered.filesOf('.log')) {
     // Copy the segment under Kafka's file name, because DumpLogSegments reads the base offset from the name and expects the indexes
@@ -137,7 +137,7 @@ function partsOf(extras: Buffer): readonly { readonly name: string; readonly con
 }
 
 /** Checks that any replica can serve records that exist only in tiered storage. */
-async function withoutNode(tiered: TieredTopic): Promise<void> {
+async function withoutNode(tiered: TieredTopicFixture): Promise<void> {
   const [node = NaN] = tiered.cluster.ids
   await tiered.cluster.kill(node)
   try {
@@ -147,7 +147,7 @@ async function withoutNode(tiered: TieredTopic): Promise<void> {
   }
 }
 
-async function bucketAway(tiered: TieredTopic): Promise<void> {
+async function bucketAway(tiered: TieredTopicFixture): Promise<void> {
   const { cluster, objects } = tiered
   await objects.stop()
   // Restart the nodes to clear their caches.
@@ -161,7 +161,7 @@ async function bucketAway(tiered: TieredTopic): Promise<void> {
   await reading
 }
 
-async function deleted(tiered: TieredTopic): Promise<void> {
+async function deleted(tiered: TieredTopicFixture): Promise<void> {
   check(tiered.filesOf('.log').length > 0, 'there are objects')
   await tiered.tool('TopicCommand', ['--delete', '--topic', tiered.topic])
   await waitFor('the bucket to be empty', GONE_MS_MAX, () => tiered.filesOf('').length === 0)

@@ -3,7 +3,7 @@
 
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
-import { KILL_RUN_TIMEOUT_MS, type Pipeline, runUnderKills } from '../exactly-once/kill-run.ts'
+import { KILL_RUN_TIMEOUT_MS, type Pipeline, runPipelineUnderKills } from '../exactly-once/kill-run.ts'
 import type { SuiteContext, Suite } from '../suite.ts'
 import { javaClients } from '../needs.ts'
 
@@ -24,7 +24,7 @@ export const transactionsSuite: Suite = {
     return Object.entries(pipelines).map(([name, pipeline]) => ({
       name: `${name} copies exactly once under kills`,
       timeoutMs: KILL_RUN_TIMEOUT_MS,
-      run: async () => runUnderKills(context, await pipeline(context)),
+      run: async () => runPipelineUnderKills(context, await pipeline(context)),
     }))
   },
 }

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { matchesDocumentedOutput, transcript } from '../../../harness/docs/manual-commands.ts'
+import { matchesDocumentedOutput, extractConsoleExamples } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
 import type { SuiteContext } from '../suite.ts'
 
@@ -18,7 +18,7 @@ export async function followTutorial(context: SuiteContext): Promise<void> {
   const page = readFileSync(path.join(root, PAGE), 'utf8')
     .replaceAll(/:909([234])\b/g, (_, last: string) => `:${kafka + Number(last) - 2}`)
     .replaceAll(/:609([234])\b/g, (_, last: string) => `:${http + Number(last) - 2}`)
-  const [start, ...steps] = transcript(page)
+  const [start, ...steps] = extractConsoleExamples(page)
   if (start?.command !== 'npm start') throw new Error(`${PAGE} does not begin with npm start`)
   const addresses = (first: number): string[] => [0, 1, 2].map((node) => `127.0.0.1:${first + node}`)
   const foreign = steps

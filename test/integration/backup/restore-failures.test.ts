@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OpenBackup } from '../../../src/backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { addAcls } from '../../../src/client/admin/acls.ts'
 import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { describeRestoreStates } from '../../../src/restore/target-topics.ts'
 import { RestoreIncomplete } from '../../../src/restore/restore-run.ts'
 import { PatternType, Permission, ACL_WILDCARD } from '../../../src/security/acl-binding.ts'
@@ -33,7 +33,7 @@ async function backupOfThree(): Promise<MemoryStore> {
     for (const group of ['plain', 'wordy']) {
       const offsets = [{ topic: 'b', partition: 0, offset: 1, metadata: group.repeat(group === 'wordy' ? 100 : 1) }]
       const coordinator = new Coordinator(world.client(), group)
-      await cluster.settle(commitOffsets(coordinator, group, offsets, NO_MEMBER, 5000))
+      await cluster.settle(commitOffsets(coordinator, group, offsets, NON_MEMBER_COMMITTER, 5000))
     }
     await cluster.settle(world.backup().once(), 60_000)
     return copyBackupStore(world)
@@ -54,7 +54,7 @@ async function stillRestoring(cluster: SimCluster, client: Cluster): Promise<str
 }
 
 async function firstPieceOfA(store: MemoryStore) {
-  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
   const { id } = (await backup.metadata()).topics.get('a')!
   return [...(await backup.pieces(new Set([id]))).values()][0]!.pieces[0]!
 }
@@ -98,7 +98,7 @@ test('the plan foresees missing records, the limits of the cluster and a missing
   const plan = await cluster.settle(run.plan())
   assert.deepEqual(await run.expectedFailures(plan), [])
   const { object } = await firstPieceOfA(store)
-  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
   const lacking = await backupOfThree()
   lacking.objects.delete(object)
   const doomed = await newRestoreRun(cluster, store, { topics: ['a'], backup, store: lacking })

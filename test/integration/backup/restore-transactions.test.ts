@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { collectAsync } from '../../../src/backup/testing/written-backup.ts'
-import { OpenBackup } from '../../../src/backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../../src/backup/open-backup.ts'
 import { verifyBackup } from '../../../src/backup/verify.ts'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -88,7 +88,7 @@ test('a restore keeps decided transactions, aborts and lists open ones, and need
   assert.equal((await restore(older, store, { topics: ['plain'] })).topics, 1)
 
   // Rewrite the backup into the form that version 0.2.0 would have written.
-  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const backup = (await PointInTimeBackupView.open(store, { backup: 'test' }))!
   const marked = await backup.pieces('all')
   for (const { pieces } of marked.values()) {
     for (const piece of pieces) Object.assign(piece, { isTransactional: false })
@@ -154,7 +154,7 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
   const world = await BackedUpCluster.of(old)
   const coordinator = new Coordinator(world.client(), 'g')
   const commit = (offset: number) =>
-    old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000))
+    old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NON_MEMBER_COMMITTER, 9000))
   const backedUp = async (): Promise<number | undefined> => {
     const backup = (await old.settle(world.open()))!
     const [group] = await old.settle(collectAsync(backup.committedOffsets()))

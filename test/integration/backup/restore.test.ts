@@ -12,7 +12,7 @@ import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { listUsers, setPassword } from '../../../src/client/admin/users.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
@@ -235,9 +235,9 @@ test("early group members resume at the group's offsets, and producers wait unti
   const oldClient = world.client()
   const coordinator = new Coordinator(oldClient, 'billing')
   const committed = [{ topic: 'orders', partition: 0, offset: 12, metadata: 'a note' }]
-  await old.settle(commitOffsets(coordinator, 'billing', committed, NO_MEMBER, 9_000))
+  await old.settle(commitOffsets(coordinator, 'billing', committed, NON_MEMBER_COMMITTER, 9_000))
   const ahead = [{ topic: 'orders', partition: 0, offset: 999 }]
-  await old.settle(commitOffsets(new Coordinator(oldClient, 'ahead'), 'ahead', ahead, NO_MEMBER, 9_000))
+  await old.settle(commitOffsets(new Coordinator(oldClient, 'ahead'), 'ahead', ahead, NON_MEMBER_COMMITTER, 9_000))
   await old.settle(world.backup().once(), 60_000)
   const store = new GatedStore()
   for (const [name, content] of (await copyBackupStore(world)).objects) store.objects.set(name, content)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { copyBackupStore, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -18,7 +18,7 @@ test('offsets are backed up however long that takes, and restored without a roun
   const client = source.client()
   const offsets = [{ topic: 'orders', partition: 0, offset: 0, metadata: 'x'.repeat(4000) }]
   const commits = Array.from({ length: GROUPS }, (_, i) =>
-    commitOffsets(new Coordinator(client, `g${i}`), `g${i}`, offsets, NO_MEMBER, 10_000),
+    commitOffsets(new Coordinator(client, `g${i}`), `g${i}`, offsets, NON_MEMBER_COMMITTER, 10_000),
   )
   await source.settle(Promise.all(commits))
   source.simulation.network.setLink('node-1', 'backup', { latencyMs: 250, bytesPerMs: 20 })

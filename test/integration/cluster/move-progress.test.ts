@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { OFFSETS_TOPIC } from '../../../src/controller/metadata/metadata-image.ts'
 import { SimReassignments } from '../../../src/server/testing/moves.ts'
@@ -45,7 +45,7 @@ test('after an undone removal, internal topics grow back onto the dead node only
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1, 2]] })
   const offsets = [{ topic: 't', partition: 0, offset: 0 }]
-  await sim.settle(commitOffsets(new Coordinator(sim.client(), 'g'), 'g', offsets, NO_MEMBER, 9_000))
+  await sim.settle(commitOffsets(new Coordinator(sim.client(), 'g'), 'g', offsets, NON_MEMBER_COMMITTER, 9_000))
   const replicas = () => sim.partition(1, OFFSETS_TOPIC).replicas.toSorted().join()
   sim.kill(3)
   await sim.pass(1_000)

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../../../src/controller/metadata/metadata-image.ts'
 import { acceptAllDataLoss, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
@@ -102,7 +102,7 @@ test('a joined node learns the metadata, and takes over a coordinator partition'
   await sim.create('t')
   const coordinator = new Coordinator(sim.client(), 'g', 'main')
   const place = { topic: 't', partition: 0 }
-  await sim.settle(commitOffsets(coordinator, 'g', [{ ...place, offset: 7 }], NO_MEMBER, 5_000))
+  await sim.settle(commitOffsets(coordinator, 'g', [{ ...place, offset: 7 }], NON_MEMBER_COMMITTER, 5_000))
   await sim.join(4)
   assert.equal(moves.replica(4, METADATA_LOG_ID)!.raft.voters.has(sim.node(4).nodeId as never), false)
   for (const replicas of [[4], [1]]) {

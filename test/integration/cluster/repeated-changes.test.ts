@@ -5,7 +5,7 @@ import { before, test, type TestContext } from 'node:test'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { deleteGroup, findGroup } from '../../../src/client/admin/groups.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { createTopic, deleteTopic, increasePartitionCount, listTopics } from '../../../src/client/admin/topics.ts'
 import { listUsers, removeUser, setPassword } from '../../../src/client/admin/users.ts'
 import { RequestError } from '../../../src/client/client-error.ts'
@@ -79,7 +79,7 @@ test('a user is removed', async (t) => {
 test('a group is deleted', async (t) => {
   await nodes.settle(createTopic(client, { name: 'read', partitions: 1 }))
   const offsets = [{ topic: 'read', partition: 0, offset: 0 }]
-  await nodes.settle(commitOffsets(new Coordinator(client, 'g'), 'g', offsets, NO_MEMBER, 9_000))
+  await nodes.settle(commitOffsets(new Coordinator(client, 'g'), 'g', offsets, NON_MEMBER_COMMITTER, 9_000))
   loseResponse(t, 'DeleteGroups')
   await nodes.settle(deleteGroup(client, 'g'))
   assert.equal(await nodes.settle(findGroup(client, 'g')), undefined)

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { describeGroup, listAllGroups } from '../../../src/client/admin/groups.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const OFFSETS = '__consumer_offsets'
@@ -23,7 +23,7 @@ test('no list lacks a group while coordinators move', async () => {
   const offsets = [{ topic: 't', partition: 0, offset: 0 }]
   for (const group of GROUPS) {
     const coordinator = new Coordinator(client, group)
-    await cluster.settle(commitOffsets(coordinator, group, offsets, NO_MEMBER, 5_000))
+    await cluster.settle(commitOffsets(coordinator, group, offsets, NON_MEMBER_COMMITTER, 5_000))
   }
   await cluster.pass(300)
   let moves = 0

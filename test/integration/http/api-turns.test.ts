@@ -8,7 +8,7 @@ import type { OperationName } from '../../../src/admin/api/operations.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { STEPS_PER_TURN } from '../../../src/env/turns.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
@@ -25,7 +25,8 @@ before(async () => {
   const [host = '', port] = node.bootstrap.split(':')
   const cluster = new Cluster(nodeEnv({ log: { level: 'warn' } }), { bootstrap: [{ host, port: Number(port) }] })
   const offsets = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: 'wide', partition, offset: 0 }))
-  for (const id of ['a', 'b', 'c']) await commitOffsets(new Coordinator(cluster, id), id, offsets, NO_MEMBER, 30_000)
+  for (const id of ['a', 'b', 'c'])
+    await commitOffsets(new Coordinator(cluster, id), id, offsets, NON_MEMBER_COMMITTER, 30_000)
   cluster.close()
 })
 after(() => node.stop())

@@ -9,12 +9,12 @@ import { alterQuotas, listQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
-import { type AclBinding, ALL_OPERATIONS, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { type AclBinding, ACL_OPERATION_ALL, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/acl-operations.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { readAcls, syncAcls } from '../../../src/link/metadata/acls.ts'
 import { syncQuotas } from '../../../src/link/metadata/quotas.ts'
-import type { LinkScope, SyncResult } from '../../../src/link/metadata/scope.ts'
+import type { LinkScope, LinkMetadataSyncResult } from '../../../src/link/metadata/scope.ts'
 
 const closings: (() => unknown)[] = []
 let scope: LinkScope
@@ -59,7 +59,7 @@ const acl = (resourceName: string, other: Partial<AclBinding> = {}): AclBinding 
   permission: Permission.allow,
   ...other,
 })
-const textOf = ({ problems }: SyncResult): string =>
+const textOf = ({ problems }: LinkMetadataSyncResult): string =>
   problems.map(({ severity, name, message }) => `${severity} ${name}: ${message}`).join('\n')
 const aclsHere = async (): Promise<string> =>
   (await readAcls(scope.destination))!
@@ -165,7 +165,7 @@ test('ledger records of version 1 keep their meaning, and writing them needs Alt
   await syncQuotas(scope, ROUND)
   assert.doesNotMatch(JSON.stringify([await aclsHere(), await quotasHere()]), /stored/)
   await addAcls(scope.destination, [
-    acl(CLUSTER_RESOURCE_NAME, { resourceType: AclResource.cluster, operation: ALL_OPERATIONS }),
+    acl(CLUSTER_RESOURCE_NAME, { resourceType: AclResource.cluster, operation: ACL_OPERATION_ALL }),
   ])
   await assert.rejects(writeLedger('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)
 })

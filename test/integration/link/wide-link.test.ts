@@ -7,15 +7,15 @@ import { LONG_MAX_TEXT } from '../../../src/base/config/definition.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import * as header from '../../../src/records/batch-header.ts'
-import { FILLER_OFFSETS_MAX } from '../../../src/records/filler.ts'
+import { FILLER_BATCH_OFFSET_SPAN_MAX } from '../../../src/records/filler.ts'
 import { buildMarker } from '../../../src/records/markers.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import {
-  BOUNDARY_BATCH_INPUT_LENGTH,
+  BOUNDARY_BATCH_CHOICE_COUNT,
   buildUncheckedBatch,
   boundaryValueBatch,
 } from '../../../src/records/testing/boundary-values.ts'
-import { ManualLink } from '../../../src/server/testing/manual-link.ts'
+import { LinkedTopicTestWriter } from '../../../src/server/testing/manual-link.ts'
 import { dumpLog, writeBatch } from '../../../src/server/testing/linked.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS, consumeFromShareGroup } from '../../../src/server/testing/transaction-script.ts'
@@ -30,7 +30,7 @@ const COMPACTED = {
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 const steps = fc.record({
-  given: fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch),
+  given: fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICE_COUNT).map(boundaryValueBatch),
   gap: fc.noBias(fc.constantFrom(0, 0, 0, 1, 2 ** 31 - 1, 2 ** 31, 2 ** 33)),
   end: fc.noBias(fc.constantFrom('none', 'none', 'commit', 'abort')),
   producerId: fc.constantFrom(0, 2 ** 32, 2 ** 52, Number.MAX_SAFE_INTEGER),
@@ -46,7 +46,7 @@ async function start(nodes: number, seed = 1) {
     log: (line) => void (line.includes(' ERROR ') && errors.push(line)),
   })
   const client = cluster.client()
-  const link = await cluster.settle(ManualLink.create(client, A.topic, nodes, COMPACTED))
+  const link = await cluster.settle(LinkedTopicTestWriter.create(client, A.topic, nodes, COMPACTED))
   return { cluster, client, link, errors }
 }
 
@@ -116,9 +116,13 @@ const record = (key: number) => ({ timestamp: 1n, key, valueBytes: 200 })
 test('compaction removes more offsets than one filler can cover, below the log start and in one batch', async () => {
   const { cluster, client, link, errors } = await start(1)
   const logStart = 10_000_000_000
-  const next = logStart + FILLER_OFFSETS_MAX + 1
+  const next = logStart + FILLER_BATCH_OFFSET_SPAN_MAX + 1
   const batches = [
-    buildUncheckedBatch({ baseOffset: BigInt(logStart), lastOffsetDelta: FILLER_OFFSETS_MAX, records: [record(0)] }),
+    buildUncheckedBatch({
+      baseOffset: BigInt(logStart),
+      lastOffsetDelta: FILLER_BATCH_OFFSET_SPAN_MAX,
+      records: [record(0)],
+    }),
     buildUncheckedBatch({ baseOffset: BigInt(next), records: [record(0)] }),
   ]
   await cluster.settle(link.append(batches, logStart))

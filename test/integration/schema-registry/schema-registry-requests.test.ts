@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { VERSION } from '../../../src/base/version.ts'
-import { avroRecord, RegistryClient } from '../../../src/server/testing/registry-client.ts'
+import { avroRecordSchemaRequestBody, RegistryClient } from '../../../src/server/testing/registry-client.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const oneNode = async () => new RegistryClient(await SimCluster.start({ nodes: 1 }))
 
-const [V1, V2] = [avroRecord('A', 'x'), avroRecord('A', 'x', 'y')]
-const BREAKING = avroRecord('A', { name: 'required', type: 'int' })
+const [V1, V2] = [avroRecordSchemaRequestBody('A', 'x'), avroRecordSchemaRequestBody('A', 'x', 'y')]
+const BREAKING = avroRecordSchemaRequestBody('A', { name: 'required', type: 'int' })
 const stating = (version: string) => ({ properties: { 'confluent:version': version } })
 
 async function versionOf(api: RegistryClient, body: object, subject = 'a'): Promise<unknown> {
@@ -18,16 +18,16 @@ async function versionOf(api: RegistryClient, body: object, subject = 'a'): Prom
 
 test('an Avro schema with its references inlined is the version that has them', async () => {
   const api = await oneNode()
-  const inner = avroRecord('Inner', 'x')
+  const inner = avroRecordSchemaRequestBody('Inner', 'x')
   await api.register('inner', inner)
   const references = [{ name: 'Inner', subject: 'inner', version: 1 }]
-  const outer = (type: unknown, ...more: string[]) => avroRecord('Outer', { name: 'i', type }, ...more)
+  const outer = (type: unknown, ...more: string[]) => avroRecordSchemaRequestBody('Outer', { name: 'i', type }, ...more)
   await api.register('a', { ...outer('Inner'), references })
   for (let i = 0; i < 25; i++) await api.register('a', { ...outer('Inner', `f${i}`), references })
   const inlined = outer(JSON.parse(inner.schema))
   assert.equal((await api.ok('POST /subjects/a', inlined))['version'], 1)
   assert.equal(await versionOf(api, inlined), 1)
-  const other = outer(JSON.parse(avroRecord('Inner', 'x', 'y').schema))
+  const other = outer(JSON.parse(avroRecordSchemaRequestBody('Inner', 'x', 'y').schema))
   assert.equal(await api.error('POST /subjects/a', other), 40403)
   await api.ok('DELETE /subjects/a/versions/1')
   assert.equal(await api.error('POST /subjects/a', inlined), 40403)
@@ -69,7 +69,7 @@ test('a version in the request makes the schema that version', async () => {
   assert.equal(await api.error('POST /subjects/a/versions', { ...V1, version: 5 }), 42201)
   assert.equal(await versionOf(api, { ...V1, version: 4 }), 4)
   assert.equal(await versionOf(api, { ...V1, metadata: stating('0') }), 5)
-  const copied = { ...avroRecord('A', 'z'), metadata: stating('5') }
+  const copied = { ...avroRecordSchemaRequestBody('A', 'z'), metadata: stating('5') }
   assert.deepEqual((await api.ok('POST /subjects/a/versions', copied))['metadata'], stating('6'))
   assert.equal(await versionOf(api, copied), 6)
 })
@@ -94,7 +94,7 @@ test('configs and modes take effect', async () => {
   assert.equal(await api.error('POST /subjects/a/versions', { schema: '"int"' }), 409)
   await api.ok('POST /subjects/a/versions?force=true', { schema: '"int"' })
 
-  const badDefault = avroRecord('B', { name: 'n', type: 'int', default: 'x' })
+  const badDefault = avroRecordSchemaRequestBody('B', { name: 'n', type: 'int', default: 'x' })
   assert.equal(await api.error('POST /subjects/b/versions', badDefault), 42201)
   await api.ok('PUT /config/b', { validateNewSchemas: false })
   await api.register('b', badDefault)

@@ -8,14 +8,14 @@ import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { SCHEMAS_TOPIC } from '../../../src/controller/internal-topics.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
-import { type BatchOptions, buildBatch, type NewRecord } from '../../../src/records/build.ts'
+import { type BatchOptions, buildBatch, type RecordToAppend } from '../../../src/records/build.ts'
 import { parseConfigBody } from '../../../src/schema-registry/rest/bodies.ts'
 import { frameWithSchemaId } from '../../../src/schemas/records/framing.ts'
 import { PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { ANONYMOUS } from '../../../src/security/principal.ts'
 import { AclOperation, AclResource } from '../../../src/security/acl-operations.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
-import { avroRecord, RegistryClient } from '../../../src/server/testing/registry-client.ts'
+import { avroRecordSchemaRequestBody, RegistryClient } from '../../../src/server/testing/registry-client.ts'
 import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -36,7 +36,7 @@ test('subjects, versions, compatibility and deletion', async () => {
   assert.equal(await api.error('GET /associations/resources/-/a'), 404)
   assert.equal(hasTopic(cluster), false)
 
-  const [v1, v2] = [avroRecord('A', 'x'), avroRecord('A', 'x', 'y')]
+  const [v1, v2] = [avroRecordSchemaRequestBody('A', 'x'), avroRecordSchemaRequestBody('A', 'x', 'y')]
   const spaced = { schema: JSON.stringify(JSON.parse(v1.schema), null, 2) }
   const ids = [
     await api.register('a', v1),
@@ -50,7 +50,7 @@ test('subjects, versions, compatibility and deletion', async () => {
   assert.equal(version, 1)
   assert.equal((await api.ok(`GET /schemas/guids/${guid}`))['schema'], v1.schema)
 
-  const breaking = avroRecord('A', REQUIRED)
+  const breaking = avroRecordSchemaRequestBody('A', REQUIRED)
   assert.equal(await api.error('POST /subjects/a/versions', breaking), 409)
   const verdict = await api.ok('POST /compatibility/subjects/a/versions/1?verbose=True', breaking)
   assert.match(JSON.stringify(verdict), /"is_compatible":false.*required/)
@@ -98,14 +98,14 @@ test('a look-up by descriptor, or with normalize, finds text that was registered
 
 test('references, contexts, aliases, metadata and modes', async () => {
   const { cluster, api } = await oneNode()
-  const inner = avroRecord('Inner', 'x')
+  const inner = avroRecordSchemaRequestBody('Inner', 'x')
   const outer = {
-    ...avroRecord('Outer', { name: 'inner', type: 'Inner' }),
+    ...avroRecordSchemaRequestBody('Outer', { name: 'inner', type: 'Inner' }),
     references: [{ name: 'Inner', subject: 'inner', version: -1 }],
   }
   await api.register('inner', inner)
   assert.equal(await api.error('POST /subjects/:.eu:outer/versions', outer), 42201)
-  assert.equal(await api.register(':.eu:inner', avroRecord('Inner', 'eu')), 1)
+  assert.equal(await api.register(':.eu:inner', avroRecordSchemaRequestBody('Inner', 'eu')), 1)
   assert.equal((await api.ok('POST /contexts/.eu/subjects/outer/versions', outer))['id'], 2)
   assert.deepEqual(await api.ok('GET /contexts'), ['.', '.eu'])
   assert.deepEqual(await api.ok('GET /subjects'), [':.eu:inner', ':.eu:outer', 'inner'])
@@ -113,7 +113,7 @@ test('references, contexts, aliases, metadata and modes', async () => {
   assert.equal(await api.error('GET /schemas/ids/2'), 40403)
   const requester = { principal: ANONYMOUS, clientHost: '', listener: '' }
   const source = await cluster.settle(cluster.node(1).registry.resolve({ id: 2, subject: 'outer' }, requester))
-  assert.deepEqual(source?.references, [{ name: 'Inner', text: avroRecord('Inner', 'eu').schema }])
+  assert.deepEqual(source?.references, [{ name: 'Inner', text: avroRecordSchemaRequestBody('Inner', 'eu').schema }])
   assert.deepEqual(await api.ok('GET /subjects/:.eu:inner/versions/1/referencedby'), [2])
   assert.equal(await api.error('DELETE /subjects/:.eu:inner'), 42206)
   await api.ok('DELETE /subjects/:.eu:outer')
@@ -127,7 +127,7 @@ test('references, contexts, aliases, metadata and modes', async () => {
   await api.ok('PUT /config/inner', { compatibilityGroup: 'major' })
   assert.equal(await api.register('inner', { ...inner, metadata }), 2)
   assert.equal(await api.register('inner', inner), 2)
-  await api.register('inner', avroRecord('Inner', 'x', 'y'))
+  await api.register('inner', avroRecordSchemaRequestBody('Inner', 'x', 'y'))
   assert.equal((await api.ok('GET /subjects/inner/metadata?key=major&value=1'))['version'], 3)
   await api.register('inner', { schema: '"int"', metadata: { properties: { major: '2' } } })
 
@@ -141,8 +141,8 @@ test('references, contexts, aliases, metadata and modes', async () => {
 
 test('an id is not assigned twice after deletion, compaction, import or restore', async () => {
   const { cluster, api } = await oneNode()
-  const lost = avroRecord('Lost', 'x')
-  await api.register('kept', avroRecord('Kept', 'x'))
+  const lost = avroRecordSchemaRequestBody('Lost', 'x')
+  await api.register('kept', avroRecordSchemaRequestBody('Kept', 'x'))
   assert.equal(await api.register('lost', lost), 2)
   await api.purge('lost')
   const client = cluster.client()
@@ -155,9 +155,9 @@ test('an id is not assigned twice after deletion, compaction, import or restore'
   client.close()
   cluster.kill(1)
   await cluster.boot(1)
-  assert.equal(await api.register('third', avroRecord('Third', 'x')), 3)
+  assert.equal(await api.register('third', avroRecordSchemaRequestBody('Third', 'x')), 3)
 
-  const other = avroRecord('Other', 'x')
+  const other = avroRecordSchemaRequestBody('Other', 'x')
   assert.equal(await api.error('POST /subjects/i/versions', { ...other, id: 50 }), 42205)
   assert.equal(await api.error('PUT /mode', { mode: 'IMPORT' }), 42205)
   await api.ok('PUT /mode/i', { mode: 'IMPORT' })
@@ -170,31 +170,31 @@ test('an id is not assigned twice after deletion, compaction, import or restore'
   assert.equal(await api.register('i', { ...other, id: 50, version: 3, guid }), 50)
   assert.deepEqual(await api.ok('GET /subjects/i/versions'), [3, 7])
   assert.equal((await api.ok('POST /subjects/j/versions', other))['guid'], guid)
-  assert.equal(await api.register('next', avroRecord('Next', 'x')), 51)
+  assert.equal(await api.register('next', avroRecordSchemaRequestBody('Next', 'x')), 51)
 
   const world = await BackedUpCluster.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const copy = await copyBackupStore(world)
-  const afterBackup = await api.register('late', avroRecord('Late', 'x'))
+  const afterBackup = await api.register('late', avroRecordSchemaRequestBody('Late', 'x'))
   const restored = await oneNode({ seed: 2 })
   const run = await newRestoreRun(restored.cluster, copy)
   await restored.cluster.settle(run.run(await restored.cluster.settle(run.plan())), 60_000)
   assert.deepEqual(await restored.api.ok('GET /subjects'), ['i', 'j', 'kept', 'next', 'third'])
   assert.deepEqual(await restored.api.ok('GET /config'), { compatibilityLevel: 'FULL' })
-  const first = await restored.api.register('new', avroRecord('New', 'x'))
+  const first = await restored.api.register('new', avroRecordSchemaRequestBody('New', 'x'))
   assert.ok(first >= afterBackup + 100_000)
-  assert.equal(await restored.api.register('new', avroRecord('New', 'x', 'y')), first + 1)
+  assert.equal(await restored.api.register('new', avroRecordSchemaRequestBody('New', 'x', 'y')), first + 1)
   assert.ok((await restored.api.register(':.new:a', other)) > 100_000)
 })
 
 test('concurrent registrations through all nodes survive the death of the leader', async () => {
   const cluster = await SimCluster.start()
-  await new RegistryClient(cluster, 2).register('first', avroRecord('First'))
+  await new RegistryClient(cluster, 2).register('first', avroRecordSchemaRequestBody('First'))
   const leader = cluster.leaderOf(SCHEMAS_TOPIC)!
   const others = cluster.ids.filter((id) => id !== leader).map((id) => new RegistryClient(cluster, id))
   let done = 0
   const all = Array.from({ length: 30 }, async (_, i) => {
-    const body = avroRecord(`R${i}`)
+    const body = avroRecordSchemaRequestBody(`R${i}`)
     const { json } = await others[i % 2]!.begin(`POST /subjects/s${i}/versions`, body)
     done++
     const read = await others[(i + 1) % 2]!.begin(`GET /schemas/ids/${json['id']}`)
@@ -213,7 +213,7 @@ test('a node without a replica answers, and lists come in pages', async () => {
   const cluster = await SimCluster.start({ config })
   await new RegistryClient(cluster).ok('PUT /config', { compatibility: 'NONE' })
   const api = new RegistryClient(cluster, (cluster.leaderOf(SCHEMAS_TOPIC)! % 3) + 1)
-  const large = (i: number) => avroRecord(`R${i}`, { ...REQUIRED, doc: 'x'.repeat(70_000) })
+  const large = (i: number) => avroRecordSchemaRequestBody(`R${i}`, { ...REQUIRED, doc: 'x'.repeat(70_000) })
   for (const i of [1, 2, 3, 4, 5, 6]) await api.register(i <= 4 ? 'a' : 'b', large(i))
   const idsOf = async (query: string) =>
     Object.values(await api.ok(`GET /schemas?${query}`)).map((one) => (one as { id: number }).id)
@@ -224,7 +224,7 @@ test('a node without a replica answers, and lists come in pages', async () => {
 
 test('an id that exists in several contexts resolves in the context of the subject', async () => {
   const { api } = await oneNode()
-  const [own, imported] = [avroRecord('Own'), avroRecord('Imported')]
+  const [own, imported] = [avroRecordSchemaRequestBody('Own'), avroRecordSchemaRequestBody('Imported')]
   assert.deepEqual([await api.register('a', own), await api.register(':.eu:b', imported)], [1, 1])
   for (const [subject, { schema }] of Object.entries({ a: own, b: imported, c: own })) {
     assert.equal((await api.ok(`GET /schemas/ids/1?subject=${subject}`))['schema'], schema)
@@ -252,13 +252,13 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
   }))
   await cluster.settle(addAcls(cluster.client(), rules))
   const alice = new RegistryClient(cluster, 1, 'alice')
-  const secret = await api.register('secret', avroRecord('Secret'))
-  await alice.register('orders-value', avroRecord('Order'))
-  await alice.register('orders-value', avroRecord('Order'))
+  const secret = await api.register('secret', avroRecordSchemaRequestBody('Secret'))
+  await alice.register('orders-value', avroRecordSchemaRequestBody('Order'))
+  await alice.register('orders-value', avroRecordSchemaRequestBody('Order'))
   assert.deepEqual(await alice.ok('GET /subjects'), ['orders-value'])
   await alice.ok('PUT /config/orders-alias', { alias: 'secret' })
   const references = [{ name: 'Secret', subject: 'secret', version: 1 }]
-  const wrapper = avroRecord('Wrapper', { name: 'secret', type: 'Secret' })
+  const wrapper = avroRecordSchemaRequestBody('Wrapper', { name: 'secret', type: 'Secret' })
   const wrapping = await api.register('orders-wrapper', { ...wrapper, references })
   await alice.ok(`GET /schemas/ids/${wrapping}`)
   for (const [line, body] of [
@@ -275,8 +275,8 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
   }
   const audited = lines.filter((line) => /schema\.register.*User:alice/.test(line))
   assert.equal(audited.length, 1)
-  await alice.register('orders-value', avroRecord('Order', 'x'))
-  const refused = alice.begin('POST /subjects/orders-value/versions', avroRecord('Order', 'y'))
+  await alice.register('orders-value', avroRecordSchemaRequestBody('Order', 'x'))
+  const refused = alice.begin('POST /subjects/orders-value/versions', avroRecordSchemaRequestBody('Order', 'y'))
   assert.match(String((await cluster.settle(refused)).json['message']), /versions\.max/)
 })
 
@@ -284,7 +284,7 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   const { cluster, api } = await oneNode()
   await cluster.create('orders', { configs: { 'confluent.value.schema.validation': 'true' } })
   const client = await cluster.connect(1, '__admin_client')
-  const send = async (topic: string, records: Partial<NewRecord>[], options?: BatchOptions) => {
+  const send = async (topic: string, records: Partial<RecordToAppend>[], options?: BatchOptions) => {
     const whole = records.map((one) => ({ key: null, value: null, timestampMs: 1, ...one }))
     const response = await client.send(produce, 9, produceRequest(topic, buildBatch(whole, options)))
     const { errorCode, baseOffset, recordErrors } = response.responses[0]!.partitionResponses[0]!
@@ -293,8 +293,8 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   }
   const framed = (id: number) => ({ value: frameWithSchemaId(id, Buffer.from('x')) })
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 'INVALID_RECORD 0')
-  const { guid } = await api.ok('POST /subjects/orders-value/versions', avroRecord('shop.Order'))
-  await api.register('other-value', avroRecord('Other'))
+  const { guid } = await api.ok('POST /subjects/orders-value/versions', avroRecordSchemaRequestBody('shop.Order'))
+  await api.register('other-value', avroRecordSchemaRequestBody('Other'))
   const value = Buffer.from(`01${String(guid).replaceAll('-', '')}`, 'hex')
   const headers = [{ key: Buffer.from('__value_schema_id'), value }]
   const pipelined = Promise.all([
@@ -315,7 +315,7 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   const configs = { 'confluent.value.subject.name.strategy': strategy }
   await cluster.settle(alterConfig(cluster.client(), topic, configs))
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 'INVALID_RECORD 0')
-  await api.register('orders-shop.Order', avroRecord('shop.Order'))
+  await api.register('orders-shop.Order', avroRecordSchemaRequestBody('shop.Order'))
   assert.equal(await cluster.settle(send('orders', [framed(1)])), 3)
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
   assert.equal(await cluster.settle(send('orders', [framed(1)], { producer })), 4)
@@ -333,7 +333,7 @@ test('nothing is written below the feature level', async () => {
   cluster.levels.set(1, { min: 1, max: 10 })
   await cluster.boot(1)
   const api = new RegistryClient(cluster)
-  assert.equal(await api.error('POST /subjects/a/versions', avroRecord('A')), 42205)
+  assert.equal(await api.error('POST /subjects/a/versions', avroRecordSchemaRequestBody('A')), 42205)
   const configs = { 'confluent.key.schema.validation': 'true' }
   await assert.rejects(cluster.create('orders', { configs }), /cluster upgrade/)
 })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import type { Encryption } from '../../../src/peers/transport/encryption.ts'
+import type { PeerEncryptionMode } from '../../../src/peers/transport/encryption.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
@@ -15,7 +15,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 const encrypted = (cluster: SimCluster): number[] =>
   cluster.up.map((id) => cluster.node(id).metrics.sum('chronik_peer_encrypted'))
 
-const configOf = (encryption: Encryption) => ({ 'chronik.cluster.encryption': encryption })
+const configOf = (encryption: PeerEncryptionMode) => ({ 'chronik.cluster.encryption': encryption })
 
 test('nodes use TLS between each other by default if one of their listeners does', async () => {
   const simulation = new Simulation(1)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
-import { batchOf, fetchRequest, produceRequest, valuesIn } from '../../../src/broker/testing/requests.ts'
+import { batchOf, fetchRequest, produceRequest, decodeRecordValues } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import type { QuotaEntity } from '../../../src/security/client-quota.ts'
@@ -89,7 +89,7 @@ test('a consumer is limited to its quota, and gets every record once, even a bat
       const asked = fetchRequest('t', offset, { maxBytes: 50_000 })
       const { throttleTimeMs, responses } = await client.send(APIS.Fetch, 11, asked)
       const records = responses[0]?.partitions[0]?.records ?? null
-      const count = valuesIn(records).length
+      const count = decodeRecordValues(records).length
       assert.ok(count > 0 || throttleTimeMs > 0, 'an answer without records and without a reason')
       if (count > 0) got.push({ atMs: cluster.simulation.nowMs, bytes: records!.length })
       offset += count

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../../../src/base/brand.ts'
 import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
-import { acceptAllDataLoss, lossesOf, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
+import { acceptAllDataLoss, fetchDataLossReport, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { SimReassignments } from '../../../src/server/testing/moves.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -165,7 +165,7 @@ test('after two of five disks are lost, partitions that lost a majority are acce
   await replaceDisks(cluster, 1, 2)
   await cluster.boot(1, 2)
   const whys = async () => {
-    const { partitions = [] } = (await lossesOf(cluster, 5)) ?? {}
+    const { partitions = [] } = (await fetchDataLossReport(cluster, 5)) ?? {}
     return new Map(partitions.map(({ topic, why }) => [topic, why]))
   }
   const healed = () => cluster.leaderOf('most') !== undefined

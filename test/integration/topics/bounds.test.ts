@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
@@ -36,7 +36,13 @@ test('groups work at the topic limit, and each limit is logged once', async (t) 
   const api = new ApiCaller(node.http)
   await api.call('createTopic', { body: { name: 'only' } })
   const commit = (id: string): Promise<void> =>
-    commitOffsets(new Coordinator(cluster, id), id, [{ topic: 'only', partition: 0, offset: 0 }], NO_MEMBER, 5_000)
+    commitOffsets(
+      new Coordinator(cluster, id),
+      id,
+      [{ topic: 'only', partition: 0, offset: 0 }],
+      NON_MEMBER_COMMITTER,
+      5_000,
+    )
   await commit('first')
   // Internal topics do not count towards the partition limit either.
   await api.call('addPartitions', { params: { name: 'only' }, body: { total: 2 } })

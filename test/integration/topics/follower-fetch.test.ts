@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
-import { batchOf, fetchRequest, produce, valuesIn } from '../../../src/broker/testing/requests.ts'
+import { batchOf, fetchRequest, produce, decodeRecordValues } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
@@ -28,7 +28,7 @@ async function start({ config = {}, level = undefined as number | undefined } = 
       return {
         error: errorName(one.errorCode),
         preferred: one.preferredReadReplica,
-        values: valuesIn(one.records),
+        values: decodeRecordValues(one.records),
         aborted: (one.abortedTransactions ?? []).map(({ firstOffset }) => firstOffset),
       }
     })

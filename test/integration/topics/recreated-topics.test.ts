@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import type { SimNetwork } from '../../../src/env/sim/sim-network.ts'
-import { groupPartition } from '../../../src/groups/group-partition.ts'
+import { offsetsPartitionForGroup } from '../../../src/groups/group-partition.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -30,7 +30,7 @@ for (const [what, hinder] of [
     const leaders = () => [0, 1, 2].map((i) => cluster.leaderOf(OFFSETS, i))
     await cluster.until('coordinated', () => !leaders().includes(undefined))
     const controller = cluster.node(1).admin.view().controller.leader!
-    const at = (groupId: string) => leaders()[groupPartition(groupId, 3)]!
+    const at = (groupId: string) => leaders()[offsetsPartitionForGroup(groupId, 3)]!
     const groupId = ['g0', 'g1', 'g2'].find((group) => at(group) !== controller)!
     const coordinator = await cluster.connect(at(groupId))
     const admin = await cluster.connect(controller)

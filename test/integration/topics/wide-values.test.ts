@@ -18,11 +18,11 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import * as header from '../../../src/records/batch-header.ts'
-import { FILLER_OFFSETS_MAX, fillerBatch } from '../../../src/records/filler.ts'
+import { FILLER_BATCH_OFFSET_SPAN_MAX, fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import { remapRestoredProducerIds } from '../../../src/records/restored-producer-ids.ts'
 import {
-  BOUNDARY_BATCH_INPUT_LENGTH,
+  BOUNDARY_BATCH_CHOICE_COUNT,
   buildUncheckedBatch,
   NANOSECOND_TIMESTAMP,
   boundaryValueBatch,
@@ -34,7 +34,7 @@ import { TIERING_SETTLE_MS, TieredStorageSimulation } from '../../../src/server/
 const A = { topic: 'a', partition: 0 }
 const TOPIC = { type: 'topic', name: 'a' } as const
 const RESTORING = { 'chronik.restoring': 'true', 'retention.ms': '-1' }
-const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_INPUT_LENGTH).map(boundaryValueBatch)
+const oddBatches = fc.array(fc.noBias(fc.nat()), BOUNDARY_BATCH_CHOICE_COUNT).map(boundaryValueBatch)
 const SEEDS = process.env['EXHAUSTIVE_TESTS'] === undefined ? 1 : 30
 
 function leaderOf(client: Cluster) {
@@ -174,9 +174,13 @@ test('records behind a gap of more than 2^31 offsets are read, searched and comp
   const cluster = await SimCluster.start({ nodes: 1, config: { 'log.cleaner.backoff.ms': '1000' } })
   await cluster.create('a', { configs: { ...RESTORING, 'index.interval.bytes': '0', 'segment.ms': '1000' } })
   const client = cluster.client()
-  const gap = 3 * FILLER_OFFSETS_MAX
+  const gap = 3 * FILLER_BATCH_OFFSET_SPAN_MAX
   const fillers = [0, 1, 2].map((i) =>
-    fillerBatch(asOffset(i * FILLER_OFFSETS_MAX), asOffset((i + 1) * FILLER_OFFSETS_MAX - 1), asLeaderEpoch(0)),
+    fillerBatch(
+      asOffset(i * FILLER_BATCH_OFFSET_SPAN_MAX),
+      asOffset((i + 1) * FILLER_BATCH_OFFSET_SPAN_MAX - 1),
+      asLeaderEpoch(0),
+    ),
   )
   const timestamps = [2n ** 53n - 9n, 2n ** 53n - 7n, 2n ** 53n - 5n]
   const batches = timestamps.map((timestamp, i) =>

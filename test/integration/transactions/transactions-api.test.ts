@@ -6,8 +6,8 @@ import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { parseAddresses } from '../../../src/base/parse-options.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { ServerAssignedMember } from '../../../src/client/consumer/server-assigned-member.ts'
-import { ShareConsumer, type SharedRecord } from '../../../src/client/share/share-consumer.ts'
-import { untilMarkersWritten } from '../../../src/client/transactions/open-transactions.ts'
+import { ShareConsumer, type ShareConsumerRecord } from '../../../src/client/share/share-consumer.ts'
+import { waitForTransactionMarkers } from '../../../src/client/transactions/open-transactions.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import type { LogFields } from '../../../src/env/env.ts'
 import { callHttp } from '../../../src/env/node/http-client.ts'
@@ -63,7 +63,7 @@ async function transact(transactionalId: string, topic: string, ends: readonly E
     await producer.send({ topic, key: null, value: null })
     if (end === 'open') break
     await producer[end]()
-    await untilMarkersWritten(client, transactionalId)
+    await waitForTransactionMarkers(client, transactionalId)
   }
   return producer
 }
@@ -118,7 +118,7 @@ test('the transaction that holds back a partition is found, and is aborted only 
   assert.deepEqual([stale.status, await held()], [409, [[2, transactionalId]]])
 
   await api.call('abortTransaction', abort)
-  await untilMarkersWritten(client, transactionalId)
+  await waitForTransactionMarkers(client, transactionalId)
   assert.deepEqual(await held(), [[3, 'second']])
   await assert.rejects(first.commit())
   await second.commit()
@@ -180,7 +180,7 @@ test('a queue shows its records, and is reset and deleted once it has no members
     ['earliest'],
   )
   const worker = new ShareConsumer(client, { groupId: 'workers', topics: ['jobs'] })
-  const records: SharedRecord[] = []
+  const records: ShareConsumerRecord[] = []
   while (records.length < 4) records.push(...(await worker.poll(100)))
   await Promise.all([worker.acknowledge(records[0]!, 'reject'), worker.poll(0)])
   const busy = await api.call('group', { params })
@@ -210,7 +210,7 @@ test('a queue says why its dead letters cannot be written', async () => {
   await api.call('changeGroupConfigs', { params, body: { set } })
   await transact('failures', 'failures', ['commit'])
   const worker = new ShareConsumer(client, { groupId: 'failing', topics: ['failures'] })
-  const records: SharedRecord[] = []
+  const records: ShareConsumerRecord[] = []
   while (records.length === 0) records.push(...(await worker.poll(100)))
   await Promise.all([worker.acknowledge(records[0]!, 'reject'), worker.poll(0)])
   await worker.close()

@@ -4,7 +4,7 @@
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { rejectionMessage } from '../../../harness/install/provide.ts'
-import { createOnce } from '../../../harness/install/cache.ts'
+import { createCacheEntryIfMissing } from '../../../harness/install/cache.ts'
 import { cachePath } from '../../../harness/paths.ts'
 import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import { writeImageArchive } from './image-archive.ts'
@@ -26,7 +26,7 @@ export const containerPrograms = {
 
 /** Installs the programs atomically. Returns undefined on success, or the reason for the failure. */
 export function installContainerPrograms(): Promise<string | undefined> {
-  return rejectionMessage(createOnce(directory, unpack))
+  return rejectionMessage(createCacheEntryIfMissing(directory, unpack))
 }
 
 async function unpack(staging: string): Promise<void> {

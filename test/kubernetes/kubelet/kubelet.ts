@@ -18,7 +18,7 @@ import {
   kubeletConfig,
   networkConfig,
   podNetworkPlugin,
-  type MachineFiles,
+  type KubeletMachinePaths,
 } from './settings.ts'
 
 const startLimitMs = 60_000
@@ -55,7 +55,7 @@ exit $?`
 export class Kubelet {
   readonly machine: Machine
   readonly #plane: KubeTestCluster
-  readonly #files: MachineFiles
+  readonly #files: KubeletMachinePaths
   #running:
     | { readonly child: ChildProcess; readonly network: PodNetwork; readonly pods: MachinePodNetworks }
     | undefined

@@ -4,14 +4,14 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import type { NetworkResponse, NetworkRequest } from './pod-networks.ts'
+import type { PodNetworkSetupResult, PodNetworkRequest } from './pod-networks.ts'
 
 const cniVersion = '0.4.0'
 
-async function ask(request: NetworkRequest): Promise<NetworkResponse> {
+async function ask(request: PodNetworkRequest): Promise<PodNetworkSetupResult> {
   const socket = connect(process.env['CHRONIK_POD_NETWORKS'] ?? '')
   socket.end(JSON.stringify(request))
-  const answer = JSON.parse(await text(socket)) as NetworkResponse
+  const answer = JSON.parse(await text(socket)) as PodNetworkSetupResult
   if (answer.error !== undefined) throw new Error(answer.error)
   return answer
 }

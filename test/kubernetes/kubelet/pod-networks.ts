@@ -4,14 +4,14 @@ import { createServer, type Server, type Socket } from 'node:net'
 import { text } from 'node:stream/consumers'
 import type { Machine, KubeTestCluster, PodNetwork } from '../plane/plane.ts'
 
-export interface NetworkRequest {
+export interface PodNetworkRequest {
   readonly what: 'open' | 'close'
   /** The id of the pod's pause container, which owns the network. */
   readonly container: string
   readonly podUid: string
 }
 
-export interface NetworkResponse {
+export interface PodNetworkSetupResult {
   readonly file?: string
   readonly address?: string
   readonly error?: string
@@ -44,9 +44,9 @@ export class MachinePodNetworks {
   }
 
   async #serve(socket: Socket): Promise<void> {
-    let answer: NetworkResponse
+    let answer: PodNetworkSetupResult
     try {
-      answer = await this.#answer(JSON.parse(await text(socket)) as NetworkRequest)
+      answer = await this.#answer(JSON.parse(await text(socket)) as PodNetworkRequest)
     } catch (error) {
       answer = { error: error instanceof Error ? error.message : String(error) }
     }
@@ -54,7 +54,7 @@ export class MachinePodNetworks {
     socket.end(JSON.stringify(answer))
   }
 
-  async #answer({ what, container, podUid }: NetworkRequest): Promise<NetworkResponse> {
+  async #answer({ what, container, podUid }: PodNetworkRequest): Promise<PodNetworkSetupResult> {
     if (what === 'open') {
       const network = await this.#plane.openPodNetwork(this.#machine, podUid)
       this.#open.set(container, { podUid, network })

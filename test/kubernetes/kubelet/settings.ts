@@ -4,14 +4,14 @@
 import path from 'node:path'
 import { pauseImage } from './install.ts'
 
-export interface MachineFiles {
+export interface KubeletMachinePaths {
   /** The machine's disk. */
   readonly directory: string
   /** The directory for Unix sockets. */
   readonly sockets: string
 }
 
-export const containerdSocket = (files: MachineFiles): string => path.join(files.sockets, 'containerd.sock')
+export const containerdSocket = (files: KubeletMachinePaths): string => path.join(files.sockets, 'containerd.sock')
 
 export const unusedPlugins: readonly string[] = [
   'io.containerd.internal.v1.opt',
@@ -23,7 +23,7 @@ export const unusedPlugins: readonly string[] = [
 ]
 
 /** Returns containerd's config as TOML. */
-export function containerdConfig(files: MachineFiles): string {
+export function containerdConfig(files: KubeletMachinePaths): string {
   const engine = 'plugins."io.containerd.grpc.v1.cri"'
   return `version = 2
 root = "/var/lib/containerd"
@@ -64,7 +64,7 @@ const restartPauseSeconds = 5
 const syncSeconds = 10
 
 /** Returns the kubelet's config as JSON, which is valid YAML. */
-export function kubeletConfig(files: MachineFiles, names: ClusterDnsConfig): string {
+export function kubeletConfig(files: KubeletMachinePaths, names: ClusterDnsConfig): string {
   return JSON.stringify({
     apiVersion: 'kubelet.config.k8s.io/v1beta1',
     kind: 'KubeletConfiguration',

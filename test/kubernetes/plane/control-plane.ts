@@ -7,7 +7,7 @@ import path from 'node:path'
 import { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { hubAddress, hubName, machineRange, podRange, serviceRange } from './addresses.ts'
+import { podRouterAddress, podRouterNodeName, machineCidr, podCidr, serviceCidr } from './addresses.ts'
 import { controlPlaneBinDirectory } from './install.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
 import { ApiError } from './plane.ts'
@@ -111,15 +111,15 @@ export class ControlPlane {
     const { domain, evictionSeconds } = this.#options
     return [
       '--etcd-servers=http://127.0.0.1:2379',
-      `--bind-address=${hubAddress}`,
-      `--advertise-address=${hubAddress}`,
+      `--bind-address=${podRouterAddress}`,
+      `--advertise-address=${podRouterAddress}`,
       `--secure-port=${apiPort}`,
       `--cert-dir=${this.#file('certificates')}`,
       `--token-auth-file=${this.#file('tokens.csv')}`,
       `--service-account-issuer=https://kubernetes.default.svc.${domain}`,
       `--service-account-key-file=${this.#file('accounts.pub')}`,
       `--service-account-signing-key-file=${this.#file('accounts.key')}`,
-      `--service-cluster-ip-range=${serviceRange}`,
+      `--service-cluster-ip-range=${serviceCidr}`,
       `--default-not-ready-toleration-seconds=${evictionSeconds}`,
       `--default-unreachable-toleration-seconds=${evictionSeconds}`,
       '--authorization-mode=AlwaysAllow',
@@ -152,7 +152,7 @@ export class ControlPlane {
       for (const program of this.#running) if (program.hasEnded) throw program.failure('ended')
       try {
         const certificate = readFileSync(this.#certificate, 'utf8')
-        this.#server = { url: `https://${hubAddress}:${apiPort}`, certificate, token }
+        this.#server = { url: `https://${podRouterAddress}:${apiPort}`, certificate, token }
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined // the API server has not created it yet
         throw error
@@ -190,10 +190,10 @@ function etcdFlags(directory: string): string[] {
 
 const proxyFlags = [
   '--proxy-mode=nftables',
-  `--cluster-cidr=${podRange}`,
-  `--hostname-override=${hubName}`,
+  `--cluster-cidr=${podCidr}`,
+  `--hostname-override=${podRouterNodeName}`,
   '--conntrack-max-per-core=0',
-  `--nodeport-addresses=${machineRange}`,
+  `--nodeport-addresses=${machineCidr}`,
   '--healthz-bind-address=127.0.0.1:10256',
   '--metrics-bind-address=127.0.0.1:10249',
 ]

@@ -21,7 +21,7 @@ const udpLimit = 512
 export const dnsResponseCodes = { found: 0, noSuchName: 3 } as const
 
 /** Parses a DNS query. Returns undefined unless it is a standard query with exactly one question. */
-export function readQuestion(message: Buffer): DnsQuestion | undefined {
+export function parseDnsQuestion(message: Buffer): DnsQuestion | undefined {
   if (message.length < headerLength || message.readUInt16BE(4) !== 1) return undefined
   const flags = message.readUInt16BE(2)
   if ((flags & 0xf800) !== 0) return undefined // a response, or not a standard query
@@ -44,7 +44,7 @@ export function readQuestion(message: Buffer): DnsQuestion | undefined {
   }
 }
 
-export interface DnsReply {
+export interface DnsResponse {
   readonly code: (typeof dnsResponseCodes)[keyof typeof dnsResponseCodes]
   readonly addresses: readonly string[]
   /** How long clients may cache the response, including a negative one. */
@@ -54,7 +54,7 @@ export interface DnsReply {
 }
 
 /** Encodes the response. One that is too long for UDP is marked as truncated, so that the client retries over TCP. */
-export function writeReply(question: DnsQuestion, reply: DnsReply, transport: 'udp' | 'tcp'): Buffer {
+export function encodeDnsResponse(question: DnsQuestion, reply: DnsResponse, transport: 'udp' | 'tcp'): Buffer {
   const answers = reply.addresses.map((address) => addressRecord(address, reply.ttlSeconds))
   const authority = answers.length === 0 && reply.zone !== undefined ? [soaRecord(reply.zone, reply.ttlSeconds)] : []
   const whole = message(question, reply, answers, authority, false)
@@ -64,7 +64,7 @@ export function writeReply(question: DnsQuestion, reply: DnsReply, transport: 'u
 
 function message(
   question: DnsQuestion,
-  reply: DnsReply,
+  reply: DnsResponse,
   answers: readonly Buffer[],
   authority: readonly Buffer[],
   truncated: boolean,

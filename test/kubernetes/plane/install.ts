@@ -16,7 +16,7 @@ export const controlPlaneBinDirectory = path.join(
 )
 
 /** Installs the programs. Returns undefined on success, or the reason for the failure. */
-export async function installPrograms(): Promise<string | undefined> {
+export async function installControlPlaneBinaries(): Promise<string | undefined> {
   return (
     whyNoNamespaces() ??
     (await tryInstall('networks')) ??

@@ -1,6 +1,6 @@
 // Stands in for a cloud provider by assigning an address to each LoadBalancer Service. kube-proxy does the routing.
 
-import { balancerAddress } from './addresses.ts'
+import { loadBalancerAddress } from './addresses.ts'
 import type { Service } from './objects.ts'
 import { ApiError, type KubeApi } from './plane.ts'
 
@@ -19,7 +19,7 @@ export class LoadBalancers {
     if (type === 'DELETED' || service.spec.type !== 'LoadBalancer' || has > 0) return
     if (this.#served.has(uid)) return
     this.#served.add(uid)
-    const ingress = [{ ip: balancerAddress(this.#given++), ipMode: 'VIP' }]
+    const ingress = [{ ip: loadBalancerAddress(this.#given++), ipMode: 'VIP' }]
     this.#api
       .patch(`/api/v1/namespaces/${namespace}/services/${name}/status`, { status: { loadBalancer: { ingress } } })
       .catch((error: unknown) => {

@@ -2,7 +2,7 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { hubAddress, hubName, machineAddress } from './addresses.ts'
+import { podRouterAddress, podRouterNodeName, machineAddress } from './addresses.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
 import type { PodNetworks } from './network.ts'
 import type { NodeObject } from './objects.ts'
@@ -99,7 +99,7 @@ export class TestMachine implements Machine {
 export async function registerControlPlaneNode(api: KubeApi): Promise<void> {
   const labels = { 'node-role.kubernetes.io/control-plane': '' }
   const taints = [{ key: 'node-role.kubernetes.io/control-plane', effect: 'NoSchedule' }]
-  await registerNode(api, { name: hubName, address: hubAddress, labels, taints })
+  await registerNode(api, { name: podRouterNodeName, address: podRouterAddress, labels, taints })
 }
 
 /** Renews the machines' leases until the signal aborts. A running machine that is marked as lost reports itself ready again. */
@@ -110,7 +110,7 @@ export function renewMachineLeases(
   signal: AbortSignal,
 ): void {
   const renew = (): void => {
-    settle(renewLease(api, hubName, leaseSeconds))
+    settle(renewLease(api, podRouterNodeName, leaseSeconds))
     for (const machine of machines) if (machine.state === 'running') settle(machine.renewLease())
   }
   const timer = setInterval(renew, (leaseSeconds * 1000) / 4)
@@ -118,7 +118,7 @@ export function renewMachineLeases(
   const onNode = (type: string, node: NodeObject): void => {
     const { name } = node.metadata
     if (type !== 'MODIFIED' || isReady(node)) return
-    if (name === hubName) settle(registerControlPlaneNode(api))
+    if (name === podRouterNodeName) settle(registerControlPlaneNode(api))
     const machine = machines.find((one) => one.name === name)
     if (machine?.state === 'running') settle(machine.register())
   }

@@ -2,7 +2,7 @@
 
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { createServer, type Server, type Socket } from 'node:net'
-import { dnsResponseCodes, readQuestion, DNS_TYPE_A, writeReply, type DnsQuestion } from './dns-message.ts'
+import { dnsResponseCodes, parseDnsQuestion, DNS_TYPE_A, encodeDnsResponse, type DnsQuestion } from './dns-message.ts'
 
 export interface DnsZone {
   owns(name: string): boolean
@@ -57,11 +57,11 @@ export class NameServer {
 
   answer(message: Buffer, transport: 'udp' | 'tcp'): Buffer | undefined {
     if (this.silent) return undefined
-    const question = readQuestion(message)
-    return question === undefined ? undefined : writeReply(question, this.#replyTo(question), transport)
+    const question = parseDnsQuestion(message)
+    return question === undefined ? undefined : encodeDnsResponse(question, this.#replyTo(question), transport)
   }
 
-  #replyTo({ name, type }: DnsQuestion): Parameters<typeof writeReply>[1] {
+  #replyTo({ name, type }: DnsQuestion): Parameters<typeof encodeDnsResponse>[1] {
     const { names, zone, ttlSeconds } = this.#options
     const found = names.find(name)
     return {

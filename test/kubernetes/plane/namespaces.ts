@@ -8,7 +8,7 @@ import { Socket } from 'node:net'
 import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { hubAddress } from './addresses.ts'
+import { podRouterAddress } from './addresses.ts'
 
 const directoryVariable = 'CHRONIK_TEST_WORLD'
 /** The file descriptor of a pipe from the parent process. The sandbox shuts down when the pipe closes, so it never outlives its parent. */
@@ -63,7 +63,7 @@ export interface SandboxOptions {
 export async function runInSandbox(options: SandboxOptions): Promise<number> {
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-kubernetes-'))
   mkdirSync(directory, { recursive: true })
-  writeFileSync(path.join(directory, 'resolv.conf'), `nameserver ${hubAddress}\n`)
+  writeFileSync(path.join(directory, 'resolv.conf'), `nameserver ${podRouterAddress}\n`)
   const namespaces = ['--net', '--mount', '--pid', '--ipc', '--uts']
   const child = spawn(
     'unshare',

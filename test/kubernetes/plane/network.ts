@@ -6,15 +6,15 @@ import { signalProcess } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { run, runOrThrow } from '../../../src/chaos/processes/process.ts'
 import {
-  balancerRange,
-  hubAddress,
+  loadBalancerCidr,
+  podRouterAddress,
   machineAddress,
-  machineRange,
+  machineCidr,
   dnsServiceAddress,
   externalClientAddress,
   podAddress,
-  podRange,
-  serviceRange,
+  podCidr,
+  serviceCidr,
 } from './addresses.ts'
 import type { PodNetwork } from './plane.ts'
 
@@ -49,15 +49,15 @@ export class PodNetworks {
       ['conf/default/send_redirects', '0'],
     ] as const
     for (const [name, value] of settings) writeFileSync(`/proc/sys/net/ipv4/${name}`, value)
-    const own = [hubAddress, ...Array.from({ length: machines }, (_, index) => machineAddress(index))]
+    const own = [podRouterAddress, ...Array.from({ length: machines }, (_, index) => machineAddress(index))]
     await ip(
       ...own.map((address) => `address add ${address}/32 dev lo`),
       `link add ${nowhere.link} type bridge`,
       `link set ${nowhere.link} addrgenmode none`,
       `link set ${nowhere.link} up`,
       `neighbour add ${nowhere.address} lladdr ${nowhere.hardware} dev ${nowhere.link}`,
-      ...[podRange, serviceRange, balancerRange].map(
-        (range) => `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${hubAddress}`,
+      ...[podCidr, serviceCidr, loadBalancerCidr].map(
+        (range) => `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${podRouterAddress}`,
       ),
     )
     await rules(fixedRules)
@@ -142,7 +142,7 @@ export class PodNetworks {
       `link add ${cable} type veth peer name eth0 netns ${namespace}`,
       `link set ${cable} addrgenmode none`,
       `link set ${cable} up`,
-      `route add ${address}/32 dev ${cable} src ${hubAddress}`,
+      `route add ${address}/32 dev ${cable} src ${podRouterAddress}`,
     )
     await ipIn(
       namespace,
@@ -150,8 +150,8 @@ export class PodNetworks {
       'link set eth0 addrgenmode none',
       `address add ${address}/32 dev eth0`,
       'link set eth0 up',
-      `route add ${hubAddress}/32 dev eth0 scope link`,
-      `route add default via ${hubAddress} dev eth0`,
+      `route add ${podRouterAddress}/32 dev eth0 scope link`,
+      `route add default via ${podRouterAddress} dev eth0`,
     )
     let open = true
     return {
@@ -194,7 +194,7 @@ table inet world {
   chain from-hub {
     type nat hook postrouting priority 90; policy accept;
     # Whoever asks a machine's address from here does so with that same address, which the machine itself has too.
-    ip saddr ${machineRange} ip saddr != ${hubAddress} snat ip to ${hubAddress}
+    ip saddr ${machineCidr} ip saddr != ${podRouterAddress} snat ip to ${podRouterAddress}
   }
   chain cut-off-entering { }
   chain cut-off-passing { }
@@ -211,7 +211,7 @@ table inet world {
   chain entering {
     type filter hook prerouting priority -300; policy accept;
     jump cut-off-entering
-    iifname "${outsideCable}*" ip daddr { ${podRange}, ${serviceRange} } drop
+    iifname "${outsideCable}*" ip daddr { ${podCidr}, ${serviceCidr} } drop
     iifname "${outsideCable}*" meta l4proto { tcp, udp } th dport 53 drop
   }
   chain arriving {

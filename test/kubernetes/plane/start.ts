@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { hubAddress, dnsServiceAddress } from './addresses.ts'
+import { podRouterAddress, dnsServiceAddress } from './addresses.ts'
 import { ClusterDnsRecords } from './cluster-names.ts'
 import { ControlPlane } from './control-plane.ts'
 import { controlPlaneBinDirectory } from './install.ts'
@@ -114,7 +114,7 @@ async function startNames(api: KubeApi, domain: string, ttlSeconds: number, sign
   void api.watch<Service>('/api/v1/services', onService, signal)
   const slices = '/apis/discovery.k8s.io/v1/endpointslices'
   void api.watch<EndpointSlice>(slices, (type, slice) => names.onSlice(type, slice), signal)
-  const server = new NameServer({ names, zone: domain, ttlSeconds, address: hubAddress, port: dnsPort })
+  const server = new NameServer({ names, zone: domain, ttlSeconds, address: podRouterAddress, port: dnsPort })
   await server.start()
   await createNamesService(api)
   await waitFor('the proxy of services to know the name server', proxyLimitMs, accepts)
@@ -135,7 +135,7 @@ async function createNamesService(api: KubeApi): Promise<void> {
     apiVersion: 'discovery.k8s.io/v1',
     metadata: { name, labels: { 'kubernetes.io/service-name': name } },
     addressType: 'IPv4',
-    endpoints: [{ addresses: [hubAddress] }],
+    endpoints: [{ addresses: [podRouterAddress] }],
     ports,
   })
 }

@@ -3,7 +3,7 @@
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { Scenario } from '../scenario.ts'
 import { currentImage } from './images.ts'
-import { Installation } from './installation.ts'
+import { ChartInstallationFixture } from './installation.ts'
 import { installPodDependencies } from './needs.ts'
 
 const graceSeconds = 30
@@ -16,7 +16,7 @@ export const networkPartitionScenario: Scenario = {
   prepare: () => installPodDependencies(),
   async run(stage) {
     const { plane } = stage
-    const installation = await Installation.begin(stage, [await currentImage()])
+    const installation = await ChartInstallationFixture.begin(stage, [await currentImage()])
     const [, ...machines] = plane.machines // skip the first machine, which runs the clients
     for (let round = 0; round < stage.repeat; round++) {
       const machine = machines[round % machines.length]

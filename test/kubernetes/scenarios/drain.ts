@@ -5,7 +5,7 @@ import { sleep } from '../../../src/chaos/processes/process.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { currentImage } from './images.ts'
-import { Installation } from './installation.ts'
+import { ChartInstallationFixture } from './installation.ts'
 import { installPodDependencies } from './needs.ts'
 
 const drainSeconds = 300
@@ -17,7 +17,7 @@ export const drainScenario: Scenario = {
   plane: { kubelets: true },
   prepare: () => installPodDependencies(),
   async run(stage) {
-    const installation = await Installation.begin(stage, [await currentImage()])
+    const installation = await ChartInstallationFixture.begin(stage, [await currentImage()])
     const names = stage.plane.machines.map(({ name }) => name)
     for (let round = 0; round < stage.repeat; round++) {
       const [first = '', second = ''] = [...names, ...names].slice(round % names.length)

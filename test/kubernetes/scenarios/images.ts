@@ -26,7 +26,7 @@ export interface PodImage {
   readonly archive: string
 }
 
-export const repository = 'chronik'
+export const imageRepository = 'chronik'
 export const currentImageTag = 'today'
 
 /** Returns the image of this checkout. */
@@ -58,7 +58,7 @@ async function archived(tag: string, root: ImageRoot, make: (staging: string) =>
   if (existsSync(archive)) return { tag, archive }
   const staging = mkdtempSync(path.join(cache, 'staging-'))
   try {
-    const image = { name: `${repository}:${tag}`, config: configOf(root) }
+    const image = { name: `${imageRepository}:${tag}`, config: configOf(root) }
     await writeImageArchive({ ...image, directory: await make(staging) }, archive)
   } finally {
     rmSync(staging, { recursive: true })

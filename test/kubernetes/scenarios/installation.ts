@@ -15,34 +15,34 @@ import { longestAckGapMs } from '../../../src/chaos/phases.ts'
 import { TimingSamples } from '../../../harness/load/figures.ts'
 import { Group } from '../../../harness/load/group.ts'
 import { measureRecoveryTime } from '../../../harness/load/probe.ts'
-import { checkRun, describeDelivery } from '../../../harness/load/judged.ts'
+import { verifyTopicAgainstHistory, describeProduceAttempt } from '../../../harness/load/judged.ts'
 import { findRelease } from '../../../harness/released/releases.ts'
-import { chart } from '../../helm/charts.ts'
+import { helmChartDirectory } from '../../helm/charts.ts'
 import { extractReleasedChart } from '../../helm/released-chart.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeScenarioContext } from '../scenario.ts'
 import { ClientPod, kubeNamespace } from './client-pod.ts'
 import { ContainerLogs, type Pod } from './container-logs.ts'
-import { repository, type PodImage } from './images.ts'
+import { imageRepository, type PodImage } from './images.ts'
 
 export const topic = 'ledger'
-export const release = 'chronik'
+export const helmReleaseName = 'chronik'
 const domain = `${kubeNamespace}.svc.cluster.local`
-const where = { bootstrap: `${release}.${domain}:9092`, topic, partitions: 6 }
+const where = { bootstrap: `${helmReleaseName}.${domain}:9092`, topic, partitions: 6 }
 const recordBytes = 200
 /** The producer's delivery timeout. It is longer than any outage in these scenarios, so a failed record indicates a real rejection. */
 const deliveryMs = 120_000
 const rolloutSeconds = 300
 const podsPath = `/api/v1/namespaces/${kubeNamespace}/pods`
-const labelSelector = `app.kubernetes.io/instance=${release}`
+const labelSelector = `app.kubernetes.io/instance=${helmReleaseName}`
 const members = 2
 const problemsShown = 12
 
 /** Helm chart values, as in values.yaml. */
 export type HelmValues = Readonly<Record<string, unknown>>
 
-export class Installation {
+export class ChartInstallationFixture {
   readonly figures = new TimingSamples()
   readonly kubelets: readonly Kubelet[]
   readonly logs: ContainerLogs
@@ -73,7 +73,7 @@ export class Installation {
     stage: KubeScenarioContext,
     images: readonly [PodImage, ...PodImage[]],
     values: HelmValues = {},
-  ): Promise<Installation> {
+  ): Promise<ChartInstallationFixture> {
     const { plane } = stage
     const store = await buildImageStore(images.map(({ archive }) => archive))
     const kubelets = await Promise.all(plane.machines.map((machine) => Kubelet.start(plane, machine, store)))
@@ -81,8 +81,8 @@ export class Installation {
     const [machine] = plane.machines
     if (machine === undefined) throw new Error('a cluster needs machines')
     const clients = await ClientPod.open(plane, machine, 'clients')
-    const installation = new Installation(stage, kubelets, clients)
-    await installation.change({ image: { repository, tag: images[0].tag }, ...values })
+    const installation = new ChartInstallationFixture(stage, kubelets, clients)
+    await installation.change({ image: { repository: imageRepository, tag: images[0].tag }, ...values })
     stage.say('the chart is installed')
     await installation.#startClients()
     stage.say('clients write and read')
@@ -103,24 +103,24 @@ export class Installation {
     // For a released image, use that release's chart, because the current chart passes flags that older builds reject.
     const { tag } = this.#values['image'] as { readonly tag: string }
     const released = findRelease(tag)
-    const matching = released === undefined ? chart : extractReleasedChart(directory, released)
-    await helm(['upgrade', '--install', release, matching, '-f', file, ...flags])
+    const matching = released === undefined ? helmChartDirectory : extractReleasedChart(directory, released)
+    await helm(['upgrade', '--install', helmReleaseName, matching, '-f', file, ...flags])
   }
 
   /** Runs a `chronik` command in the first pod, and returns what it prints. */
   chronik(command: string): Promise<string> {
-    return this.kubectl(['exec', `${release}-0`, '--', 'chronik', ...command.split(' ')])
+    return this.kubectl(['exec', `${helmReleaseName}-0`, '--', 'chronik', ...command.split(' ')])
   }
 
   /** Runs `kubectl rollout restart`, and waits until all pods are ready. */
   async restartAll(): Promise<void> {
     const { plane } = this.#stage
-    await plane.kubectl(['rollout', 'restart', `statefulset/${release}`])
+    await plane.kubectl(['rollout', 'restart', `statefulset/${helmReleaseName}`])
     await this.untilReady()
   }
 
   async untilReady(): Promise<void> {
-    const status = ['rollout', 'status', `statefulset/${release}`, `--timeout=${rolloutSeconds}s`]
+    const status = ['rollout', 'status', `statefulset/${helmReleaseName}`, `--timeout=${rolloutSeconds}s`]
     await this.#stage.plane.kubectl(status)
   }
 
@@ -151,7 +151,7 @@ export class Installation {
 
   /** Starts a new client that bootstraps from all nodes, and resolves when its record is acknowledged. */
   async probe(timeoutMs: number): Promise<void> {
-    const hosts = [0, 1, 2].map((node) => `${release}-${node}.${domain}:9092`)
+    const hosts = [0, 1, 2].map((node) => `${helmReleaseName}-${node}.${domain}:9092`)
     const name = `probe-${++this.#probes}`
     const at = { ...where, bootstrap: hosts.join(','), partition: 0 }
     await measureRecoveryTime(this.#env, this.#recorder, { ...at, name, timeoutMs })
@@ -202,8 +202,8 @@ export class Installation {
     await this.#load?.stop()
     await this.#group?.finish()
     const failed = this.deliveries.filter(({ outcome }) => outcome !== 'ok')
-    for (const one of failed) this.problem(`not acknowledged: ${describeDelivery(one)}`)
-    const { line, problems } = await checkRun(this.#env, this.#recorder, where)
+    for (const one of failed) this.problem(`not acknowledged: ${describeProduceAttempt(one)}`)
+    const { line, problems } = await verifyTopicAgainstHistory(this.#env, this.#recorder, where)
     this.#stage.say(line)
     for (const text of problems) this.problem(text)
     for (const text of this.figures.lines()) this.#stage.say(text)

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
-import { chart } from '../../helm/charts.ts'
+import { helmChartDirectory } from '../../helm/charts.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
-import { repository, currentImage, currentImageTag } from './images.ts'
+import { imageRepository, currentImage, currentImageTag } from './images.ts'
 import { installPodDependencies } from './needs.ts'
 
 const fromSource = '--from-config /etc/chronik/link/source.properties'
@@ -48,8 +48,8 @@ export const clusterLinkScenario: Scenario = {
 }
 
 async function install(plane: KubeTestCluster, release: string, values: string): Promise<void> {
-  const common = `image.repository=${repository},image.tag=${currentImageTag},resources.requests.cpu=100m`
-  await plane.helm(['upgrade', '--install', release, chart, '--set', `${common},${values}`, '--wait'])
+  const common = `image.repository=${imageRepository},image.tag=${currentImageTag},resources.requests.cpu=100m`
+  await plane.helm(['upgrade', '--install', release, helmChartDirectory, '--set', `${common},${values}`, '--wait'])
   // Retry the first command, because kube-proxy starts routing to the pods shortly after Helm reports them ready.
   let failure: unknown
   const listTopics = () =>

@@ -8,7 +8,7 @@ import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import type { Pod } from './container-logs.ts'
 import { currentImage } from './images.ts'
-import { Installation } from './installation.ts'
+import { ChartInstallationFixture } from './installation.ts'
 import { waitForLostDirectoryId } from './lost-directory.ts'
 import { installPodDependencies } from './needs.ts'
 
@@ -17,14 +17,14 @@ const limitMs = 240_000
 const plane = { kubelets: true, zones: ['zone-a', 'zone-b', 'zone-c', 'zone-c'] }
 const gone = 'node.kubernetes.io/out-of-service'
 
-export const machineLost: Scenario = {
+export const machineLostScenario: Scenario = {
   name: 'machine-lost',
   about: 'a machine loses its power; its node goes on elsewhere, with its volume',
   plane,
   prepare: () => installPodDependencies(),
   async run(stage) {
     const storage = { className: 'attached' }
-    const installation = await Installation.begin(stage, [await currentImage()], { storage })
+    const installation = await ChartInstallationFixture.begin(stage, [await currentImage()], { storage })
     for (let round = 0; round < stage.repeat; round++) {
       const { pod, kubelet } = await victim(installation, round)
       const { name } = kubelet.machine
@@ -43,13 +43,13 @@ export const machineLost: Scenario = {
   },
 }
 
-export const diskLost: Scenario = {
+export const diskLostScenario: Scenario = {
   name: 'disk-lost',
   about: 'a machine is lost with the disk in it; its node begins again on an empty one',
   plane,
   prepare: () => installPodDependencies(),
   async run(stage) {
-    const installation = await Installation.begin(stage, [await currentImage()])
+    const installation = await ChartInstallationFixture.begin(stage, [await currentImage()])
     const { pod, kubelet } = await victim(installation, 0)
     const { name } = pod.metadata
     await installation.shake('a machine lost with its disk', async () => {
@@ -69,7 +69,7 @@ export const diskLost: Scenario = {
 }
 
 /** Picks a pod on a machine without clients, a different one in each round. */
-async function victim(installation: Installation, round: number): Promise<{ pod: Pod; kubelet: Kubelet }> {
+async function victim(installation: ChartInstallationFixture, round: number): Promise<{ pod: Pod; kubelet: Kubelet }> {
   const [, ...others] = installation.kubelets
   const candidates = (await installation.pods()).flatMap((pod) => {
     const kubelet = others.find(({ machine }) => machine.name === pod.spec.nodeName)
@@ -93,7 +93,7 @@ async function untilLost({ api }: KubeTestCluster, machine: string): Promise<voi
   })
 }
 
-async function untilReplaced(installation: Installation, { metadata }: Pod): Promise<void> {
+async function untilReplaced(installation: ChartInstallationFixture, { metadata }: Pod): Promise<void> {
   await waitFor(`another ${metadata.name}`, limitMs, async () => {
     const pods = await installation.pods()
     const same = pods.find((pod) => pod.metadata.name === metadata.name)

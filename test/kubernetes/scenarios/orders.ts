@@ -2,7 +2,7 @@
 // delays its shutdown until the first is back, so that the cluster stays available.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { release } from './installation.ts'
+import { helmReleaseName } from './installation.ts'
 import type { DisruptionScenario } from './shaking.ts'
 
 const restartMsMax = 120_000
@@ -15,7 +15,7 @@ export const restartOrderScenario: DisruptionScenario = {
   name: 'orders',
   about: 'single pods are deleted in every order, also before the last one is back',
   async round(installation, number) {
-    const order = (all[number % all.length] ?? []).map((node) => `${release}-${node}`)
+    const order = (all[number % all.length] ?? []).map((node) => `${helmReleaseName}-${node}`)
     await installation.shake('one after the other', async () => {
       for (const name of order) {
         const before = await installation.pods()

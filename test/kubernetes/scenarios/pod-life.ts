@@ -6,9 +6,9 @@ import { restartOrderScenario } from './orders.ts'
 import { rollingRestartScenario } from './rolling.ts'
 import type { DisruptionScenario } from './shaking.ts'
 import { switchToImage } from './upgrade.ts'
-import { volumeLost } from './volume-lost.ts'
+import { volumeLostScenario } from './volume-lost.ts'
 
-const parts = [rollingRestartScenario, restartOrderScenario, deleteAllPodsScenario, volumeLost] as const
+const parts = [rollingRestartScenario, restartOrderScenario, deleteAllPodsScenario, volumeLostScenario] as const
 
 export const podLifecycleScenario: DisruptionScenario = {
   name: 'pod-life',

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { waitFor } from '../../../harness/wait.ts'
 import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'
 import { release02Image, currentImage } from './images.ts'
-import { type Installation, release, topic } from './installation.ts'
+import { type ChartInstallationFixture, helmReleaseName, topic } from './installation.ts'
 import type { DisruptionScenario } from './shaking.ts'
 import { switchToImage } from './upgrade.ts'
 
@@ -27,7 +27,7 @@ export const scalingScenario: DisruptionScenario = {
   },
 }
 
-export const scalingAfterUpgrade: readonly DisruptionScenario[] = [1, 3, 5].map((nodes) => ({
+export const scalingAfterUpgradeScenarios: readonly DisruptionScenario[] = [1, 3, 5].map((nodes) => ({
   name: `upgrade-and-scale-${nodes}`,
   about: `version 0.2.0, installed by its own chart with nodes=${nodes}, is upgraded and scaled`,
   images: [release02Image, currentImage],
@@ -42,7 +42,7 @@ export const scalingAfterUpgrade: readonly DisruptionScenario[] = [1, 3, 5].map(
   },
 }))
 
-export function scaleUp(installation: Installation, nodes: number): Promise<void> {
+export function scaleUp(installation: ChartInstallationFixture, nodes: number): Promise<void> {
   return scale(installation, nodes, async () => {
     await installation.change({ nodes })
     await installation.chronik(`topic alter ${topic} --replication-factor 3`)
@@ -51,7 +51,7 @@ export function scaleUp(installation: Installation, nodes: number): Promise<void
   })
 }
 
-export function scaleDown(installation: Installation, nodes: number): Promise<void> {
+export function scaleDown(installation: ChartInstallationFixture, nodes: number): Promise<void> {
   return scale(installation, nodes, async () => {
     await assert.rejects(installation.tell({ nodes }), /still a member/)
     const byPod = Map.groupBy(await listClusterMembers(installation), ({ pod }) => pod)
@@ -66,12 +66,12 @@ export function scaleDown(installation: Installation, nodes: number): Promise<vo
   })
 }
 
-export async function listClusterMembers(installation: Installation) {
+export async function listClusterMembers(installation: ChartInstallationFixture) {
   const { nodes } = JSON.parse(await installation.chronik('cluster status --json')) as ClusterStatus
   return nodes.map((node) => ({ ...node, pod: node.raft?.split('.')[0] }))
 }
 
-async function scale(installation: Installation, nodes: number, steps: () => Promise<void>): Promise<void> {
+async function scale(installation: ChartInstallationFixture, nodes: number, steps: () => Promise<void>): Promise<void> {
   const containers = async () =>
     (await installation.pods()).map(({ metadata, status }) => ({
       name: metadata.name,
@@ -91,16 +91,16 @@ async function scale(installation: Installation, nodes: number, steps: () => Pro
 }
 
 /** Scales the StatefulSet down without draining the nodes first, as can happen under Argo CD. */
-async function dropPods(installation: Installation): Promise<void> {
+async function dropPods(installation: ChartInstallationFixture): Promise<void> {
   const ids = async () => (await listClusterMembers(installation)).map(({ nodeId }) => nodeId)
   const before = await ids()
-  await installation.kubectl(['scale', `statefulset/${release}`, '--replicas=3'])
+  await installation.kubectl(['scale', `statefulset/${helmReleaseName}`, '--replicas=3'])
   await untilPods(installation, 3)
   await installation.tell({ nodes: 5 }, ['--wait', '--force-conflicts'])
   await installation.chronik('cluster wait')
   assert.deepEqual(await ids(), before)
 }
 
-async function untilPods(installation: Installation, count: number): Promise<void> {
+async function untilPods(installation: ChartInstallationFixture, count: number): Promise<void> {
   await waitFor(`${count} pods`, 60_000, async () => (await installation.pods()).length === count || undefined)
 }

@@ -4,21 +4,21 @@ import assert from 'node:assert/strict'
 import { get } from 'node:https'
 import { whyReleasesMissing } from '../../../harness/released/checkout.ts'
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
-import { chart } from '../../helm/charts.ts'
+import { helmChartDirectory } from '../../helm/charts.ts'
 import { extractReleasedChart } from '../../helm/released-chart.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { kubeNamespace } from './client-pod.ts'
-import { latestReleaseImage, repository, currentImage, currentImageTag } from './images.ts'
+import { latestReleaseImage, imageRepository, currentImage, currentImageTag } from './images.ts'
 import { installPodDependencies } from './needs.ts'
 
 const release = 'chronik'
 const images = [latestReleaseImage, currentImage]
 const WAIT = ['--wait', '--timeout=600s']
 
-export const securedUpgrade: Scenario = {
+export const securedUpgradeScenario: Scenario = {
   name: 'secured-upgrade',
   about: `a secured cluster of ${LATEST_RELEASE.version} is upgraded, which closes /metrics, and rolled back`,
   plane: { kubelets: true },
@@ -30,7 +30,7 @@ export const securedUpgrade: Scenario = {
     const chronik = (command: string, input = '') =>
       plane.kubectl(['exec', '-i', `${release}-0`, '--', 'chronik', ...command.split(' ')], input)
     const install = (from: string, tag: string) => {
-      const values = `image.repository=${repository},image.tag=${tag},resources.requests.cpu=100m`
+      const values = `image.repository=${imageRepository},image.tag=${tag},resources.requests.cpu=100m`
       return plane.helm(['upgrade', '--install', release, from, '--set', values, ...WAIT])
     }
 
@@ -40,7 +40,7 @@ export const securedUpgrade: Scenario = {
     assert.equal((await scrape(plane)).status, 200)
     say(`${LATEST_RELEASE.version} runs, and serves /metrics to anyone`)
 
-    await install(chart, currentImageTag)
+    await install(helmChartDirectory, currentImageTag)
     await chronik('produce orders', 'upgraded\n')
     assert.equal((await scrape(plane)).status, 401)
     const token = await secretOf(plane, 'secrets', 'http-token')

@@ -2,7 +2,7 @@
 
 import type { Scenario } from '../scenario.ts'
 import { currentImage, type PodImage } from './images.ts'
-import { Installation, type HelmValues } from './installation.ts'
+import { ChartInstallationFixture, type HelmValues } from './installation.ts'
 import { installPodDependencies } from './needs.ts'
 
 export interface DisruptionScenario {
@@ -15,7 +15,7 @@ export interface DisruptionScenario {
   /** Upper limits for measured times, by metric name. They assume an otherwise idle host. */
   readonly msAtMost?: Readonly<Record<string, number>>
   /** Applies the disruption once, and waits until the cluster is healthy again. `number` is the zero-based round number. */
-  round(installation: Installation, number: number): Promise<void>
+  round(installation: ChartInstallationFixture, number: number): Promise<void>
 }
 
 export function toKubeScenario(shaking: DisruptionScenario): Scenario {
@@ -28,7 +28,7 @@ export function toKubeScenario(shaking: DisruptionScenario): Scenario {
     async run(stage) {
       const [first, ...others] = images
       const all = [await first(), ...(await Promise.all(others.map((image) => image())))] as const
-      const installation = await Installation.begin(stage, all, values)
+      const installation = await ChartInstallationFixture.begin(stage, all, values)
       for (let number = 0; number < stage.repeat; number++) await shaking.round(installation, number)
       for (const [figure, ms] of Object.entries(msAtMost)) {
         const greatest = installation.figures.greatest(figure)

@@ -1,8 +1,8 @@
 // Upgrades a released build to the current one and downgrades it again, each with its own chart and image.
 
 import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
-import { firstReleaseImage, latestReleaseImage, repository, currentImage, type PodImage } from './images.ts'
-import type { Installation } from './installation.ts'
+import { firstReleaseImage, latestReleaseImage, imageRepository, currentImage, type PodImage } from './images.ts'
+import type { ChartInstallationFixture } from './installation.ts'
 import type { DisruptionScenario } from './shaking.ts'
 
 const upgradeFrom = (name: string, version: string, image: () => Promise<PodImage>): DisruptionScenario => ({
@@ -15,12 +15,17 @@ const upgradeFrom = (name: string, version: string, image: () => Promise<PodImag
   },
 })
 
-export const upgrades: readonly DisruptionScenario[] = [
+export const upgradeScenarios: readonly DisruptionScenario[] = [
   upgradeFrom('upgrade', LATEST_RELEASE.version, latestReleaseImage),
   upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),
 ]
 
-export async function switchToImage(installation: Installation, image: () => Promise<PodImage>): Promise<void> {
+export async function switchToImage(
+  installation: ChartInstallationFixture,
+  image: () => Promise<PodImage>,
+): Promise<void> {
   const { tag } = await image()
-  await installation.shake(`to the build ${tag}`, () => installation.change({ image: { repository, tag } }))
+  await installation.shake(`to the build ${tag}`, () =>
+    installation.change({ image: { repository: imageRepository, tag } }),
+  )
 }

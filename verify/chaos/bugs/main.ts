@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { commandLine } from '../../../harness/command-line.ts'
+import { parseProgramArguments } from '../../../harness/command-line.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { parseChaosOptions } from '../../../src/chaos/parse-options.ts'
 import type { ChaosFindings, LiveView } from '../../../src/chaos/report-data.ts'
@@ -20,7 +20,9 @@ import { plantedBugs, type PlantedBug } from './planted.ts'
 const TRIES = 4
 const SIMULATOR_MS_MAX = 240_000
 
-const { values } = commandLine(import.meta.filename, { options: { bug: { type: 'string' }, port: { type: 'string' } } })
+const { values } = parseProgramArguments(import.meta.filename, {
+  options: { bug: { type: 'string' }, port: { type: 'string' } },
+})
 
 const nobody: LiveView = { phase() {}, progress() {}, note() {}, done() {} }
 

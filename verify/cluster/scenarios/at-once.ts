@@ -1,6 +1,6 @@
 // Scenarios that kill several nodes simultaneously under load: a majority of them, or all.
 
-import { describeDelivery } from '../../../harness/load/judged.ts'
+import { describeProduceAttempt } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nextAcknowledgement, type FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
@@ -52,7 +52,7 @@ async function killMajority(bench: FailureTestBench, driver: LoadDriver): Promis
   const goneMs = nowMs()
   await sleep(OUTAGE_MS)
   const wrong = driver.deliveries.find(({ sentMs, outcome }) => sentMs >= goneMs && outcome === 'ok')
-  if (wrong !== undefined) bench.problem(`acknowledged without a majority: ${describeDelivery(wrong)}`)
+  if (wrong !== undefined) bench.problem(`acknowledged without a majority: ${describeProduceAttempt(wrong)}`)
   await startAgain(bench, driver, victims)
 }
 

@@ -1,7 +1,7 @@
 // Kills the nodes one by one, producing in between, until none is left, and then restarts them all. While a majority runs, every
 // record must be acknowledged. Without one, every record must fail in time with a clear error. No acknowledged record may be lost.
 
-import { describeDelivery } from '../../../harness/load/judged.ts'
+import { describeProduceAttempt } from '../../../harness/load/judged.ts'
 import { TOPIC, type FailureTestBench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
@@ -90,13 +90,13 @@ function judge(bench: FailureTestBench, what: string, up: number, deliveries: re
   else {
     const first = acknowledged[0]
     if (first !== undefined) {
-      bench.problem(`${what}: ${acknowledged.length} acknowledged without a majority, ${describeDelivery(first)}`)
+      bench.problem(`${what}: ${acknowledged.length} acknowledged without a majority, ${describeProduceAttempt(first)}`)
     }
     const limitMs = clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX
     const late = failed.find((delivery) => took(delivery) > limitMs)
-    if (late !== undefined) bench.problem(`${what}: failed late: ${describeDelivery(late)}`)
+    if (late !== undefined) bench.problem(`${what}: failed late: ${describeProduceAttempt(late)}`)
     const silent = failed.find(({ text }) => text === '')
-    if (silent !== undefined) bench.problem(`${what}: failed without a reason: ${describeDelivery(silent)}`)
+    if (silent !== undefined) bench.problem(`${what}: failed without a reason: ${describeProduceAttempt(silent)}`)
     const alike = (delivery: ProduceAttempt) => delivery.text.replaceAll(/\d+/g, '…')
     for (const list of Map.groupBy(failed, alike).values()) {
       bench.say(`${what}: ${list.length} × ${list[0]?.text}`)

@@ -2,7 +2,7 @@
 // Writes to unavailable partitions must fail in time with a clear error, other writes continue, and everything recovers when the
 // nodes return.
 
-import { describeDelivery } from '../../../harness/load/judged.ts'
+import { describeProduceAttempt } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { type FailureTestBench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
@@ -85,12 +85,12 @@ function judge(
   const slowest = Math.max(0, ...failed.map(({ sentMs, settledMs = Infinity }) => settledMs - sentMs))
   if (works && !isHidden) bench.requireAcknowledged('with a majority of replicas', deliveries)
   if (!works && acknowledged[0] !== undefined) {
-    bench.problem(`acknowledged without a majority of replicas: ${describeDelivery(acknowledged[0])}`)
+    bench.problem(`acknowledged without a majority of replicas: ${describeProduceAttempt(acknowledged[0])}`)
   }
   if (slowest > clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX) {
     bench.problem(`a record failed only after ${slowest.toFixed(0)} ms`)
   }
   const silent = failed.find(({ text }) => text === '')
-  if (silent !== undefined) bench.problem(`failed without a reason: ${describeDelivery(silent)}`)
+  if (silent !== undefined) bench.problem(`failed without a reason: ${describeProduceAttempt(silent)}`)
   return [acknowledged.length, failed.length, Math.round(slowest)]
 }

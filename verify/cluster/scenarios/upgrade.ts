@@ -12,7 +12,7 @@ import type { FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { ProduceAttempt, LoadDriver } from '../../../src/chaos/clients/driver.ts'
 import type { Group } from '../../../harness/load/group.ts'
-import { clusterCommand, CURRENT_EXECUTABLE, restart, type BuildChange } from '../restarting.ts'
+import { clusterCommand, CURRENT_EXECUTABLE, restart, type RestartExecutables } from '../restarting.ts'
 import type { Scenario } from '../scenario.ts'
 import { UpgradedClients } from './upgraded-clients.ts'
 
@@ -122,7 +122,7 @@ class Rounds {
     this.#clients = clients
   }
 
-  async add(replacement: BuildChange): Promise<void> {
+  async add(replacement: RestartExecutables): Promise<void> {
     const { cluster, figures } = this.#bench
     const beganMs = nowMs()
     const killed = cluster.ids.at(-1 - (this.#spans.length % cluster.ids.length))
@@ -140,7 +140,7 @@ class Rounds {
    * Kills the node once leadership transfers and in-flight requests have finished. A request that spanned both a transfer and the
    * kill would make librdkafka bump its producer epoch and resend batches, because of how the released build rejects them.
    */
-  async #kill(id: number, { to }: BuildChange): Promise<void> {
+  async #kill(id: number, { to }: RestartExecutables): Promise<void> {
     const { cluster, monitor, partitions } = this.#bench
     await waitFor('leaderships where they belong', TIMEOUT_MS, () => {
       const away = partitions.some((partition) => {

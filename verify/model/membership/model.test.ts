@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { membershipModel } from './model.ts'
-import { STEP_TEXTS } from './steps.ts'
+import { MEMBERSHIP_STEP_DESCRIPTIONS } from './steps.ts'
 
 const specification = readFileSync(new URL('Membership.tla', import.meta.url), 'utf8')
 const namesIn = (pattern: RegExp): Set<string | undefined> =>
@@ -14,7 +14,7 @@ test('the variants are exactly the rules that the specification can break', () =
 })
 
 test('every step of the specification is described in words', () => {
-  assert.deepEqual(namesIn(/Step\(<<"(\w+)"/g), new Set(Object.keys(STEP_TEXTS)))
+  assert.deepEqual(namesIn(/Step\(<<"(\w+)"/g), new Set(Object.keys(MEMBERSHIP_STEP_DESCRIPTIONS)))
   const states = [
     '/\\ last = <<"Init">>',
     '/\\ last = <<"Elect", a, {a, b, c}, {a, b, d}>>',

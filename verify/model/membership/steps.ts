@@ -15,7 +15,7 @@ function pairOf(configuration: string): string[] {
 }
 
 /** Returns the steps in which each of `nodes` stores the log of `epoch` up to `record`. Record 0 is the start of the epoch. */
-export const storeSteps = (nodes: string, epoch: number, record = 0): Step[] =>
+export const replicateLogSteps = (nodes: string, epoch: number, record = 0): Step[] =>
   nodes.split('').map((node) => step('Store', node, epoch, epoch, record))
 
 /** An election in the sequential model, where it is a single step. */
@@ -29,7 +29,7 @@ export const voteAndWinSteps = (leader: string, term: number, by: string, config
 ]
 
 /** A description of each step for counterexamples. `$1` is the step's first argument. */
-export const STEP_TEXTS: Readonly<Record<string, string>> = {
+export const MEMBERSHIP_STEP_DESCRIPTIONS: Readonly<Record<string, string>> = {
   Elect: '$1 is elected and begins the next epoch with the voters ($2, $3)',
   Vote: '$1 votes for $2 in term $3',
   Win: '$1 wins and begins its epoch with the voters ($2, $3)',
@@ -50,7 +50,7 @@ export function describeStep(state: string, index: number): string {
     .replace(/\{(.*?)\}/g, (_, nodes: string) => nodes.replaceAll(', ', ''))
     .split(',')
     .map((word) => word.trim().replaceAll('"', ''))
-  const text = STEP_TEXTS[words[0] ?? '']
+  const text = MEMBERSHIP_STEP_DESCRIPTIONS[words[0] ?? '']
     ?.replace(/\$(\d)/g, (_, n) => words[Number(n)] ?? '')
     .replace(/voters \((\w+), \1\)/, 'voters $1')
   return `${String(index + 1).padStart(3)}. ${text ?? label}`

@@ -1,6 +1,6 @@
 // The bounds within which TLC checks Membership.tla, and the variants that each break one rule on purpose.
 
-import { electStep, type Step, step, storeSteps, voteAndWinSteps } from './steps.ts'
+import { electStep, type Step, step, replicateLogSteps, voteAndWinSteps } from './steps.ts'
 
 export interface MembershipBounds {
   /** Voters and learners, a letter each. */
@@ -33,9 +33,9 @@ const five: MembershipBounds = { ...four, nodes: 'abcde' }
 const concurrent: MembershipBounds = { ...four, concurrent: true }
 
 /** A script in which epoch 1 has a committed joint configuration that node b lacks. */
-const joint = [...voteAndWinSteps('a', 1, 'b', 'abc>abd'), ...storeSteps('acd', 1)]
+const joint = [...voteAndWinSteps('a', 1, 'b', 'abc>abd'), ...replicateLogSteps('acd', 1)]
 /** Extends the `joint` script, so that epoch 2 is committed without node c. */
-const removed = [...joint, ...voteAndWinSteps('a', 2, 'cd', 'abd'), ...storeSteps('ad', 2)]
+const removed = [...joint, ...voteAndWinSteps('a', 2, 'cd', 'abd'), ...replicateLogSteps('ad', 2)]
 
 export const defaultMembershipBounds: readonly MembershipBounds[] = [
   { ...four, epochs: 3 },
@@ -55,8 +55,8 @@ export const largeMembershipBounds: readonly MembershipBounds[] = [
 
 /** A script for the sequential model in which node d replaces node c in epochs 1 and 2, and c is added again in epoch 3. */
 const readded = [
-  ...[electStep('a', 'abc>abd'), ...storeSteps('abc', 1), electStep('a', 'abd'), ...storeSteps('abd', 2)],
-  ...[electStep('a', 'abd>abc'), ...storeSteps('abd', 3), electStep('a', 'abc')],
+  ...[electStep('a', 'abc>abd'), ...replicateLogSteps('abc', 1), electStep('a', 'abd'), ...replicateLogSteps('abd', 2)],
+  ...[electStep('a', 'abd>abc'), ...replicateLogSteps('abd', 3), electStep('a', 'abc')],
 ]
 
 /**
@@ -66,10 +66,10 @@ const readded = [
 function healedWithout(candidate: 'e' | 'f'): MembershipBounds {
   const asked = candidate === 'e' ? 'cdf' : 'cde'
   const script = [
-    ...[...voteAndWinSteps('a', 1, 'bc', 'abcde>abcdf'), ...storeSteps('acdef', 1), step('Commit', 1, 0)],
+    ...[...voteAndWinSteps('a', 1, 'bc', 'abcde>abcdf'), ...replicateLogSteps('acdef', 1), step('Commit', 1, 0)],
     ...[step('Vote', 'b', candidate, 2), step('Damage', 'b'), step('Meet', 1, 'b')],
     ...asked.split('').map((voter) => step('Confirm', 1, 'b', voter)),
-    ...[...storeSteps('b', 1), step('Heal', 1, 'b'), step('Produce', 1), ...storeSteps('abc', 1, 1)],
+    ...[...replicateLogSteps('b', 1), step('Heal', 1, 'b'), step('Produce', 1), ...replicateLogSteps('abc', 1, 1)],
   ]
   const six = { nodes: 'abcdef', initial: 'abcde', targetSizes: [5] }
   return { ...concurrent, ...six, epochs: 2, records: 1, damages: 1, script }
@@ -88,10 +88,13 @@ const blocks = variant('Electable')
 const changing = (epochs: number, ...steps: Step[][]): MembershipBounds => {
   return { ...four, epochs, script: [electStep('a', 'abc>abd'), ...steps.flat()] }
 }
-const jointWithRecord = { ...changing(3, [step('Produce', 1)], storeSteps('a', 1, 1), storeSteps('bd', 1)), records: 1 }
-const finalOnlyOnD = changing(4, storeSteps('ab', 1), [electStep('a', 'abd')], storeSteps('d', 2))
+const jointWithRecord = {
+  ...changing(3, [step('Produce', 1)], replicateLogSteps('a', 1, 1), replicateLogSteps('bd', 1)),
+  records: 1,
+}
+const finalOnlyOnD = changing(4, replicateLogSteps('ab', 1), [electStep('a', 'abd')], replicateLogSteps('d', 2))
 const changedWith = (holders: string): MembershipBounds =>
-  changing(3, storeSteps(holders, 1), [electStep('a', 'abd')], storeSteps('ad', 2))
+  changing(3, replicateLogSteps(holders, 1), [electStep('a', 'abd')], replicateLogSteps('ad', 2))
 const two = { ...four, epochs: 2 }
 
 export const membershipVariants: readonly MembershipVariant[] = [
@@ -105,12 +108,20 @@ export const membershipVariants: readonly MembershipVariant[] = [
     'a replica whose log start has passed the last epoch start uses the initial voters',
     jointWithRecord,
   ),
-  loses('elected-by-old-set', 'a majority of the old voters elects in a joint epoch', changing(3, storeSteps('ab', 1))),
-  loses('elected-by-new-set', 'a majority of the new voters elects in a joint epoch', changing(3, storeSteps('d', 1))),
+  loses(
+    'elected-by-old-set',
+    'a majority of the old voters elects in a joint epoch',
+    changing(3, replicateLogSteps('ab', 1)),
+  ),
+  loses(
+    'elected-by-new-set',
+    'a majority of the new voters elects in a joint epoch',
+    changing(3, replicateLogSteps('d', 1)),
+  ),
   loses('elected-by-union', 'a majority of both sets taken together elects', {
     ...five,
     epochs: 3,
-    script: [electStep('b', 'abc>cde'), ...storeSteps('e', 1), electStep('c', 'abc')],
+    script: [electStep('b', 'abc>cde'), ...replicateLogSteps('e', 1), electStep('c', 'abc')],
   }),
   loses('committed-by-old-set', 'a majority of the old voters commits in a joint epoch', {
     ...finalOnlyOnD,
@@ -129,26 +140,31 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 2,
     damages: 1,
     script: [
-      ...[...voteAndWinSteps('b', 1, 'c', 'abc'), ...storeSteps('abc', 1), step('Commit', 1, 0), ...storeSteps('d', 1)],
+      ...[
+        ...voteAndWinSteps('b', 1, 'c', 'abc'),
+        ...replicateLogSteps('abc', 1),
+        step('Commit', 1, 0),
+        ...replicateLogSteps('d', 1),
+      ],
       ...[step('Vote', 'c', 'd', 2), step('Damage', 'c'), step('Meet', 1, 'c')],
-      ...[step('Confirm', 1, 'c', 'a'), ...storeSteps('c', 1), step('Heal', 1, 'c')],
+      ...[step('Confirm', 1, 'c', 'a'), ...replicateLogSteps('c', 1), step('Heal', 1, 'c')],
     ],
   }),
   loses('no-joint-epoch', 'the new voters directly follow the old ones', two),
   blocks(
     'change-before-epoch-commits',
     'a change begins before the last epoch start is committed',
-    changing(3, storeSteps('a', 1), [electStep('b', 'abc')]),
+    changing(3, replicateLogSteps('a', 1), [electStep('b', 'abc')]),
   ),
   loses(
     'finish-before-joint-commits',
     'the new voters take over before a joint epoch start is committed, as when offsets are compared',
-    changing(3, storeSteps('d', 1)),
+    changing(3, replicateLogSteps('d', 1)),
   ),
   loses('earlier-equal-pair-counts', 'the joint epoch of an earlier, equal change counts as committed', {
     ...four,
     epochs: 7,
-    script: [...readded, ...storeSteps('abc', 4), electStep('a', 'abc>abd'), ...storeSteps('a', 5)],
+    script: [...readded, ...replicateLogSteps('abc', 4), electStep('a', 'abc>abd'), ...replicateLogSteps('a', 5)],
   }),
   loses('joint-goes-back', 'a change is cancelled by going back from the joint epoch to the old voters', finalOnlyOnD),
   blocks('removed-voter-finishes', 'a leader that is not among the new voters begins their epoch', two),
@@ -177,8 +193,12 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 3,
     deletes: true,
     script: [
-      ...[...voteAndWinSteps('a', 1, 'b', 'abc'), ...voteAndWinSteps('b', 2, 'c', 'abc>abd'), ...storeSteps('bcd', 2)],
-      ...[...voteAndWinSteps('b', 3, 'cd', 'abd'), ...storeSteps('bd', 3)],
+      ...[
+        ...voteAndWinSteps('a', 1, 'b', 'abc'),
+        ...voteAndWinSteps('b', 2, 'c', 'abc>abd'),
+        ...replicateLogSteps('bcd', 2),
+      ],
+      ...[...voteAndWinSteps('b', 3, 'cd', 'abd'), ...replicateLogSteps('bd', 3)],
     ],
   }),
   splits('tombstone-without-vote', 'a deleted replica that is created again may vote in its last term', {
@@ -186,8 +206,12 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 5,
     deletes: true,
     script: [
-      ...[...removed, ...voteAndWinSteps('a', 3, 'd', 'abd>abc'), ...storeSteps('abd', 3)],
-      ...[...voteAndWinSteps('a', 4, 'b', 'abc'), ...storeSteps('ab', 4), ...voteAndWinSteps('a', 5, 'c', 'abc')],
+      ...[...removed, ...voteAndWinSteps('a', 3, 'd', 'abd>abc'), ...replicateLogSteps('abd', 3)],
+      ...[
+        ...voteAndWinSteps('a', 4, 'b', 'abc'),
+        ...replicateLogSteps('ab', 4),
+        ...voteAndWinSteps('a', 5, 'c', 'abc'),
+      ],
     ],
   }),
   loses(

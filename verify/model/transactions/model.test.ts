@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { STEP_TEXTS, transactionsModel } from './model.ts'
+import { TRANSACTION_STEP_DESCRIPTIONS, transactionsModel } from './model.ts'
 
 const specification = readFileSync(new URL('Transactions.tla', import.meta.url), 'utf8')
 const namesIn = (pattern: RegExp): Set<string | undefined> =>
@@ -13,7 +13,7 @@ test('the variants are exactly the rules that the specification can break', () =
 })
 
 test('every step of the specification is described in words', () => {
-  assert.deepEqual(namesIn(/last' = <<"(\w+)"/g), new Set(Object.keys(STEP_TEXTS)))
+  assert.deepEqual(namesIn(/last' = <<"(\w+)"/g), new Set(Object.keys(TRANSACTION_STEP_DESCRIPTIONS)))
   const states = ['/\\ last = <<"Init">>', '/\\ term = 1\n/\\ last = <<"Produce", 2, "output">>']
   assert.deepEqual(transactionsModel.describeTrace(states), ['  1. the batch of transaction 2 is appended to output'])
 })

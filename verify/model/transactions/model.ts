@@ -45,7 +45,7 @@ INVARIANTS NoAbortedRead NoLostWrite NoTornTransaction NoHangingTransaction NoOf
 }
 
 /** The steps of the specification; `$1` is a step's first argument. */
-export const STEP_TEXTS: Readonly<Record<string, string>> = {
+export const TRANSACTION_STEP_DESCRIPTIONS: Readonly<Record<string, string>> = {
   Apply: 'the coordinator\'s record "$1" is committed and applied',
   Failover: "a new coordinator takes over, $1 an uncommitted record of the old one's",
   Join: 'the coordinator appends the join of $2 to transaction $1',
@@ -68,6 +68,6 @@ export const STEP_TEXTS: Readonly<Record<string, string>> = {
 function describeStep(state: string, index: number): string {
   const step = /\/\\ last = <<(.*?)>>/.exec(state)?.[1] ?? ''
   const words = step.split(',').map((word) => word.trim().replaceAll('"', ''))
-  const text = STEP_TEXTS[words[0] ?? '']?.replace(/\$(\d)/g, (_, n) => words[Number(n)] ?? '')
+  const text = TRANSACTION_STEP_DESCRIPTIONS[words[0] ?? '']?.replace(/\$(\d)/g, (_, n) => words[Number(n)] ?? '')
   return `${String(index + 1).padStart(3)}. ${text ?? step}`
 }

@@ -2,7 +2,7 @@
 
 import { Rpc } from '../../../src/peers/rpc.ts'
 import { FrameKind } from '../../../src/peers/frame-kinds.ts'
-import { CallMethod } from '../../../src/peers/methods.ts'
+import { RpcMethodId } from '../../../src/peers/methods.ts'
 import { Reader } from '../../../src/protocol/reader.ts'
 import { groupCalls } from './calls.ts'
 import { controllerCalls } from './commands.ts'
@@ -14,7 +14,7 @@ import { sent } from './sent.ts'
 import { serverCalls } from './server-calls.ts'
 import { stored } from './stored.ts'
 
-export { CallMethod, Rpc, fillDirectory, FrameKind, readDirectory, Reader }
+export { RpcMethodId as CallMethod, Rpc, fillDirectory, FrameKind, readDirectory, Reader }
 export const configs = { names: configNames, findingProblem, settingProblem }
 export const formats = [...stored, ...inDirectory, ...replicated, ...meeting, ...sent, ...controllerCalls]
 export const conversations = [...groupCalls, ...serverCalls]

@@ -9,13 +9,13 @@ import type { RaftGroup } from '../../../src/replication/group/group.ts'
 import { ReplicaRepairer } from '../../../src/replication/loss/healing.ts'
 import { LeaderTransfers, type LeaderTransferContext } from '../../../src/replication/leader/leader-transfers.ts'
 import { LossAcceptance } from '../../../src/replication/loss/loss-acceptance.ts'
-import type { CallMethod } from '../../../src/peers/methods.ts'
+import type { RpcMethodId } from '../../../src/peers/methods.ts'
 import { QuorumDescriber } from '../../../src/replication/leader/quorum.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 
 export interface Conversation {
   readonly name: string
-  readonly methods: readonly (keyof typeof CallMethod)[]
+  readonly methods: readonly (keyof typeof RpcMethodId)[]
   /** Makes the calls as node 1, and resolves with their results. */
   ask(calls: Rpc): Promise<unknown>
   /** Registers the handlers of any other node. They pass each decoded request to `hear`. */

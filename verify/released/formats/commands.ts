@@ -5,11 +5,11 @@ import {
   type CommandResponse,
   type CommandCall,
   decodeCommandResponse,
-  decodeCall,
+  decodeCommandCall,
   encodeCommandResponse,
-  encodeCall,
+  encodeCommandCall,
 } from '../../../src/controller/call-codec.ts'
-import type { ArgsOf, CommandName, ResultOf } from '../../../src/controller/command-table.ts'
+import type { CommandArgsOf, CommandName, CommandResultOf } from '../../../src/controller/command-table.ts'
 import { COMMAND_OK, commandError } from '../../../src/controller/commands.ts'
 import { type Format, format } from './format.ts'
 
@@ -28,7 +28,7 @@ const created = {
 }
 
 /** The arguments of a command, and its result. */
-export type Exchange<Name extends CommandName> = readonly [ArgsOf<Name>, ResultOf<Name>]
+export type Exchange<Name extends CommandName> = readonly [CommandArgsOf<Name>, CommandResultOf<Name>]
 
 /** Samples of the first release's controller commands. Later commands are in `../messages/commands.ts`. */
 export const commands = {
@@ -100,8 +100,8 @@ export const commands = {
 const call = format<CommandCall>({
   name: 'command for the controller',
   values: Object.entries(commands).map(([name, [args]]) => ({ name: name as CommandName, args })),
-  write: encodeCall,
-  read: decodeCall,
+  write: encodeCommandCall,
+  read: decodeCommandCall,
 })
 
 const answer = format<CommandResponse>({

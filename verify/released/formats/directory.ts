@@ -15,7 +15,7 @@ import {
   hasDataLossMarker,
   DATA_LOSS_MARKER_FILE,
 } from '../../../src/storage/recovery/data-loss-marker.ts'
-import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
+import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS } from '../../../src/storage/testing/batches.ts'
 import { appendTestBatch, DIRECTORY, position, StoreTestMachine } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'
 
@@ -48,12 +48,12 @@ const identity = format<string>({
   values: ['F5cWq0Xe9aLmF5cWq0Xe9Q'],
   write: (id) =>
     fileOf(IDENTITY_FILE, (world) =>
-      world.do(openStore(drawing(world.env, id), { ...SMALL_STORE, directory: DIRECTORY })),
+      world.do(openStore(drawing(world.env, id), { ...SMALL_STORE_OPTIONS, directory: DIRECTORY })),
     ),
   read: (bytes) =>
     withFile(IDENTITY_FILE, bytes, async (env) => {
       await createEmptyDataLayout(env.disk, DIRECTORY)
-      return (await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })).directoryId
+      return (await openStore(env, { ...SMALL_STORE_OPTIONS, directory: DIRECTORY })).directoryId
     }),
 })
 
@@ -95,9 +95,13 @@ const EPOCH = 3
  * log.
  */
 export async function fillDirectory(env: Env): Promise<void> {
-  const store = await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })
+  const store = await openStore(env, { ...SMALL_STORE_OPTIONS, directory: DIRECTORY })
   const make = (id: string): StoredLog => {
-    const log = store.create(asLogId(id), { directory: `${id}-0`, config: SMALL_LOG, descriptor: Uint8Array.of(1, 2) })
+    const log = store.create(asLogId(id), {
+      directory: `${id}-0`,
+      config: SMALL_LOG_CONFIG,
+      descriptor: Uint8Array.of(1, 2),
+    })
     log.startEpoch(position(1, 0).epoch)
     return log
   }
@@ -127,7 +131,7 @@ export async function fillDirectory(env: Env): Promise<void> {
 
 /** Opens the directory, and returns everything that it holds. */
 export async function readDirectory(env: Env): Promise<unknown> {
-  const store = await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })
+  const store = await openStore(env, { ...SMALL_STORE_OPTIONS, directory: DIRECTORY })
   const logs: unknown[] = []
   for (const log of store.logs()) {
     const { id, descriptor, logStart, end, hardState, tombstonesRemovedBelow, damage } = log

@@ -3,7 +3,7 @@
 import { asNodeId } from '../../../src/base/brand.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
-import { Formation, type FormationOptions } from '../../../src/peers/formation.ts'
+import { ClusterFormation, type ClusterFormationOptions } from '../../../src/peers/formation.ts'
 import {
   decodeFormationStatus,
   encodeFormationStatus,
@@ -133,7 +133,7 @@ const peers = format<readonly PeerAddress[]>({
   ],
   write: (list) => {
     const said: Uint8Array[] = []
-    const node = new Formation({
+    const node = new ClusterFormation({
       peers: list,
       timers: new FakeClock(),
       log: createLogger({ level: 'silent' }),
@@ -141,7 +141,7 @@ const peers = format<readonly PeerAddress[]>({
       formed: undefined,
       store: { replacedDirectories: { all: [] } },
       send: (_: number, body: Uint8Array) => said.push(body) > 0,
-    } as unknown as FormationOptions)
+    } as unknown as ClusterFormationOptions)
     // Do not await `run`, which never resolves because no peer responds.
     void node.run()
     return said[0]!

@@ -9,7 +9,7 @@ import {
 } from '../../../src/base/directory-id.ts'
 import {
   type BrokerImage,
-  directoryOf,
+  partitionDirectoryName,
   logIdOf,
   METADATA_LOG_DIRECTORY,
   METADATA_LOG_ID,
@@ -21,7 +21,7 @@ import {
 } from '../../../src/controller/metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
-import { groupPartition } from '../../../src/groups/group-partition.ts'
+import { offsetsPartitionForGroup } from '../../../src/groups/group-partition.ts'
 import {
   decodeGroupRecord,
   encodeGroupRecord,
@@ -30,8 +30,8 @@ import {
   type OffsetRecord,
 } from '../../../src/groups/group-records.ts'
 import {
-  decodeDescriptor,
-  encodeDescriptor,
+  decodeRaftConfiguration,
+  encodeRaftConfiguration,
   type RaftConfiguration,
 } from '../../../src/replication/group/descriptor.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../../src/partition/producers/producer-snapshot.ts'
@@ -234,8 +234,8 @@ const voters = [
 const descriptor = format<RaftConfiguration>({
   name: 'descriptor of a replica',
   values: [{ voters }, { voters, clusterId: TOPIC }],
-  write: encodeDescriptor,
-  read: decodeDescriptor,
+  write: encodeRaftConfiguration,
+  read: decodeRaftConfiguration,
 })
 
 /** Names that each node derives locally from a topic's metadata. They are never sent, so all builds must derive them identically. */
@@ -244,8 +244,8 @@ const names = format<string>({
   values: ['a.b', 'Grüße'],
   write: (name) => {
     const topic = stateAfter([{ ...metadataRecords.topic[0]!, name }]).topics.get(name)!
-    const logs = [METADATA_LOG_ID, METADATA_LOG_DIRECTORY, logIdOf(topic, 1), directoryOf(topic, 1)]
-    return Buffer.from([...logs, groupPartition(name, 50), successorDirectoryId('F5cW+1.q0Xe', 'x')].join())
+    const logs = [METADATA_LOG_ID, METADATA_LOG_DIRECTORY, logIdOf(topic, 1), partitionDirectoryName(topic, 1)]
+    return Buffer.from([...logs, offsetsPartitionForGroup(name, 50), successorDirectoryId('F5cW+1.q0Xe', 'x')].join())
   },
   read: (bytes) => {
     const [, , , , , successor = ''] = Buffer.from(bytes).toString().split(',')

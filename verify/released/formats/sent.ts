@@ -6,10 +6,14 @@ import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import { DiskHealth } from '../../../src/peers/disk-health.ts'
 import { decodeGroupMessage, encodeGroupMessage } from '../../../src/replication/group/group-codec.ts'
 import { readGroupId } from '../../../src/replication/group/group-id.ts'
-import { decodeLagging, encodeLagging, type LaggingByGroup } from '../../../src/replication/leader/in-sync.ts'
+import {
+  decodeLaggingReplicas,
+  encodeLaggingReplicas,
+  type LaggingReplicasByGroup,
+} from '../../../src/replication/leader/in-sync.ts'
 import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../../src/peers/liveness/heartbeat.ts'
 import { FrameReader, frameHeader } from '../../../src/peers/transport/frames.ts'
-import { UnknownGroups } from '../../../src/replication/unknown-groups.ts'
+import { UncreatedRaftGroupTracker } from '../../../src/replication/unknown-groups.ts'
 import { Reader } from '../../../src/protocol/reader.ts'
 import { Writer } from '../../../src/protocol/writer.ts'
 import type { Message } from '../../../src/raft/messages.ts'
@@ -232,7 +236,7 @@ const groupHere = format<LogId>({
   values: [GROUP],
   write: (group) => {
     const sent: Uint8Array[] = []
-    const unknown = new UnknownGroups((_, chunks) => void sent.push(Buffer.concat(chunks)))
+    const unknown = new UncreatedRaftGroupTracker((_, chunks) => void sent.push(Buffer.concat(chunks)))
     unknown.onMessage(one, group, { kind: 'pre-vote', term })
     unknown.opened(group)
     return sent[0]!
@@ -240,11 +244,11 @@ const groupHere = format<LogId>({
   read: (bytes) => readGroupId(new Reader(bytes.subarray(1))),
 })
 
-const lagging = format<LaggingByGroup>({
+const lagging = format<LaggingReplicasByGroup>({
   name: 'replicas that are not in sync',
   values: [new Map(), new Map([[GROUP, [one, two]]])],
-  write: (groups) => written((writer) => encodeLagging(writer, groups)),
-  read: (bytes) => decodeLagging(new Reader(bytes)),
+  write: (groups) => written((writer) => encodeLaggingReplicas(writer, groups)),
+  read: (bytes) => decodeLaggingReplicas(new Reader(bytes)),
 })
 
 export const sent: readonly Format[] = [frame, heartbeat, fitness, groupMessage, groupHere, lagging]

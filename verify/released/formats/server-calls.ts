@@ -4,9 +4,9 @@ import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { EventLog } from '../../../src/admin/watch/event-log.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
-import { encodeDescriptor } from '../../../src/replication/group/descriptor.ts'
-import { LostGroupDetector, type LostGroupDetectorOptions } from '../../../src/replication/loss/lost-groups.ts'
-import { EndOffsets, type EndOffsetsOptions } from '../../../src/admin/metrics/end-offsets.ts'
+import { encodeRaftConfiguration } from '../../../src/replication/group/descriptor.ts'
+import { QuorumLossDetector, type QuorumLossDetectorOptions } from '../../../src/replication/loss/lost-groups.ts'
+import { HighWatermarkCache, type HighWatermarkCacheOptions } from '../../../src/admin/metrics/end-offsets.ts'
 import { NodeMonitoring, type NodeMonitoringOptions } from '../../../src/admin/watch/node-monitoring.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { StoredLog } from '../../../src/storage/store.ts'
@@ -22,13 +22,13 @@ const endOffsets: Conversation = {
   ask: async (calls) => {
     const partitions = [{ index: 0 }, { index: 1 }]
     const image = { topics: new Map([['t', { id: 'id', name: 't', partitions }]]) }
-    const asking = new EndOffsets({
+    const asking = new HighWatermarkCache({
       timers: new FakeClock(),
       calls,
       controller: { image },
       topics: () => ['t'],
       host: { get: () => undefined, leaderOf: () => ({ nodeId: two, epoch: asLeaderEpoch(1) }) },
-    } as unknown as EndOffsetsOptions)
+    } as unknown as HighWatermarkCacheOptions)
     await asking.refresh()
     return [asking.of('t', 0), asking.of('t', 1)]
   },
@@ -38,7 +38,7 @@ const endOffsets: Conversation = {
       hear(id)
       return id === 'id-0' ? led : undefined
     }
-    void new EndOffsets({ calls, host: { get } } as unknown as EndOffsetsOptions)
+    void new HighWatermarkCache({ calls, host: { get } } as unknown as HighWatermarkCacheOptions)
   },
   heard: ['id-0', 'id-1'],
   learned: [LARGE, undefined],
@@ -50,9 +50,9 @@ const lostGroups: Conversation = {
   methods: ['SUSPECTS'],
   ask: (calls) => {
     const voters = [one, two].map((nodeId) => ({ nodeId, directoryId: 'x' }))
-    const descriptor = encodeDescriptor({ voters: [...voters, { nodeId: three, directoryId: 'y' }] })
+    const descriptor = encodeRaftConfiguration({ voters: [...voters, { nodeId: three, directoryId: 'y' }] })
     const suspects = ['lost', 'whole elsewhere'].map((id) => ({ id: asLogId(id), descriptor }))
-    const asking = new LostGroupDetector({ nodeId: one, calls } as unknown as LostGroupDetectorOptions)
+    const asking = new QuorumLossDetector({ nodeId: one, calls } as unknown as QuorumLossDetectorOptions)
     return asking.among(suspects as unknown as readonly StoredLog[])
   },
   serve: (calls, hear) => {
@@ -60,7 +60,7 @@ const lostGroups: Conversation = {
       hear(id)
       return { hardState: { suspect: id === 'lost' } }
     }
-    void new LostGroupDetector({ nodeId: two, calls, store: { get } } as unknown as LostGroupDetectorOptions)
+    void new QuorumLossDetector({ nodeId: two, calls, store: { get } } as unknown as QuorumLossDetectorOptions)
   },
   heard: ['lost', 'whole elsewhere', 'lost', 'whole elsewhere'],
   learned: new Set(['lost']),

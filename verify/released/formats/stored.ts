@@ -3,7 +3,7 @@
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import type { Position } from '../../../src/base/position.ts'
 import { summarizeBatch } from '../../../src/records/batch-header.ts'
-import { buildBatch, type NewRecord } from '../../../src/records/build.ts'
+import { buildBatch, type RecordToAppend } from '../../../src/records/build.ts'
 import { fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import { ByteReader, ByteWriter } from '../../../src/storage/byte-io.ts'
@@ -17,8 +17,12 @@ import {
   type JournalFrameHeader,
   type SlotHeader,
 } from '../../../src/storage/journal/journal-frame.ts'
-import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal/journal-record.ts'
-import { NodeState } from '../../../src/storage/journal/node-state.ts'
+import {
+  decodeJournalRecord,
+  encodeJournalRecord,
+  type JournalRecord,
+} from '../../../src/storage/journal/journal-record.ts'
+import { JournaledNodeState } from '../../../src/storage/journal/node-state.ts'
 import type { JournalLocation, TailAppend } from '../../../src/storage/cache/tail-append.ts'
 import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
@@ -118,10 +122,10 @@ const journalRecord = format<JournalRecord>({
   values: Object.values(journalRecords).flat(),
   write: (record) => {
     const out = new ByteWriter()
-    encodeRecord(out, record)
+    encodeJournalRecord(out, record)
     return out.view()
   },
-  read: (bytes) => decodeRecord(new ByteReader(bytes)),
+  read: (bytes) => decodeJournalRecord(new ByteReader(bytes)),
 })
 
 const cursor = { generation, nextLsn: LARGE, previousCrc: 3, sequence: LARGE + 1, position: 64 }
@@ -173,8 +177,8 @@ function extentOf(base: number, end: number, segment: number): JournalRecord {
   }
 }
 
-function stateAfter(records: readonly JournalRecord[]): NodeState {
-  const state = new NodeState()
+function stateAfter(records: readonly JournalRecord[]): JournaledNodeState {
+  const state = new JournaledNodeState()
   for (const record of records) {
     if (record.type !== 'append') {
       state.apply(record)
@@ -213,13 +217,13 @@ const snapshot = format<Uint8Array>({
   read: (bytes) => decodeSnapshot(bytes, at),
 })
 
-const records: readonly NewRecord[] = [
+const records: readonly RecordToAppend[] = [
   { key: null, value: Uint8Array.of(1), timestampMs: LARGE, headers: [] },
   { key: Uint8Array.of(2), value: null, timestampMs: LARGE - 500, headers: [{ key: Uint8Array.of(3), value: null }] },
 ]
 
 /** A record batch, as both state machines and producers write it. */
-const batch = format<readonly NewRecord[]>({
+const batch = format<readonly RecordToAppend[]>({
   name: 'record batch',
   values: [records],
   write: (given) => buildBatch(given, { producer: { producerId: LARGE, producerEpoch: 3, baseSequence: 4 } }),

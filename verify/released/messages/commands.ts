@@ -5,16 +5,16 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import {
   decodeCommandResponse,
-  decodeCall,
+  decodeCommandCall,
   encodeCommandResponse,
-  encodeCall,
+  encodeCommandCall,
 } from '../../../src/controller/call-codec.ts'
 import { type CommandName, COMMANDS } from '../../../src/controller/command-table.ts'
 import { COMMAND_OK, commandError } from '../../../src/controller/commands.ts'
 import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
 import type { json } from '../../../src/protocol/json.ts'
 import { commands as firstCommands, type Exchange } from '../formats/commands.ts'
-import { roundTrip, type Sample } from './sample.ts'
+import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
 
 type LaterCommand = Exclude<CommandName, keyof typeof firstCommands>
 
@@ -161,14 +161,14 @@ const exchanges = [
   ...Object.entries(laterCommands),
 ] as [CommandName, readonly Exchange<CommandName>[]][]
 
-function sampleOf(name: CommandName, some: readonly Exchange<CommandName>[]): Sample {
+function sampleOf(name: CommandName, some: readonly Exchange<CommandName>[]): WireMessageSample {
   return () =>
     some.flatMap(([args, result]) => {
       assertChecked(COMMANDS[name].args, args)
       assertChecked(COMMANDS[name].result, result)
       return [
-        roundTrip({ name, args }, encodeCall, decodeCall),
-        roundTrip({ result, offset: LARGE }, encodeCommandResponse, decodeCommandResponse),
+        encodeAndCheckRoundTrip({ name, args }, encodeCommandCall, decodeCommandCall),
+        encodeAndCheckRoundTrip({ result, offset: LARGE }, encodeCommandResponse, decodeCommandResponse),
       ]
     })
 }

@@ -15,7 +15,7 @@ import {
   encodeHandshakeMessage,
   type HandshakeMessage,
 } from '../../../src/peers/transport/handshake-messages.ts'
-import { roundTrip, type Sample } from './sample.ts'
+import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
 
 type ByKind<Message extends { readonly kind: string }> = {
   readonly [Kind in Message['kind']]: Message & { readonly kind: Kind }
@@ -101,11 +101,11 @@ function memberSamples(
   role: string,
   messages: Readonly<Record<string, MemberRequest | MemberResponse>>,
   decode: (body: Uint8Array) => unknown,
-): (readonly [string, Sample])[] {
+): (readonly [string, WireMessageSample])[] {
   const read = (bytes: Uint8Array): unknown => decode(bytes.subarray(LENGTH_BYTES))
   return Object.entries(messages).map(([kind, message]) => [
     `member ${role} ${kind}`,
-    () => [roundTrip(message, encodeMemberMessage, read)],
+    () => [encodeAndCheckRoundTrip(message, encodeMemberMessage, read)],
   ])
 }
 
@@ -117,12 +117,12 @@ const joinHello: HandshakeMessage = {
   to: asNodeId(0),
 }
 
-const handshakeSample = (name: string, message: HandshakeMessage): readonly [string, Sample] => [
+const handshakeSample = (name: string, message: HandshakeMessage): readonly [string, WireMessageSample] => [
   name,
-  () => [roundTrip(message, encodeHandshakeMessage, decoded)],
+  () => [encodeAndCheckRoundTrip(message, encodeHandshakeMessage, decoded)],
 ]
 
-export const handshakeSamples: readonly (readonly [name: string, Sample])[] = [
+export const handshakeSamples: readonly (readonly [name: string, WireMessageSample])[] = [
   ...Object.values(handshake)
     .flatMap(variantsOf)
     .map((message) => handshakeSample(nameOf(message), message)),

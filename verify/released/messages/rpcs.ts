@@ -1,13 +1,13 @@
 // Requests and responses of every RPC between nodes. A sample lists their values, or records a real caller and its handler.
 
 import assert from 'node:assert/strict'
-import { SkippedOffsets, type SkippedOffsetsOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
+import { LagExclusionCounter, type LagExclusionCounterOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../src/base/format-level.ts'
 import type { RpcDefinition } from '../../../src/peers/define-rpc.ts'
-import { CallMethod } from '../../../src/peers/methods.ts'
-import type { CallHandler, RpcTransport } from '../../../src/peers/rpc.ts'
+import { RpcMethodId } from '../../../src/peers/methods.ts'
+import type { RawRpcHandler, RpcTransport } from '../../../src/peers/rpc.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
@@ -15,7 +15,7 @@ import { BUILD_INFO_RPC } from '../../../src/peers/peer-build-tracker.ts'
 import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
 import { LEARNER_PROGRESS_RPC } from '../../../src/replication/catch-up/learner-progress.ts'
-import { VERIFY_REMOTE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
+import { VERIFY_TIERED_RANGE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
 import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
 import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
 import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-rpc.ts'
@@ -29,17 +29,17 @@ import {
 } from '../../../src/transactions/rpc/messages.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
-import { runConversation } from '../talk.ts'
-import { roundTrip, type Sample } from './sample.ts'
+import { runRpcConversation } from '../talk.ts'
+import { encodeAndCheckRoundTrip, type WireMessageSample } from './sample.ts'
 
-type MethodName = keyof typeof CallMethod
+type MethodName = keyof typeof RpcMethodId
 
 const [one, four] = [asNodeId(1), asNodeId(4)]
 const leader = { nodeId: four, epoch: asLeaderEpoch(1) }
 
 /** A transport that routes calls to the handler registered last. `sent` collects each request and its response. */
 function loopback(expected: number) {
-  let handler: CallHandler | undefined
+  let handler: RawRpcHandler | undefined
   const sent: Uint8Array[] = []
   const calls: RpcTransport = {
     handle: (method, one) => {
@@ -60,11 +60,11 @@ function loopback(expected: number) {
  * A sample of the skipped-offsets RPC. The leader has partition 0, with transaction markers at offsets 7 to 9, and does not have
  * partition 1.
  */
-const skippedOffsets: Sample = async () => {
+const skippedOffsets: WireMessageSample = async () => {
   const { calls, sent } = loopback(18)
   const timers = new FakeClock()
   const position = { topic: 't', partition: 0, offset: 2, readCommitted: true }
-  const asking = new SkippedOffsets({
+  const asking = new LagExclusionCounter({
     timers,
     calls,
     host: { leaderOf: () => leader },
@@ -73,7 +73,7 @@ const skippedOffsets: Sample = async () => {
     },
     partitions: { getById: () => undefined },
     positions: () => [position, { ...position, partition: 1, readCommitted: false }],
-  } as unknown as SkippedOffsetsOptions)
+  } as unknown as LagExclusionCounterOptions)
   const partition = {
     log: { logStart: 4, highWatermark: 10 },
     lastStableOffset: 10,
@@ -81,14 +81,14 @@ const skippedOffsets: Sample = async () => {
     countUndelivered: () => Promise.resolve(5),
   }
   const getById = (_: string, index: number): unknown => (index === 0 ? partition : undefined)
-  void new SkippedOffsets({ timers, calls, partitions: { getById } } as unknown as SkippedOffsetsOptions)
+  void new LagExclusionCounter({ timers, calls, partitions: { getById } } as unknown as LagExclusionCounterOptions)
   await asking.refresh()
   const counts = [asking.of(position), asking.withDeleted(position), asking.of({ ...position, offset: 8 })]
   assert.deepEqual(counts, [5, 7, 2])
   return sent
 }
 
-const diskUsage: Sample = async () => {
+const diskUsage: WireMessageSample = async () => {
   const { calls, sent } = loopback(23)
   const { disk, timers } = new Simulation(1).host('node').boot()
   Object.assign(disk, { freeBytes: async () => 30, sizeBytes: async () => 100 })
@@ -117,14 +117,14 @@ const ANSWER_BODY_AT = 6
 const callIdOf = (frame: Buffer): number => frame.readUInt32BE(1)
 
 /** Returns a sample of one method's request and response frames from a conversation in `formats/`. */
-function framesOf(which: number, name: MethodName): Sample {
+function framesOf(which: number, name: MethodName): WireMessageSample {
   return async () => {
     const { heard, learned } = today.conversations[which]!
-    const { said, ...understood } = await runConversation(today, today, which)
+    const { said, ...understood } = await runRpcConversation(today, today, which)
     assert.deepEqual(plain(understood), plain({ heard, learned }))
     const frames = said.map((frame) => Buffer.from(frame))
     const isCall = (frame: Buffer): boolean =>
-      frame[0] === today.FrameKind.CALL && frame.readUInt16BE(CALL_METHOD_AT) === CallMethod[name]
+      frame[0] === today.FrameKind.CALL && frame.readUInt16BE(CALL_METHOD_AT) === RpcMethodId[name]
     const ids = new Set(frames.filter(isCall).map(callIdOf))
     return frames.filter((frame) => ids.has(callIdOf(frame)))
   }
@@ -134,14 +134,14 @@ function exchange<Request, Response>(
   rpc: RpcDefinition<Request, Response>,
   request: NoInfer<Request>,
   response: NoInfer<Response>,
-): readonly [string, Sample] {
-  const sample: Sample = () => [
-    roundTrip(
+): readonly [string, WireMessageSample] {
+  const sample: WireMessageSample = () => [
+    encodeAndCheckRoundTrip(
       request,
       (value) => rpc.request.encode(value),
       (bytes) => rpc.request.decode(bytes),
     ),
-    roundTrip(
+    encodeAndCheckRoundTrip(
       response,
       (value) => rpc.response.encode(value),
       (bytes) => rpc.response.decode(bytes, request),
@@ -162,7 +162,7 @@ const schema = {
   references: [{ name: 'b', subject: 'b', version: 1 }],
 } as const
 
-export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
+export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[] = [
   ...today.conversations.flatMap(({ methods }, which) =>
     methods.map((name) => [`rpc ${name}`, framesOf(which, name)] as const),
   ),
@@ -218,11 +218,14 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
     { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 },
   ]),
   exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
-  exchange(VERIFY_REMOTE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
+  exchange(VERIFY_TIERED_RANGE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]
 
 /** Splits an RPC's sample into pairs of request and response bodies. */
-export function exchangesOf(name: string, sample: readonly Uint8Array[]): (readonly [Uint8Array, Uint8Array])[] {
+export function splitRequestResponsePairs(
+  name: string,
+  sample: readonly Uint8Array[],
+): (readonly [Uint8Array, Uint8Array])[] {
   const isFramed = today.conversations.some(({ methods }) => methods.some((method) => method === name))
   if (!isFramed) return sample.flatMap((body, i) => (i % 2 === 0 ? [[body, sample[i + 1]!] as const] : []))
   const byCall = Map.groupBy(

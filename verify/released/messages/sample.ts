@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 
 /** Checks that the current build decodes the sample's messages correctly, and returns their bytes. */
-export type Sample = () => readonly Uint8Array[] | Promise<readonly Uint8Array[]>
+export type WireMessageSample = () => readonly Uint8Array[] | Promise<readonly Uint8Array[]>
 
-export function roundTrip<Value>(
+export function encodeAndCheckRoundTrip<Value>(
   value: Value,
   encode: (value: Value) => Uint8Array,
   decode: (bytes: Uint8Array) => unknown,

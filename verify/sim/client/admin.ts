@@ -2,7 +2,7 @@
 
 import { createPartitions } from '../../../src/protocol/messages/create-partitions.ts'
 import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremental-alter-configs.ts'
-import { TIMELINE_MS } from '../cluster/aimed-plan.ts'
+import { FAULT_PHASE_MS } from '../cluster/aimed-plan.ts'
 import type { Client } from './client.ts'
 
 export const TOPIC_RESOURCE_TYPE = 2
@@ -10,7 +10,7 @@ export const GROUP_RESOURCE_TYPE = 32
 
 /** Adds partitions to the topic after a random delay, which falls either during the fault phase or after it. */
 export async function addPartitionsLater(client: Client, name: string, count: number): Promise<void> {
-  await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
+  await client.sleep(client.chance.pick([client.chance.between(300, 2_500), FAULT_PHASE_MS + 1_200]))
   for (;;) {
     const { outcome, isRetriable } = await client.call(createPartitions, {
       to: client.chance.pick(client.world.cluster.ids),

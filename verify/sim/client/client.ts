@@ -2,7 +2,7 @@
 // every attempt and share no logic with the code under test.
 
 import { isTransient, RequestError } from '../../../src/client/client-error.ts'
-import type { Cluster, RequestLane } from '../../../src/client/cluster.ts'
+import type { Cluster, ConnectionPoolKey } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'
 import { sleepFor } from '../../../src/env/retry.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -17,7 +17,7 @@ export interface SimTopicPartition {
   readonly topic: string
   readonly partition: number
 }
-export const nameOf = ({ topic, partition }: SimTopicPartition): string => `${topic}-${partition}`
+export const formatTopicPartition = ({ topic, partition }: SimTopicPartition): string => `${topic}-${partition}`
 
 /** A partition's leader, a coordinator, or a node by its id. */
 export type RequestTarget =
@@ -39,7 +39,7 @@ export interface Call<Input, Response> {
   /** Whether the simulation may delay the request, so that it reaches the node after this call has returned UNANSWERED. */
   readonly mayDelay?: boolean
   readonly timeoutMs?: number
-  readonly lane?: RequestLane
+  readonly lane?: ConnectionPoolKey
 }
 
 /** UNSENT: the request certainly had no effect. UNANSWERED: it may have had one, or may still have one. */
@@ -149,7 +149,7 @@ export class Client {
 
   async #lookUp(target: Exclude<RequestTarget, number>): Promise<number | undefined> {
     if ('topic' in target) {
-      await unlessTransient(this.cluster.refresh([target.topic]))
+      await ignoreTransientError(this.cluster.refresh([target.topic]))
       return this.cluster.leaderOf(target.topic, target.partition)?.node.id
     }
     // The lookup may fail with any error, because a cluster that is being upgraded rejects transaction coordinator lookups.
@@ -187,12 +187,12 @@ export class Client {
 const addressOf = (nodeId: number) => ({ host: nodeHost(nodeId), port: NODE_PORT })
 
 function keyOf(target: Exclude<RequestTarget, number>): string {
-  if ('topic' in target) return nameOf(target)
+  if ('topic' in target) return formatTopicPartition(target)
   return 'group' in target ? `group ${target.group}` : `id ${target.transactionalId}`
 }
 
 /** Resolves with the result of `work`, or with undefined if it fails with a transient error. */
-export async function unlessTransient<T>(work: Promise<T>): Promise<T | undefined> {
+export async function ignoreTransientError<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work
   } catch (error) {

@@ -6,7 +6,7 @@ import * as header from '../../../src/records/batch-header.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import type { Client, SimTopicPartition } from './client.ts'
 
-export interface Entry {
+export interface FetchedRecord {
   readonly offset: number
   readonly key: string
   /** The first line of the value, which is unique within a seed. */
@@ -20,13 +20,13 @@ export interface Batch {
   readonly producerEpoch: number
   readonly isTransactional: boolean
   readonly marker?: { readonly outcome: 'commit' | 'abort'; readonly coordinatorEpoch: number }
-  readonly entries: readonly Entry[]
+  readonly entries: readonly FetchedRecord[]
 }
 
 export interface FetchResult {
   readonly batches: readonly Batch[]
   /** The records from the fetch offset on. With read_committed, those of aborted transactions are filtered out. */
-  readonly entries: readonly Entry[]
+  readonly entries: readonly FetchedRecord[]
   readonly nextOffset: number
   readonly highWatermark: number
   readonly lastStableOffset: number
@@ -109,7 +109,7 @@ export async function fetchOnce(
 function withoutAborted(
   batches: readonly Batch[],
   aborted: readonly { readonly producerId: number | bigint; readonly firstOffset: number }[],
-): Entry[] {
+): FetchedRecord[] {
   const ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
   const hidden = new Set<number | bigint>()
   return batches.flatMap(({ nextOffset, producerId, isTransactional, marker, entries }) => {
@@ -120,7 +120,7 @@ function withoutAborted(
 }
 
 /** Retries until it has the log start offset, the last stable offset or the high watermark. */
-export async function offsetOf(
+export async function listOffsetWithRetry(
   client: Client,
   place: SimTopicPartition,
   which: 'start' | 'stable' | 'end',

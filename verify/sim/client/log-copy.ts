@@ -2,10 +2,10 @@
 // use its transaction markers to decide whether a record was committed, independently of the broker's indexes.
 
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
-import { type Client, nameOf, type SimTopicPartition } from './client.ts'
-import { type Batch, fetchOnce, offsetOf } from './fetch.ts'
+import { type Client, formatTopicPartition, type SimTopicPartition } from './client.ts'
+import { type Batch, fetchOnce, listOffsetWithRetry } from './fetch.ts'
 
-export class LogCopy {
+export class PartitionBatchArchive {
   readonly place: SimTopicPartition
   readonly batches: Batch[] = []
   nextOffset = 0
@@ -20,14 +20,14 @@ export class LogCopy {
   async follow(client: Client): Promise<void> {
     const from = this.nextOffset
     const fetched = await fetchOnce(client, this.place, { from, isolation: 'uncommitted' })
-    if (fetched === 'trimmed') throw new Error(`${nameOf(this.place)}: ${from} is out of range`)
+    if (fetched === 'trimmed') throw new Error(`${formatTopicPartition(this.place)}: ${from} is out of range`)
     if (fetched === undefined) return client.backOff()
     this.batches.push(...fetched.batches.filter(({ offset }) => offset >= this.nextOffset))
     this.nextOffset = Math.max(this.nextOffset, fetched.nextOffset)
   }
 
   async catchUp(client: Client): Promise<void> {
-    const end = await offsetOf(client, this.place, 'end')
+    const end = await listOffsetWithRetry(client, this.place, 'end')
     while (this.nextOffset < end) await this.follow(client)
   }
 
@@ -43,7 +43,7 @@ export class LogCopy {
       body: { topics: [{ name, partitions: [{ partitionIndex, offset }] }], timeoutMs: 500 },
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })
-    client.note(`DeleteRecords of ${nameOf(this.place)} below ${offset}: ${outcome}`)
+    client.note(`DeleteRecords of ${formatTopicPartition(this.place)} below ${offset}: ${outcome}`)
     if (outcome === 'NONE') client.world.count('trims')
   }
 }

@@ -8,10 +8,17 @@ import { initProducerId } from '../../../src/protocol/messages/init-producer-id.
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
 import { BatchBuilder } from '../../../src/records/build.ts'
-import { type Call, type Client, nameOf, type Outcome, type SimTopicPartition, type Reply } from './client.ts'
+import {
+  type Call,
+  type Client,
+  formatTopicPartition,
+  type Outcome,
+  type SimTopicPartition,
+  type Reply,
+} from './client.ts'
 import { SCHEMA_PREFIX_BYTES } from './fetch.ts'
 
-export interface Write {
+export interface RecordToProduce {
   readonly key: string
   readonly token: string
   /** Set when the batch is acknowledged. */
@@ -74,12 +81,12 @@ export class TransactionalProducer {
   }
 
   /** Pipelines the batches. Returns false if the transaction must be aborted. */
-  async send(place: SimTopicPartition, batches: readonly (readonly Write[])[]): Promise<boolean> {
+  async send(place: SimTopicPartition, batches: readonly (readonly RecordToProduce[])[]): Promise<boolean> {
     if (!(await this.#addPartition(place))) return false
     const sent: Promise<boolean>[] = []
     for (const writes of batches) {
-      const baseSequence = this.#sequences.get(nameOf(place)) ?? 0
-      this.#sequences.set(nameOf(place), baseSequence + writes.length)
+      const baseSequence = this.#sequences.get(formatTopicPartition(place)) ?? 0
+      this.#sequences.set(formatTopicPartition(place), baseSequence + writes.length)
       sent.push(this.#sendBatch(place, { writes, baseSequence, isPipelined: batches.length > 1 }))
     }
     const isWritten = (await Promise.all(sent)).every(Boolean)
@@ -148,7 +155,7 @@ export class TransactionalProducer {
 
   async #addPartition(place: SimTopicPartition): Promise<boolean> {
     const { transactionalId, version } = this.#options
-    if (version === 2 || this.#added.has(nameOf(place))) return true
+    if (version === 2 || this.#added.has(formatTopicPartition(place))) return true
     const { outcome } = await this.#retry(addPartitionsToTxn, {
       to: { transactionalId },
       version: 3,
@@ -161,13 +168,13 @@ export class TransactionalProducer {
       },
       errorOf: (response) => response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
     })
-    if (outcome === 'NONE') this.#added.add(nameOf(place))
+    if (outcome === 'NONE') this.#added.add(formatTopicPartition(place))
     return outcome === 'NONE'
   }
 
   async #sendBatch(
     place: SimTopicPartition,
-    batch: { writes: readonly Write[]; baseSequence: number; isPipelined: boolean },
+    batch: { writes: readonly RecordToProduce[]; baseSequence: number; isPipelined: boolean },
   ): Promise<boolean> {
     const client = this.#client
     const { transactionalId, version } = this.#options
@@ -188,7 +195,7 @@ export class TransactionalProducer {
         client.world.acknowledged += batch.writes.length
         return true
       }
-      client.note(`Produce of ${batch.writes[0]?.token} to ${nameOf(place)}: ${outcome}`)
+      client.note(`Produce of ${batch.writes[0]?.token} to ${formatTopicPartition(place)}: ${outcome}`)
       // An out-of-order error is legitimate for pipelined batches, which may have been reordered in transit.
       if (outcome === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && batch.isPipelined) return false
       if (!isRetriable) expectRefusal('Produce', outcome)
@@ -221,7 +228,7 @@ function expectRefusal(api: string, outcome: Outcome): void {
 }
 
 /** Builds a batch of the writes. The values are padded, so that segments fill up within one run. */
-export function createBatchBuilder({ chance, env, world }: Client, writes: readonly Write[]): BatchBuilder {
+export function createBatchBuilder({ chance, env, world }: Client, writes: readonly RecordToProduce[]): BatchBuilder {
   const prefix = Buffer.alloc(world.schemaId === undefined ? 0 : SCHEMA_PREFIX_BYTES)
   if (world.schemaId !== undefined) prefix.writeInt32BE(world.schemaId, 1)
   const builder = new BatchBuilder()

@@ -6,8 +6,8 @@ import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
 import type { Build, BuildMix } from './builds.ts'
 import {
   type TargetedFault,
-  type PlanConditions,
-  supportsMembershipLevel,
+  type ForcedPlanChoices,
+  supportsMembershipChanges,
   makePlan,
   type Plan,
   type AnyFaultName,
@@ -15,7 +15,7 @@ import {
 } from './plan.ts'
 
 /** The duration of the phase in which faults are injected while clients run. */
-export const TIMELINE_MS = 3_000
+export const FAULT_PHASE_MS = 3_000
 
 /** The coverage counters that must be nonzero after many seeds with aimed (client-triggered) faults. */
 export const TARGETED_FAULT_COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tiered segments']
@@ -31,14 +31,14 @@ const AIMED_FROM = 3_000
 export function makeTargetedFaultPlan(
   chance: Prng,
   wanted: PlanOverrides,
-  conditions: PlanConditions,
+  conditions: ForcedPlanChoices,
   moments: readonly string[],
 ): Plan {
   const nodes = wanted.nodes ?? chance.pick([1, 3, 3, 3, 3, 3, 3])
   const isTiered = conditions.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
   const builds = planBuilds(chance.split('builds'), nodes, wanted.builds)
-  const release = builds && planRelease(chance, wanted.builds)
+  const release = builds && chooseReleasedVersion(chance, wanted.builds)
   const commonConfigs = {
     'offsets.topic.num.partitions': '1',
     // Sometimes roll segments quickly by time, because the offsets topic's large segments would otherwise never be compacted.
@@ -57,7 +57,7 @@ export function makeTargetedFaultPlan(
     upgrade: upgradePhaseFor(release),
     needsLatestLevel: true,
     upgradeDelayMs: builds && chance.pick([0, 300]),
-    durationMs: TIMELINE_MS,
+    durationMs: FAULT_PHASE_MS,
     segmentBytes: 4096,
     stopWaitMs: 0,
     victim: undefined,
@@ -79,11 +79,11 @@ export function makeTargetedFaultPlan(
 }
 
 export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
-  return release && (supportsMembershipLevel(release) ? 'after faults' : 'before faults')
+  return release && (supportsMembershipChanges(release) ? 'after faults' : 'before faults')
 }
 
 /** Chooses the released version to run alongside the current build. Throws for 0.1.0, which lacks configs that these plans set. */
-export function planRelease(chance: Prng, builds: BuildMix | undefined): Release {
+export function chooseReleasedVersion(chance: Prng, builds: BuildMix | undefined): Release {
   const releases: readonly Release[] = [RELEASE_0_2, LATEST_RELEASE]
   const wanted = findRelease(builds ?? '')
   if (wanted === undefined) return chance.split('release').pick(releases)
@@ -109,7 +109,7 @@ function planFaults(
 ): Pick<Plan, 'faults' | 'aimed'> {
   const names: readonly TargetedFault['name'][] =
     only ?? (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
-  const atMs = (): number => chance.between(150, TIMELINE_MS - 400)
+  const atMs = (): number => chance.between(150, FAULT_PHASE_MS - 400)
   const aimed = Array.from({ length: chance.between(2, 5) }, (_, i) => ({
     index: AIMED_FROM + i,
     name: chance.pick(names),

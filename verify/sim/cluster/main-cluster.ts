@@ -13,7 +13,7 @@ import type { Problem } from '../world/problems.ts'
 import type { World } from '../world/world.ts'
 import type { ServerBuilds, RunningNode } from './builds.ts'
 import type { ClusterHandle } from './handle.ts'
-import { type EnvWrap, NODE_PORT, SimNode } from './node.ts'
+import { type NodeEnvWrapper, NODE_PORT, SimNode } from './node.ts'
 
 type ClientOptions = Omit<ConstructorParameters<typeof Cluster>[1], 'bootstrap'>
 
@@ -24,7 +24,7 @@ export class MainCluster implements ClusterHandle {
   readonly tiers: TieringInvariantChecker | undefined
   readonly downgrades: DowngradeChecker
   /** Wrappers around each node's environment, innermost first. */
-  readonly wraps: EnvWrap[] = []
+  readonly wraps: NodeEnvWrapper[] = []
   readonly #world: World
 
   constructor(world: World, products: ServerBuilds) {
@@ -40,7 +40,7 @@ export class MainCluster implements ClusterHandle {
       report,
       nowMs: () => world.nowMs,
     })
-    const wrap: EnvWrap = (env, id) =>
+    const wrap: NodeEnvWrapper = (env, id) =>
       watchUnknownFrames(
         this.wraps.reduce((inner, one) => one(inner, id), env),
         (text) => report({ name: 'node-failed', where: `node ${id}`, text }),

@@ -1,10 +1,10 @@
 // A simulated node: the real server on a simulated environment, restarted whenever it dies, with methods to crash it in various ways.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
-import type { LossAdmin } from '../../../src/admin/loss-admin.ts'
+import type { DataLossAdmin } from '../../../src/admin/loss-admin.ts'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
-import { STOP_MS_MAX } from '../../../src/cli/start/stopping.ts'
-import type { Encryption } from '../../../src/peers/transport/encryption.ts'
+import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '../../../src/cli/start/stopping.ts'
+import type { PeerEncryptionMode } from '../../../src/peers/transport/encryption.ts'
 import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
 import type { Env } from '../../../src/env/env.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -18,7 +18,7 @@ import { bucketConfig } from './bucket.ts'
 import type { ShutdownInvariantChecker } from '../invariants/controlled-shutdown.ts'
 import type { RaftInvariants } from '../invariants/raft.ts'
 import { damageSimJournal, directoryIdOn } from '../faults/journal-damage.ts'
-import { supportsMembershipLevel, type Plan } from './plan.ts'
+import { supportsMembershipChanges, type Plan } from './plan.ts'
 import { formatErrorStack, type Problem } from '../world/problems.ts'
 import type { TieringInvariantChecker } from '../invariants/tiered-storage.ts'
 import type { DowngradeChecker } from '../invariants/downgrade.ts'
@@ -43,7 +43,7 @@ const CONFIG: Readonly<Record<string, string>> = {
 }
 
 /** Wraps a node's environment, for instance to plant a bug. */
-export type EnvWrap = (env: Env, nodeId: number) => Env
+export type NodeEnvWrapper = (env: Env, nodeId: number) => Env
 
 export const nodeHost = (id: number): string => `node-${id}`
 
@@ -53,7 +53,7 @@ export interface SimNodeOptions {
   readonly plan: Plan
   readonly products: ServerBuilds
   readonly downgrades: DowngradeChecker
-  readonly wrap: EnvWrap
+  readonly wrap: NodeEnvWrapper
   readonly invariants: RaftInvariants
   readonly tiers: TieringInvariantChecker | undefined
   readonly shutdowns: ShutdownInvariantChecker
@@ -67,7 +67,7 @@ export class SimNode {
   readonly #plan: Plan
   readonly #products: ServerBuilds
   readonly #downgrades: DowngradeChecker
-  readonly #wrap: EnvWrap
+  readonly #wrap: NodeEnvWrapper
   readonly #report: (problem: Problem) => void
   readonly #invariants: RaftInvariants
   readonly #tiers: TieringInvariantChecker | undefined
@@ -149,7 +149,7 @@ export class SimNode {
   }
 
   /** The node's interface for accepting data loss, or undefined while it is down. */
-  get losses(): LossAdmin | undefined {
+  get losses(): DataLossAdmin | undefined {
     return this.#chronik?.losses
   }
 
@@ -279,11 +279,11 @@ export class SimNode {
       ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
       ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
       ...this.#plan.commonConfigs,
-      ...(this.#begun === 'today' || supportsMembershipLevel(this.#plan.release) ? this.#plan.configs : {}),
+      ...(this.#begun === 'today' || supportsMembershipChanges(this.#plan.release) ? this.#plan.configs : {}),
     }
   }
 
-  #encryption(): Encryption {
+  #encryption(): PeerEncryptionMode {
     const { encryption, release } = this.#plan
     if (encryption !== 'changing') return encryption
     // Version 0.1.0 does not support encryption between nodes.
@@ -367,7 +367,7 @@ export class SimNode {
       )
     }
     // Kill the process if the graceful stop takes too long, as it may on a slow disk.
-    const late = new Promise<void>((resolve) => this.#simulation.after(STOP_MS_MAX, resolve))
+    const late = new Promise<void>((resolve) => this.#simulation.after(CLEAN_SHUTDOWN_TIMEOUT_MS, resolve))
     await Promise.race([chronik.stop(), late])
     if (!this.runs(starts)) return
     this.host.kill()

@@ -1,7 +1,7 @@
 // The plan of one seed: its clients and its faults. It is drawn before anything runs, so that omitting one fault does not change the
 // others.
 
-import type { Encryption } from '../../../src/peers/transport/encryption.ts'
+import type { PeerEncryptionMode } from '../../../src/peers/transport/encryption.ts'
 import { FeatureLevel } from '../../../src/base/format-level.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
@@ -13,11 +13,11 @@ import type { Build, BuildMix } from './builds.ts'
 import { CLUSTER_FAULTS, type ClusterFaultName, type DamageFaultName } from '../faults/cluster-faults.ts'
 import type { ImitatedClient } from '../features/replication/clients/pipeline.ts'
 import { planStoreFaults, type StoreFaultName } from '../faults/store-faults.ts'
-import { STOP_FAULTS, type StopFaultName } from '../faults/shutdown-faults.ts'
-import type { BuildFaultName } from '../faults/upgrades.ts'
+import { SHUTDOWN_FAULTS, type ShutdownFaultName } from '../faults/shutdown-faults.ts'
+import type { UpgradeFaultName } from '../faults/upgrades.ts'
 
 /** The length of a run: 30 simulated seconds for `full`, and 5 for `short`. */
-export type Mode = 'full' | 'short'
+export type RunLength = 'full' | 'short'
 
 /** Faults that affect a single, randomly chosen node. */
 export const SINGLE_NODE_FAULTS = [
@@ -53,8 +53,8 @@ export type AnyFaultName =
   | ClusterFaultName
   | DamageFaultName
   | StoreFaultName
-  | BuildFaultName
-  | StopFaultName
+  | UpgradeFaultName
+  | ShutdownFaultName
 const ALL_FAULTS: readonly AnyFaultName[] = [...SINGLE_NODE_FAULTS, ...CLUSTER_FAULTS]
 
 /** Settings that the user asked for, which override the seed's random choices. */
@@ -64,7 +64,7 @@ export interface PlanOverrides {
 }
 
 /** Conditions to force in a seed's plan, because a planted bug appears only under them. */
-export interface PlanConditions {
+export interface ForcedPlanChoices {
   /** Faults are drawn only from this list, and at least one is planned. */
   readonly faults?: readonly AnyFaultName[]
   /** The client steps that trigger aimed faults, overriding those that the features define. */
@@ -120,7 +120,7 @@ export interface ProducerPlan {
 }
 
 export interface Plan {
-  readonly mode: Mode
+  readonly mode: RunLength
   readonly nodes: number
   /** The number of spare machines, with the next ids, that may join the cluster. */
   readonly spares?: number
@@ -137,7 +137,7 @@ export interface Plan {
   /** The maximum duration of a controlled shutdown (`chronik.stop.wait.ms`). */
   readonly stopWaitMs: number
   /** The encryption policy between nodes. With `changing`, a node uses a different policy at each start. */
-  readonly encryption: Encryption | 'changing'
+  readonly encryption: PeerEncryptionMode | 'changing'
   /**
    * Whether nodes get a new address at each start, possibly one that another node had, while DNS is updated late. Half of the nodes
    * listen on their own host names.
@@ -178,7 +178,7 @@ export interface Plan {
   readonly lastLoss: boolean
   /** Broker configs for all nodes. Version 0.2.0 must support each of them. */
   readonly commonConfigs: Readonly<Record<string, string>>
-  /** The features' broker configs, for the builds that have those features (`supportsMembershipLevel`). */
+  /** The features' broker configs, for the builds that have those features (`supportsMembershipChanges`). */
   readonly configs: Readonly<Record<string, string>>
 }
 
@@ -194,7 +194,12 @@ const STOPS_FROM = 2_000
 const NODES = [1, 3, 3, 3, 3, 3, 3, 5] as const
 const KIB = 1024
 
-export function makePlan(chance: Prng, mode: Mode, wanted: PlanOverrides = {}, conditions: PlanConditions = {}): Plan {
+export function makePlan(
+  chance: Prng,
+  mode: RunLength,
+  wanted: PlanOverrides = {},
+  conditions: ForcedPlanChoices = {},
+): Plan {
   const nodes = wanted.nodes ?? chance.split('nodes').pick(NODES)
   const full = mode === 'full'
   const durationMs = durationMsOf(full)
@@ -273,7 +278,7 @@ export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
 const FEATURES_LEVEL = FeatureLevel.MEMBERSHIP
 
 /** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
-export function supportsMembershipLevel(release: Release | undefined): boolean {
+export function supportsMembershipChanges(release: Release | undefined): boolean {
   return release !== undefined && release.level >= FEATURES_LEVEL
 }
 
@@ -300,7 +305,7 @@ function planDamages(
   nodes: number,
   full: boolean,
   from: number,
-  { damages }: PlanConditions,
+  { damages }: ForcedPlanChoices,
 ): PlannedFault[] {
   if (damages === undefined && (nodes === 1 || from === 0 || !chance.chance(0.3))) return []
   const struck = chance.pick(['wipe', 'bit-flip', 'journal-damage'] as const)
@@ -344,7 +349,7 @@ function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, fro
 function planStops(chance: Prng, full: boolean): PlannedFault[] {
   const count = chance.between(0, full ? 4 : 1)
   return Array.from({ length: count }, (_, i) => ({
-    name: chance.pick(STOP_FAULTS),
+    name: chance.pick(SHUTDOWN_FAULTS),
     atMs: chance.between(50, durationMsOf(full) - 500),
     index: STOPS_FROM + i,
   }))

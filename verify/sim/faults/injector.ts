@@ -7,8 +7,8 @@ import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { FaultName, PlannedFault, AnyFaultName } from '../cluster/plan.ts'
 import { clearStoreFaults, STORE_FAULT_ACTIONS } from './store-faults.ts'
-import { STOP_FAULT_ACTIONS } from './shutdown-faults.ts'
-import { BUILD_FAULT_ACTIONS } from './upgrades.ts'
+import { SHUTDOWN_FAULT_ACTIONS } from './shutdown-faults.ts'
+import { UPGRADE_FAULT_ACTIONS } from './upgrades.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -129,8 +129,8 @@ const STRIKES: Readonly<Record<AnyFaultName, FaultAction>> = {
   ...CLUSTER_FAULT_ACTIONS,
   ...DAMAGE_FAULT_ACTIONS,
   ...STORE_FAULT_ACTIONS,
-  ...BUILD_FAULT_ACTIONS,
-  ...STOP_FAULT_ACTIONS,
+  ...UPGRADE_FAULT_ACTIONS,
+  ...SHUTDOWN_FAULT_ACTIONS,
 }
 
 export const isDamageFault = (name: AnyFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_FAULT_ACTIONS, name)

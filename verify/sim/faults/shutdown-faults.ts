@@ -5,13 +5,13 @@ import { shuffled } from './cluster-faults.ts'
 import type { FaultTargets, FaultAction } from './injector.ts'
 
 /** Graceful stop faults, used only in seeds that enable controlled shutdown. */
-export const STOP_FAULTS = [
+export const SHUTDOWN_FAULTS = [
   /** Stops two or more nodes, possibly all. */
   'stop-some',
 ] as const
-export type StopFaultName = (typeof STOP_FAULTS)[number]
+export type ShutdownFaultName = (typeof SHUTDOWN_FAULTS)[number]
 
-export const STOP_FAULT_ACTIONS: Readonly<Record<StopFaultName, FaultAction>> = { 'stop-some': stopSome }
+export const SHUTDOWN_FAULT_ACTIONS: Readonly<Record<ShutdownFaultName, FaultAction>> = { 'stop-some': stopSome }
 
 function stopSome({ nodes, later }: FaultTargets, chance: Prng): void {
   const withinMs = chance.pick([0, 5, 300])

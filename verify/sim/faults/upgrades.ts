@@ -11,7 +11,7 @@ import type { SimNode } from '../cluster/node.ts'
 import type { World } from '../world/world.ts'
 
 /** Upgrade and downgrade faults, used only if the seed has two builds. */
-export const BUILD_FAULTS = [
+export const UPGRADE_FAULTS = [
   /** A node stops or crashes, and restarts with the current build. */
   'upgrade',
   /** A node stops or crashes, and restarts with the released build. */
@@ -21,9 +21,9 @@ export const BUILD_FAULTS = [
   /** Downgrades each node in turn, like `rolling-upgrade`. */
   'rolling-downgrade',
 ] as const
-export type BuildFaultName = (typeof BUILD_FAULTS)[number]
+export type UpgradeFaultName = (typeof UPGRADE_FAULTS)[number]
 
-export const BUILD_FAULT_ACTIONS: Readonly<Record<BuildFaultName, FaultAction>> = {
+export const UPGRADE_FAULT_ACTIONS: Readonly<Record<UpgradeFaultName, FaultAction>> = {
   upgrade: (targets, chance) => change(targets, chance, 'today'),
   downgrade: (targets, chance) => change(targets, chance, 'released'),
   'rolling-upgrade': (targets, chance) => void changeInTurn(targets, chance, 'today'),
@@ -71,7 +71,7 @@ export async function upgradeAll(world: World): Promise<void> {
  * Checks that the cluster reaches the latest feature level once all nodes run the current build, automatically or on an operator's
  * command. Skipped if a node was wiped, because it might return with any build.
  */
-export async function requireLatestLevel(world: World): Promise<void> {
+export async function requireLatestFeatureLevel(world: World): Promise<void> {
   const { simulation, plan } = world
   const { nodes } = world.cluster
   const { upgradeDelayMs = -1 } = plan

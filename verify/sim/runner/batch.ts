@@ -1,8 +1,8 @@
 // Runs many seeds in a pool of processes, and prints their findings and their coverage.
 
 import { execFileSync } from 'node:child_process'
-import { Pool } from './pool.ts'
-import { commandFor, type Coverage, type Summary, type SeedTask } from './summary.ts'
+import { SeedProcessPool } from './pool.ts'
+import { formatRerunCommand, type Coverage, type Summary, type SeedTask } from './summary.ts'
 
 /** One seed in this many is run twice, and the two traces must be equal. */
 const TWICE_EVERY = 25
@@ -15,7 +15,7 @@ export async function runBatch(
   { jobs, minutes }: { jobs: number; minutes: number },
 ): Promise<boolean> {
   const startedMs = Date.now()
-  const pool = new Pool(jobs)
+  const pool = new SeedProcessPool(jobs)
   const last = tasks.at(-1)
   let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
   const coverage: Record<string, number> = {}
@@ -65,7 +65,7 @@ export function printSeedResult(task: SeedTask, summary: Summary, problemsMax: n
   for (const { name, where, text } of problems.slice(0, problemsMax)) printLine(`  ${name}: ${where}: ${text}`)
   if (problems.length === 0) return
   if (problems.length > problemsMax) printLine(`  … and ${problems.length - problemsMax} more`)
-  printLine(`  again: ${commandFor(task)}    (commit ${commit()})`)
+  printLine(`  again: ${formatRerunCommand(task)}    (commit ${commit()})`)
 }
 
 export function printLine(line: string): void {

@@ -1,7 +1,7 @@
 // Plants each bug in turn, and counts the seeds until something finds it.
 
 import type { Bug } from '../world/bug.ts'
-import { Pool } from './pool.ts'
+import { SeedProcessPool } from './pool.ts'
 import type { SeedTask } from './summary.ts'
 
 export interface BugSearch {
@@ -17,7 +17,7 @@ export async function searchForBugs(
   hunts: readonly BugSearch[],
   { seedsMax, jobs }: { seedsMax: number; jobs: number },
 ): Promise<boolean> {
-  const pool = new Pool(jobs)
+  const pool = new SeedProcessPool(jobs)
   const found = await Promise.all(
     hunts.map(async (one) => {
       const result = await pool.slot(() => find(pool, one, seedsMax))
@@ -29,7 +29,11 @@ export async function searchForBugs(
   return found.every(Boolean)
 }
 
-async function find(pool: Pool, { bug, task, finding }: BugSearch, seedsMax: number): Promise<string | undefined> {
+async function find(
+  pool: SeedProcessPool,
+  { bug, task, finding }: BugSearch,
+  seedsMax: number,
+): Promise<string | undefined> {
   for (let seeds = 1; seeds <= seedsMax; seeds++) {
     const { problems } = await pool.run({ ...task, seed: task.seed + seeds - 1, bug: bug.name })
     const names = problems

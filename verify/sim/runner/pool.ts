@@ -21,7 +21,7 @@ const EXEC_ARGV = [
 ]
 const SEED_MS_MAX = 120_000
 
-export class Pool {
+export class SeedProcessPool {
   #free: number
   readonly #waiting: (() => void)[] = []
   readonly #idle: ChildProcess[] = []

@@ -5,10 +5,10 @@ import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { SnapshotSender } from '../../../src/replication/catch-up/snapshot-sender.ts'
-import { type Client, unlessTransient } from '../client/client.ts'
+import { type Client, ignoreTransientError } from '../client/client.ts'
 import { loadServerBuilds } from '../cluster/builds.ts'
-import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'
-import type { FeatureRun } from '../world/feature.ts'
+import { requireLatestFeatureLevel, upgradeAll } from '../faults/upgrades.ts'
+import type { FeatureHooks } from '../world/feature.ts'
 import { formatErrorStack } from '../world/problems.ts'
 import { replaceMethod } from '../world/replace.ts'
 import { World } from '../world/world.ts'
@@ -53,7 +53,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
   }
 }
 
-async function play(world: World, runs: readonly FeatureRun[]): Promise<void> {
+async function play(world: World, runs: readonly FeatureHooks[]): Promise<void> {
   const { simulation, plan, cluster } = world
   const runsToEnd = runs.some((run) => run.runsToEnd)
   const isOver = (): boolean => world.problems.length > 0 && !runsToEnd
@@ -75,7 +75,7 @@ async function play(world: World, runs: readonly FeatureRun[]): Promise<void> {
   world.note('the faults end')
   if (world.hasCluster) cluster.faults.heal()
   if (plan.upgrade === 'after faults') await upgradeAll(world)
-  if (plan.builds !== undefined && plan.needsLatestLevel) await requireLatestLevel(world)
+  if (plan.builds !== undefined && plan.needsLatestLevel) await requireLatestFeatureLevel(world)
   await inTurn('heal')
   await inTurn('recover')
 
@@ -86,7 +86,7 @@ async function play(world: World, runs: readonly FeatureRun[]): Promise<void> {
   await inTurn('audit')
 }
 
-async function setUp(world: World, runs: readonly FeatureRun[]): Promise<void> {
+async function setUp(world: World, runs: readonly FeatureHooks[]): Promise<void> {
   const { cluster, topics } = world
   topics.push(...runs.flatMap((run) => run.topics ?? []))
   world.groups.push(...runs.flatMap((run) => run.groups ?? []))
@@ -105,7 +105,7 @@ async function setUp(world: World, runs: readonly FeatureRun[]): Promise<void> {
 async function create(client: Client, topic: NewTopic): Promise<void> {
   const replicationFactor = Math.min(3, client.world.plan.nodes)
   try {
-    while (!(await unlessTransient(createTopic(client.cluster, { ...topic, replicationFactor })))) {
+    while (!(await ignoreTransientError(createTopic(client.cluster, { ...topic, replicationFactor })))) {
       await client.backOff()
     }
   } catch (error) {

@@ -1,7 +1,7 @@
 // Shrinks a failing seed by removing, one by one, the faults that its failure does not need.
 
 import { runSeed } from './run.ts'
-import { commandFor, type SeedOptions } from './summary.ts'
+import { formatRerunCommand, type SeedOptions } from './summary.ts'
 
 /** Resolves to an exit code: 1 when the seed fails, 0 when there is nothing to shrink. */
 export async function shrink(options: SeedOptions, say: (line: string) => void): Promise<number> {
@@ -22,6 +22,6 @@ export async function shrink(options: SeedOptions, say: (line: string) => void):
   const left = first.planned.filter(({ index }) => !without.has(index))
   for (const { name, atMs } of left) say(`needs ${name} at ${atMs} ms`)
   const list = [...without].toSorted((a, b) => a - b).join()
-  say(`${commandFor({ ...options, bug: options.bug?.name })} --without ${list}`)
+  say(`${formatRerunCommand({ ...options, bug: options.bug?.name })} --without ${list}`)
   return 1
 }

@@ -54,7 +54,7 @@ export function summarize({ planned: _planned, story: _story, problems, ...count
 }
 
 /** The command that runs the seed again. */
-export function commandFor({ seed, mode, features, nodes, builds, bug }: SeedTask): string {
+export function formatRerunCommand({ seed, mode, features, nodes, builds, bug }: SeedTask): string {
   const given = Object.entries({ features: features?.join(), nodes, builds, bug })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => ` --${name} ${value}`)

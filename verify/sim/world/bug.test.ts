@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { BUGS, featureOf, FEATURES, PROFILE_NAMES } from '../profiles.ts'
-import { RECORDED_FINDINGS } from '../recorded-findings.ts'
+import { EXPECTED_BUG_FINDINGS } from '../recorded-findings.ts'
 import { featuresOf, planSeed } from '../runner/plan-seed.ts'
 import { replaceMethod, replaceGetter } from './replace.ts'
 import { World } from './world.ts'
@@ -30,7 +30,7 @@ test('every feature finds the methods that it instruments', () => {
 
 test("recorded findings name bugs of their profile's features, and those of combined cover every feature", () => {
   for (const mode of PROFILE_NAMES) {
-    const features = Object.keys(RECORDED_FINDINGS[mode] ?? {}).map((name) => {
+    const features = Object.keys(EXPECTED_BUG_FINDINGS[mode] ?? {}).map((name) => {
       const bug = BUGS.find((one) => one.name === name)
       assert.ok(bug !== undefined && featuresOf({ mode }).includes(featureOf(bug)), `${name} in ${mode}`)
       return featureOf(bug)

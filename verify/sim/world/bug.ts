@@ -3,14 +3,14 @@
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
 import type { ReleasedVersion } from '../../../harness/released/releases.ts'
-import type { EnvWrap } from '../cluster/node.ts'
+import type { NodeEnvWrapper } from '../cluster/node.ts'
 import type { SeedConstraints } from './feature.ts'
 
 export interface Bug {
   readonly name: string
   readonly what: string
   /** Plants the bug by wrapping the environment of each node of the main cluster. */
-  readonly wrap?: (chance: Prng, simulation: Simulation) => EnvWrap
+  readonly wrap?: (chance: Prng, simulation: Simulation) => NodeEnvWrapper
   /** Plants the bug in the product's classes, for all nodes. Returns a function that removes it. */
   readonly plant?: (chance: Prng) => () => void
   /** The cluster size that the bug needs, if it does not show at every size. */

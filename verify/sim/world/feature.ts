@@ -3,15 +3,15 @@
 import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { BuildMix } from '../cluster/builds.ts'
-import type { PlanConditions, Plan, PlanOverrides } from '../cluster/plan.ts'
-import type { LinkConditions } from '../features/link/plan.ts'
-import type { MembershipConditions } from '../features/membership/plan.ts'
-import type { OperatorConditions } from '../features/operators/plan.ts'
+import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
+import type { ForcedLinkChoices } from '../features/link/plan.ts'
+import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
+import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
-export type SeedConstraints = PlanConditions & LinkConditions & MembershipConditions & OperatorConditions
+export type SeedConstraints = ForcedPlanChoices & ForcedLinkChoices & ForcedMembershipChoices & ForcedOperatorChoices
 
 /** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {
@@ -40,14 +40,14 @@ export interface Feature {
   /** Adjusts the main cluster's plan, for example to add faults. `chance` is the random generator that produced the plan. */
   plan?(plan: Plan, chance: Prng, spec: SeedSpec): Plan
   /** Called before any node starts, so it can install invariants (`World.instrument`). */
-  create(world: World): FeatureRun
+  create(world: World): FeatureHooks
 }
 
 /**
  * The hooks of one feature during one seed. The runner calls each hook on all features before the next hook, in the order below, and
  * stops at the first problem. From `heal` on, features run one at a time and advance simulated time themselves (`World.stage`).
  */
-export interface FeatureRun {
+export interface FeatureHooks {
   /** The feature's topics. The runner creates them in the main cluster, where other features, such as the link, may use them too. */
   readonly topics?: readonly FeatureTopic[]
   /** The feature's groups that have offsets in `topics`. */

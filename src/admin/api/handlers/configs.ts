@@ -11,7 +11,7 @@ import type { ResponseOf } from '../../../protocol/message.ts'
 import { describeConfigs } from '../../../protocol/messages/describe-configs.ts'
 import { ApiError } from '../../errors.ts'
 import type { Handlers, ApiContext } from '../context.ts'
-import { byCodeUnit } from '../../names.ts'
+import { compareByCodeUnit } from '../../names.ts'
 import type { OperationResponse } from '../operation.ts'
 import type { configOperations } from '../operations/configs.ts'
 
@@ -102,7 +102,7 @@ async function describe(connection: BrokerConnection, resource: ConfigResource):
         throwIfError(errorCode, `configs of ${type} ${name}`, errorMessage)
         return configs.map((config) => entryOf(config, defaults.get(config.name) ?? null))
       })
-      .toSorted((a, b) => byCodeUnit(a.name, b.name)),
+      .toSorted((a, b) => compareByCodeUnit(a.name, b.name)),
   }
 }
 

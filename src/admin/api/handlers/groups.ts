@@ -2,7 +2,7 @@
 
 import { deleteGroup, findGroup } from '../../../client/admin/groups.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/consumer/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NON_MEMBER_COMMITTER } from '../../../client/consumer/group-offsets.ts'
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
@@ -12,20 +12,20 @@ import { authorizationError } from '../access.ts'
 import { partitionExists, listGroupsOf, parseGroupState, fetchGroupSummaries } from '../group-summaries.ts'
 import { offsetRowsOf, shareGroupTotals } from '../group-offsets.ts'
 import type { Handlers, ApiContext } from '../context.ts'
-import { sumOfKnown, fetchUncommittedTotals } from '../lag.ts'
+import { sumIfAllKnown, fetchUncommittedPartitionTotals } from '../lag.ts'
 import {
   allPartitions,
   requirePartitionsExist,
-  fetchPartitionExtents,
+  fetchPartitionOffsetBounds,
   noLeaderError,
   fetchOffsetsAtTime,
-  retryUntilAllReported,
+  retryUntilAllLeadersRespond,
   retryUntilComplete,
 } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized, OperationInput } from '../operation.ts'
 import type { groupOperations } from '../operations/groups.ts'
 import { pageOfNames } from '../pages.ts'
-import { timeOf } from '../times.ts'
+import { parseRequestTimestamp } from '../times.ts'
 import { mayDescribeGroup, mayDescribeTopic } from '../visible.ts'
 
 type Operations = typeof groupOperations
@@ -81,7 +81,7 @@ export const groupHandlers: Handlers<Operations> = {
     for (let at = 0; at < targets.length && !dryRun; at += COMMITTED_AT_ONCE) {
       const some = targets.slice(at, at + COMMITTED_AT_ONCE)
       if (isShare) await resetShareOffsets(cluster, id, some)
-      else await commitOffsets(coordinator, id, some, NO_MEMBER, timeoutMs)
+      else await commitOffsets(coordinator, id, some, NON_MEMBER_COMMITTER, timeoutMs)
     }
     return {
       offsets: targets.map(({ offset, ...at }) => ({
@@ -139,7 +139,7 @@ async function detailOf(here: ApiContext, id: string, may: IsAuthorized): Promis
   const offsets = visible(await offsetRowsOf(here, group, coordinator))
   const started = offsets.filter((one) => one.committed !== null && partitionExists(here, one))
   const omitted = offsets.filter((one) => one.committed === null && partitionExists(here, one))
-  const uncommitted = await fetchUncommittedTotals(here, omitted)
+  const uncommitted = await fetchUncommittedPartitionTotals(here, omitted)
   return {
     id,
     type: group.type,
@@ -147,7 +147,7 @@ async function detailOf(here: ApiContext, id: string, may: IsAuthorized): Promis
     protocol: group.protocol,
     members: group.members.length,
     coordinator: coordinator.nodeId ?? null,
-    lag: sumOfKnown(started.map(({ lag }) => lag)),
+    lag: sumIfAllKnown(started.map(({ lag }) => lag)),
     ...uncommitted(omitted),
     queue: group.type === 'share' ? shareGroupTotals(started) : null,
     memberList: group.members.map((member) => {
@@ -184,10 +184,10 @@ async function targetsOf(
   partitions: readonly TopicPartition[],
   to: Reset['to'],
 ): Promise<(TopicPartition & { readonly offset: number })[]> {
-  const timeMs = typeof to === 'object' && 'time' in to ? timeOf(to.time, 'to.time') : undefined
-  const [extents, atTime] = await retryUntilAllReported(here, partitions.length, () =>
+  const timeMs = typeof to === 'object' && 'time' in to ? parseRequestTimestamp(to.time, 'to.time') : undefined
+  const [extents, atTime] = await retryUntilAllLeadersRespond(here, partitions.length, () =>
     Promise.all([
-      fetchPartitionExtents(here, partitions),
+      fetchPartitionOffsetBounds(here, partitions),
       timeMs === undefined ? undefined : fetchOffsetsAtTime(here, partitions, timeMs),
     ]),
   )

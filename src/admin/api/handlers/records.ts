@@ -4,26 +4,26 @@ import { LINK_LEDGER_TOPIC } from '../../../base/link-status.ts'
 import { clientPartitionKey, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { ApiError } from '../../errors.ts'
-import { type Handlers, type ApiContext, withScanSlot } from '../context.ts'
-import { extendRangesToCount } from '../latest-ranges.ts'
+import { type Handlers, type ApiContext, withScanConcurrencyLimit } from '../context.ts'
+import { findLastNRecordRanges } from '../latest-ranges.ts'
 import {
   allPartitions,
   requirePartitionsExist,
-  type PartitionExtent,
-  fetchPartitionExtents,
+  type PartitionOffsetBounds,
+  fetchPartitionOffsetBounds,
   noLeaderError,
   fetchOffsetsAtTime,
-  retryUntilAllReported,
+  retryUntilAllLeadersRespond,
 } from '../leaders.ts'
 import type { OperationInput } from '../operation.ts'
-import { RECORDS_DEFAULT, type recordOperations } from '../operations/records.ts'
-import { headersFrom, recordJson } from '../record-json.ts'
+import { RECORDS_PER_PAGE_DEFAULT, type recordOperations } from '../operations/records.ts'
+import { decodeRequestRecordHeaders, recordJson } from '../record-json.ts'
 import { RecordBrowserDecoder } from '../record-decoding.ts'
 import { encodeProduceRecord } from '../record-encoding.ts'
 import { RecordFilter } from '../record-filter.ts'
-import { parseOffsets, offsetsText, olderOffsets, type ReadRange } from '../record-pages.ts'
+import { parseOffsets, offsetsText, backwardPageCursor, type RecordPageRange } from '../record-pages.ts'
 import { scanRecords } from '../record-scan.ts'
-import { timeOf } from '../times.ts'
+import { parseRequestTimestamp } from '../times.ts'
 
 type Query = OperationInput<(typeof recordOperations)['records']>['query']
 
@@ -41,15 +41,15 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
         ? new RecordBrowserDecoder(here, here.registry, { topic, requester, formats, useRegistry })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
-    const { ranges, result, decoded } = await withScanSlot(here, async () => {
+    const { ranges, result, decoded } = await withScanConcurrencyLimit(here, async () => {
       meter.beginFetch()
       const found = await rangesOf(here, partitions, { query, start })
-      const ranges = start.kind === 'latest' ? await extendRangesToCount(here, topic, found, start.count) : found
+      const ranges = start.kind === 'latest' ? await findLastNRecordRanges(here, topic, found, start.count) : found
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
         isolation: query.isolation,
-        limit: start.kind === 'latest' ? start.count : (query.limit ?? RECORDS_DEFAULT),
+        limit: start.kind === 'latest' ? start.count : (query.limit ?? RECORDS_PER_PAGE_DEFAULT),
         newest: start.kind === 'latest',
         decode: filtersContent ? decoding?.forFilters.bind(decoding) : undefined,
         matches: (record) => filter.matches(record) && ++matched > 0,
@@ -57,7 +57,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       })
       return { ranges, result, decoded: await decoding?.forResponse(result.records) }
     })
-    const older = start.kind === 'latest' ? olderOffsets(ranges, result, matched) : new Map()
+    const older = start.kind === 'latest' ? backwardPageCursor(ranges, result, matched) : new Map()
     return {
       records: result.records.map((record, i) => ({ ...recordJson(record), ...decoded?.[i] })),
       next: offsetsText(result.next),
@@ -78,7 +78,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const { warnings, ...content } = await encodeProduceRecord(here, requester, {
       topic,
       body,
-      headers: headersFrom(headers, base64),
+      headers: decodeRequestRecordHeaders(headers, base64),
     })
     const produced = await here.kafka.producer.send({
       topic,
@@ -97,7 +97,7 @@ type Start =
   | { readonly kind: 'latest'; readonly count: number; readonly offsets?: ReadonlyMap<number, number> }
 
 function startOf({ offset, time, from, latest, limit, before, partition }: Query): Start {
-  const count = Math.min(latest ?? limit ?? RECORDS_DEFAULT, limit ?? Infinity)
+  const count = Math.min(latest ?? limit ?? RECORDS_PER_PAGE_DEFAULT, limit ?? Infinity)
   const given = Object.entries({ offset, time, from, latest }).filter(([, one]) => one !== undefined)
   if (given.length > 1) {
     const names = given.map(([name]) => name).join(' and ')
@@ -110,7 +110,7 @@ function startOf({ offset, time, from, latest, limit, before, partition }: Query
     return { kind: 'latest', count, offsets: parseOffsets(before) }
   }
   if (offset !== undefined) return { kind: 'offset', offset }
-  if (time !== undefined) return { kind: 'time', timeMs: timeOf(time, 'time') }
+  if (time !== undefined) return { kind: 'time', timeMs: parseRequestTimestamp(time, 'time') }
   if (from === undefined) return { kind: 'latest', count }
   if (partition !== undefined) {
     throw new ApiError('BAD_REQUEST', '"from" already names the partitions: omit "partition"')
@@ -134,16 +134,16 @@ async function rangesOf(
   here: ApiContext,
   partitions: readonly TopicPartition[],
   { query, start }: { readonly query: Query; readonly start: Start },
-): Promise<ReadRange[]> {
-  const untilMs = query.until === undefined ? undefined : timeOf(query.until, 'until')
-  const [extents, begins, ends] = await retryUntilAllReported(here, partitions.length, () =>
+): Promise<RecordPageRange[]> {
+  const untilMs = query.until === undefined ? undefined : parseRequestTimestamp(query.until, 'until')
+  const [extents, begins, ends] = await retryUntilAllLeadersRespond(here, partitions.length, () =>
     Promise.all([
-      fetchPartitionExtents(here, partitions, query.isolation),
+      fetchPartitionOffsetBounds(here, partitions, query.isolation),
       start.kind === 'time' ? fetchOffsetsAtTime(here, partitions, start.timeMs, query.isolation) : undefined,
       untilMs === undefined ? undefined : fetchOffsetsAtTime(here, partitions, untilMs, query.isolation),
     ]),
   )
-  const ranges: ReadRange[] = []
+  const ranges: RecordPageRange[] = []
   for await (const at of new Turns(here.timers).each(partitions)) {
     const key = clientPartitionKey(at)
     const extent = extents.get(key)
@@ -169,7 +169,7 @@ function beginOf(
     extent: { logStart, end },
     begin,
     to,
-  }: { readonly extent: PartitionExtent; readonly begin: number; readonly to: number },
+  }: { readonly extent: PartitionOffsetBounds; readonly begin: number; readonly to: number },
 ): number {
   switch (start.kind) {
     case 'offset':

@@ -5,7 +5,7 @@ import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../secur
 import { ApiError } from '../../errors.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import type { BalanceReport, TopicVisibilityOptions } from '../../scaling/scaling-admin.ts'
-import { type Handlers, withScanSlot } from '../context.ts'
+import { type Handlers, withScanConcurrencyLimit } from '../context.ts'
 import type { IsAuthorized } from '../operation.ts'
 import type { scalingOperations } from '../operations/scaling.ts'
 import { mayDescribeTopic } from '../visible.ts'
@@ -33,12 +33,14 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
   },
 
   balancePlan: async ({ query: { limit } }, here, may) => {
-    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: false }))
+    const plan = await withScanConcurrencyLimit(here, () => here.admin.scaling.balance({ execute: false }))
     return { ...listed(unwrapAdminResult(plan), may, limit), ...denials(may) }
   },
 
   balance: async ({ body: { limit } }, here, may) => {
-    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: true, ...naming(may) }))
+    const plan = await withScanConcurrencyLimit(here, () =>
+      here.admin.scaling.balance({ execute: true, ...naming(may) }),
+    )
     return listed(unwrapAdminResult(plan), may, limit)
   },
 

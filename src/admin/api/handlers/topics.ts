@@ -4,7 +4,7 @@ import { createTopic, deleteRecordsBefore, deleteTopic, increasePartitionCount }
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
-import { isOffline, isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
+import { isOffline, isUnderReplicated, type PartitionView, type TieredPartitionView } from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
@@ -14,8 +14,8 @@ import {
   type ByPartition,
   fetchPartitionSizes,
   requirePartitionsExist,
-  type PartitionExtent,
-  fetchPartitionExtents,
+  type PartitionOffsetBounds,
+  fetchPartitionOffsetBounds,
   fetchLocalStartOffsets,
 } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized } from '../operation.ts'
@@ -132,7 +132,7 @@ function* describableTopics(topics: Iterable<string>, may: IsAuthorized): Iterab
 
 /** Offsets and sizes that the leaders report for all partitions of some topics. */
 interface LeaderReports {
-  readonly extents: ByPartition<PartitionExtent>
+  readonly extents: ByPartition<PartitionOffsetBounds>
   readonly bytes: ByPartition<number>
   /** Only for partitions with data in tiered storage. For the others, the local start is the log start offset. */
   readonly localStarts: ByPartition<number>
@@ -143,7 +143,7 @@ async function queryLeaders(here: ApiContext, topics: readonly string[]): Promis
   const partitions = there.flatMap((topic) => allPartitions(here, topic))
   const tiered = partitions.filter(({ topic, partition }) => here.admin.tierOf(topic, partition))
   const [extents, bytes, localStarts] = await Promise.all([
-    fetchPartitionExtents(here, partitions),
+    fetchPartitionOffsetBounds(here, partitions),
     fetchPartitionSizes(here, partitions),
     fetchLocalStartOffsets(here, tiered),
   ])
@@ -227,7 +227,7 @@ async function describe(
 function detailed(
   topic: string,
   view: PartitionView,
-  { told, tier = null }: { readonly told: LeaderReports; readonly tier: TierView | null | undefined },
+  { told, tier = null }: { readonly told: LeaderReports; readonly tier: TieredPartitionView | null | undefined },
 ): PartitionDetail {
   const key = clientPartitionKey({ topic, partition: view.partition })
   const extent = told.extents.get(key)

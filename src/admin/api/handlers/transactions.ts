@@ -5,7 +5,7 @@ import { KafkaError } from '../../../client/client-error.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import {
   findTransaction,
-  requestAbort,
+  requestTransactionAbort,
   type TransactionDescription,
   UNFINISHED_TRANSACTION_STATES,
 } from '../../../client/transactions/admin-transactions.ts'
@@ -13,7 +13,7 @@ import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { authorizationError } from '../access.ts'
-import { type Handlers, type ApiContext, withScanSlot } from '../context.ts'
+import { type Handlers, type ApiContext, withScanConcurrencyLimit } from '../context.ts'
 import { allPartitions, fetchLastStableOffsets, retryUntilComplete } from '../leaders.ts'
 import type { OperationResponse, IsAuthorized } from '../operation.ts'
 import type { transactionOperations } from '../operations/transactions.ts'
@@ -34,7 +34,7 @@ type Row = OperationResponse<Operations['transactions']>['transactions'][number]
 
 export const transactionHandlers: Handlers<Operations> = {
   transactions: ({ query }, here, may) =>
-    withScanSlot(here, () =>
+    withScanConcurrencyLimit(here, () =>
       retryUntilComplete(here, async () => {
         const { coordinators, complete } = await listTransactionalIds(here, {
           stateFilters: query.all ? [] : UNFINISHED_TRANSACTION_STATES,
@@ -81,7 +81,7 @@ export const transactionHandlers: Handlers<Operations> = {
       throw notAborted(found, startTimeMs)
     }
     try {
-      await requestAbort(here.kafka.cluster, found, partition)
+      await requestTransactionAbort(here.kafka.cluster, found, partition)
     } catch (error) {
       if (!(error instanceof KafkaError) || !HAS_ENDED.includes(error.error)) throw error
       const now = await existing(here, transactionalId)

@@ -3,10 +3,10 @@
 import { parseEventCursor } from '../../watch/feed.ts'
 import { STATS_INTERVAL_MS } from '../../watch/node-stats.ts'
 import type { Handlers } from '../context.ts'
-import type { watchOperations } from '../operations/watch.ts'
+import type { monitoringOperations } from '../operations/watch.ts'
 import { eventFilter } from '../visible.ts'
 
-export const watchHandlers: Handlers<typeof watchOperations> = {
+export const monitoringHandlers: Handlers<typeof monitoringOperations> = {
   stats: async (_input, { watch }) => ({ nodes: await watch.stats() }),
 
   statsHistory: async ({ query: { seconds } }, { watch }) => ({

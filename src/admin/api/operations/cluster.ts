@@ -4,7 +4,7 @@ import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
-  indexField,
+  nodeIdOrPartitionField,
   namedSchema,
   nextPageField,
   paginationFields,
@@ -17,12 +17,15 @@ export const PAGE_LIMIT_DEFAULT = 500
 export const PAGE_LIMIT_MAX = 5000
 
 export const partitionViewSchema = z.strictObject({
-  partition: indexField(),
-  leader: withDescription('The node id of the leader; null if no leader is known.', z.nullable(indexField())),
+  partition: nodeIdOrPartitionField(),
+  leader: withDescription(
+    'The node id of the leader; null if no leader is known.',
+    z.nullable(nodeIdOrPartitionField()),
+  ),
   leaderEpoch: z.int(),
   replicas: withDescription(
     'Node ids, the preferred leader first. During a reassignment: the target, then the replicas that are being removed.',
-    z.array(indexField()),
+    z.array(nodeIdOrPartitionField()),
   ),
   switching: withDescription(
     'Present while a change of voters leaves the partition without a leader for a moment. It does not count as offline.',
@@ -32,12 +35,12 @@ export const partitionViewSchema = z.strictObject({
     'Absent unless the partition is being reassigned.',
     z.optional(
       z.strictObject({
-        voters: withDescription('The replicas that count towards a majority.', z.array(indexField())),
-        target: z.array(indexField()),
+        voters: withDescription('The replicas that count towards a majority.', z.array(nodeIdOrPartitionField())),
+        target: z.array(nodeIdOrPartitionField()),
       }),
     ),
   ),
-  isr: withDescription('The in-sync replicas.', z.array(indexField())),
+  isr: withDescription('The in-sync replicas.', z.array(nodeIdOrPartitionField())),
   minInSync: withDescription(
     'The ISR size that `acks=all` requires: `min.insync.replicas`, or the replication factor if that is lower.',
     integerField(),
@@ -55,7 +58,7 @@ export const partitionViewSchema = z.strictObject({
 const node = namedSchema(
   'Node',
   z.strictObject({
-    nodeId: indexField(),
+    nodeId: nodeIdOrPartitionField(),
     rack: z.nullable(z.string()),
     machine: withDescription(
       'The machine of the node, named by the node id of its first shard; absent if no node of the cluster is a shard.',
@@ -99,15 +102,18 @@ const node = namedSchema(
 
 const clusterStatus = {
   clusterId: z.string(),
-  nodeId: withDescription('The responding node.', indexField()),
+  nodeId: withDescription('The responding node.', nodeIdOrPartitionField()),
   controller: z.strictObject({
-    leader: withDescription('The node id of the leader; null if no leader is known.', z.nullable(indexField())),
+    leader: withDescription(
+      'The node id of the leader; null if no leader is known.',
+      z.nullable(nodeIdOrPartitionField()),
+    ),
     epoch: z.int(),
   }),
   nodes: z.array(node),
   joining: withDescription(
     'The ids of nodes that were admitted and are still catching up with the metadata; absent if there are none.',
-    z.optional(z.array(indexField())),
+    z.optional(z.array(nodeIdOrPartitionField())),
   ),
   level: withDescription(
     'The feature level: the version of the storage and wire formats. The feature level is raised after all nodes have been upgraded.',
@@ -151,7 +157,7 @@ const clusterStatus = {
   ),
 }
 
-const partitionName = { topic: textField(), partition: indexField() }
+const partitionName = { topic: textField(), partition: nodeIdOrPartitionField() }
 
 const LOSS_DETAILS =
   'The request also works on a node that is waiting for a controller to be elected. Before a data loss can be ' +
@@ -196,14 +202,14 @@ export const clusterOperations = {
     details: 'The node responds when the new leader has taken over, or when the transfer is known to have failed.',
     body: z.strictObject({
       topic: textField(),
-      partition: indexField(),
+      partition: nodeIdOrPartitionField(),
       to: withDescription(
         'The new leader. By default, leadership moves to the preferred replica or, if that replica already leads, to the ' +
           'most up-to-date replica.',
-        z.optional(indexField()),
+        z.optional(nodeIdOrPartitionField()),
       ),
     }),
-    answer: z.strictObject({ leader: indexField(), leaderEpoch: z.int() }),
+    answer: z.strictObject({ leader: nodeIdOrPartitionField(), leaderEpoch: z.int() }),
     errors: [
       'UNKNOWN_TOPIC_OR_PARTITION',
       'UNKNOWN_NODE',
@@ -226,7 +232,7 @@ export const clusterOperations = {
       'The cluster metadata records that a node is drained, so the drain survives restarts. `GET /cluster` shows how many ' +
       'partitions a drained node still leads. With shards, all nodes of its machine are drained.',
     body: z.strictObject({
-      node: indexField(),
+      node: nodeIdOrPartitionField(),
       undo: withDescription('Lets the node lead partitions again.', z._default(z.boolean(), false)),
     }),
     answer: z.strictObject({
@@ -303,7 +309,7 @@ export const clusterOperations = {
       newDisks: withDescription(
         'Nodes whose replacement disks cannot join the cluster yet, because too few intact nodes remain to confirm what the ' +
           'lost disks held.',
-        z.array(indexField()),
+        z.array(nodeIdOrPartitionField()),
       ),
       partitions: withDescription(
         'While the metadata log has no leader, only `__cluster_metadata` is listed.',
@@ -312,7 +318,7 @@ export const clusterOperations = {
             ...partitionName,
             replicas: z.array(
               z.strictObject({
-                node: indexField(),
+                node: nodeIdOrPartitionField(),
                 lost: withDescription(
                   'Whether the replica lost its data; null if the replica does not respond.',
                   z.nullable(z.boolean()),
@@ -344,12 +350,12 @@ export const clusterOperations = {
     body: z.strictObject({
       newDisks: withDescription(
         'The ids of the nodes whose replacement disks are to take the place of their lost disks immediately.',
-        z._default(z.array(indexField()), []),
+        z._default(z.array(nodeIdOrPartitionField()), []),
       ),
       partitions: z._default(z.array(z.strictObject(partitionName)), []),
     }),
     answer: z.strictObject({
-      newDisks: z.array(indexField()),
+      newDisks: z.array(nodeIdOrPartitionField()),
       partitions: z.array(
         z.strictObject({
           ...partitionName,

@@ -2,7 +2,7 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { withDescription, indexField, namedSchema, textField } from '../fields.ts'
+import { withDescription, nodeIdOrPartitionField, namedSchema, textField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const configEntry = namedSchema(
@@ -89,7 +89,7 @@ export const configOperations = {
     query: z.strictObject({
       node: withDescription(
         'The id of the node to describe; by default, the node that receives the request.',
-        z.optional(indexField()),
+        z.optional(nodeIdOrPartitionField()),
       ),
     }),
     answer: configs,
@@ -106,7 +106,7 @@ export const configOperations = {
     body: z.strictObject({
       node: withDescription(
         'The id of the node to change; by default the change is cluster-wide, and applies to every node that has no value of its own.',
-        z.optional(indexField()),
+        z.optional(nodeIdOrPartitionField()),
       ),
       ...changes,
     }),

@@ -3,7 +3,7 @@
 import * as z from 'zod/mini'
 import type { Operation } from '../operation.ts'
 
-export const descriptionOperations = {
+export const openApiDocumentOperations = {
   openApi: {
     method: 'GET',
     path: '/openapi.json',

@@ -4,7 +4,7 @@ import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
-  indexField,
+  nodeIdOrPartitionField,
   namedSchema,
   nextPageField,
   paginationFields,
@@ -13,7 +13,7 @@ import {
 } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
-const topicPartition = { topic: z.string(), partition: indexField() }
+const topicPartition = { topic: z.string(), partition: nodeIdOrPartitionField() }
 
 export const GROUP_STATES = [
   'Stable',
@@ -56,7 +56,7 @@ const groupRow = {
   state: z.enum(GROUP_STATES),
   protocol: withDescription('The partition assignment strategy; empty if a classic group has no members.', z.string()),
   members: integerField(),
-  coordinator: withDescription('The node id of the group coordinator.', z.nullable(indexField())),
+  coordinator: withDescription('The node id of the group coordinator.', z.nullable(nodeIdOrPartitionField())),
   lag: withDescription(
     'The sum of high watermark minus committed offset over the partitions that have one, without transaction markers and ' +
       'aborted records. For a share group, the records that are waiting or in flight. Null if a partition leader did not respond.',
@@ -212,13 +212,15 @@ export const groupOperations = {
           z.strictObject({ time: z.union([z.int(), textField(40)]) }),
           z.strictObject({ offset: integerField() }),
           z.strictObject({
-            offsets: z.array(z.strictObject({ partition: indexField(), offset: integerField() })).check(z.minLength(1)),
+            offsets: z
+              .array(z.strictObject({ partition: nodeIdOrPartitionField(), offset: integerField() }))
+              .check(z.minLength(1)),
           }),
         ]),
       ),
       partitions: withDescription(
         'The partitions to reset; by default all partitions, or the partitions listed in `to.offsets`.',
-        z.optional(z.array(indexField()).check(z.minLength(1))),
+        z.optional(z.array(nodeIdOrPartitionField()).check(z.minLength(1))),
       ),
       dryRun: withDescription('Returns the new offsets without committing them.', z._default(z.boolean(), false)),
     }),

@@ -3,7 +3,14 @@
 import * as z from 'zod/mini'
 import { LINK_STATES } from '../../../base/link-status.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
+import {
+  withDescription,
+  nodeIdOrPartitionField,
+  namedSchema,
+  nextPageField,
+  paginationFields,
+  integerField,
+} from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 export const LINK_PROBLEMS_MAX = 10
@@ -30,7 +37,7 @@ const linkRow = namedSchema(
     reportedAtMs: withDescription('When the link last reported, in milliseconds since 1970.', integerField()),
     problems: withDescription(
       `The first ${LINK_PROBLEMS_MAX}, by partition.`,
-      z.array(z.strictObject({ partition: indexField(), message: z.string() })),
+      z.array(z.strictObject({ partition: nodeIdOrPartitionField(), message: z.string() })),
     ),
   }),
 )

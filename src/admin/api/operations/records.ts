@@ -3,12 +3,19 @@
 import * as z from 'zod/mini'
 import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { withDescription, indexField, jsonBytes, namedSchema, textField, integerField } from '../fields.ts'
+import {
+  withDescription,
+  nodeIdOrPartitionField,
+  jsonBytesSchema,
+  namedSchema,
+  textField,
+  integerField,
+} from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const MIB = 1024 * 1024
-export const RECORDS_DEFAULT = 50
-export const RECORDS_MAX = 500
+export const RECORDS_PER_PAGE_DEFAULT = 50
+export const RECORDS_PER_PAGE_MAX = 500
 /** The maximum size of keys, values and headers in one response. The first record is returned regardless of its size. */
 export const RECORDS_RESPONSE_BYTES_MAX = 4 * MIB
 /** The maximum number of bytes that one request scans. */
@@ -28,7 +35,7 @@ const format = (description: string) => withDescription(description, z.optional(
 const header = z.strictObject({
   key: z.string(),
   keyBase64: withDescription('The exact bytes of a key that is not valid UTF-8.', z.optional(z.string())),
-  value: jsonBytes,
+  value: jsonBytesSchema,
 })
 
 const decoded = namedSchema(
@@ -50,15 +57,15 @@ const decoded = namedSchema(
 const record = namedSchema(
   'Record',
   z.strictObject({
-    partition: indexField(),
+    partition: nodeIdOrPartitionField(),
     offset: integerField(),
     timestampMs: withDescription('Milliseconds since 1970; -1 if the record has no timestamp.', z.int()),
     exactTimestamp: withDescription(
       'The digits of a timestamp beyond 2^53, for which `timestampMs` is the nearest safe integer.',
       z.optional(z.string()),
     ),
-    key: jsonBytes,
-    value: jsonBytes,
+    key: jsonBytesSchema,
+    value: jsonBytesSchema,
     headers: z.array(header),
     compression: z.enum(['none', 'gzip', 'snappy', 'lz4', 'zstd']),
     keyBytes: integerField(),
@@ -78,7 +85,7 @@ export const recordOperations = {
     summary: 'Reads records of a topic, oldest first',
     details: [
       'Give one of the parameters `offset`, `time`, `from` and `latest` as the starting point; the default is ' +
-        `\`latest=${RECORDS_DEFAULT}\`.`,
+        `\`latest=${RECORDS_PER_PAGE_DEFAULT}\`.`,
       'Records read from several partitions are merged by timestamp. A record is returned if it passes every filter given.',
       '',
       `Records are never truncated. A response holds at most ${RECORDS_RESPONSE_BYTES_MAX / MIB} MiB of records, ` +
@@ -93,7 +100,7 @@ export const recordOperations = {
     query: z.strictObject({
       partition: withDescription(
         'The partition to read; by default, all partitions are read.',
-        z.optional(indexField()),
+        z.optional(nodeIdOrPartitionField()),
       ),
       offset: withDescription(
         'Start at this offset, or at the log start offset if that is higher.',
@@ -111,7 +118,7 @@ export const recordOperations = {
       latest: withDescription(
         'How many of the newest records to return. With a filter and `latest=N`, only about the last N records of each partition ' +
           'are searched for matching records.',
-        z.optional(integerField(1, RECORDS_MAX)),
+        z.optional(integerField(1, RECORDS_PER_PAGE_MAX)),
       ),
       before: withDescription(
         'Makes `latest` return the newest records below the given offsets, which are partition:offset pairs like the `older` ' +
@@ -125,8 +132,8 @@ export const recordOperations = {
         z._default(z.enum(['read_committed', 'read_uncommitted']), 'read_committed'),
       ),
       limit: withDescription(
-        `The maximum number of records; default ${RECORDS_DEFAULT}, or the value of \`latest\`.`,
-        z.optional(integerField(1, RECORDS_MAX)),
+        `The maximum number of records; default ${RECORDS_PER_PAGE_DEFAULT}, or the value of \`latest\`.`,
+        z.optional(integerField(1, RECORDS_PER_PAGE_MAX)),
       ),
       key: withDescription('Only records with exactly this key.', z.optional(z.string())),
       contains: withDescription(
@@ -231,7 +238,10 @@ export const recordOperations = {
     details:
       'The record is durable when the response arrives. A request is limited to 64 KiB; use a Kafka client for larger records.',
     body: z.strictObject({
-      partition: withDescription('By default, the partition is chosen by the record key.', z.optional(indexField())),
+      partition: withDescription(
+        'By default, the partition is chosen by the record key.',
+        z.optional(nodeIdOrPartitionField()),
+      ),
       key: z.optional(z.nullable(z.string())),
       value: withDescription(
         'A null value is a tombstone, which deletes the key in a compacted topic.',
@@ -258,7 +268,7 @@ export const recordOperations = {
       keyFormat: format('As `valueFormat`.'),
     }),
     answer: z.strictObject({
-      partition: indexField(),
+      partition: nodeIdOrPartitionField(),
       offset: integerField(),
       timestampMs: z.int(),
       warnings: withDescription(

@@ -2,13 +2,13 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { withDescription, indexField, namedSchema, textField, integerField } from '../fields.ts'
+import { withDescription, nodeIdOrPartitionField, namedSchema, textField, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 export const MOVES_LISTED_MAX = 100_000
 const NODES_MAX = 64
 
-const nodeIds = (description: string) => withDescription(description, z.array(indexField()))
+const nodeIds = (description: string) => withDescription(description, z.array(nodeIdOrPartitionField()))
 const limit = () =>
   withDescription(
     'The maximum number of partitions to list; default 500. The totals count all of them.',
@@ -17,7 +17,7 @@ const limit = () =>
 
 const move = () => ({
   topic: z.string(),
-  partition: indexField(),
+  partition: nodeIdOrPartitionField(),
   replicas: nodeIds('The replicas before the move, the preferred leader first.'),
   target: nodeIds('The replicas after the move, the preferred leader first.'),
   bytes: withDescription('The bytes to copy, over all new replicas.', integerField()),
@@ -76,7 +76,9 @@ const balancePlan = namedSchema(
     partitions: withDescription('How many partitions the plan changes; 0 if the cluster is balanced.', integerField()),
     copies: withDescription('How many new replicas the plan creates.', integerField()),
     bytes: withDescription('The bytes to copy.', integerField()),
-    nodes: z.array(z.strictObject({ nodeId: indexField(), rack: z.nullable(z.string()), before: load, after: load })),
+    nodes: z.array(
+      z.strictObject({ nodeId: nodeIdOrPartitionField(), rack: z.nullable(z.string()), before: load, after: load }),
+    ),
     moves: z.array(
       z.strictObject({
         ...move(),
@@ -95,7 +97,7 @@ const removal = namedSchema(
   'Removal',
   z.strictObject({
     clusterId: z.string(),
-    node: indexField(),
+    node: nodeIdOrPartitionField(),
     state: withDescription(
       '`leaving`: its replicas are moving away. `removed`: it can be switched off.',
       z.enum(['member', 'leaving', 'removed']),
@@ -149,10 +151,10 @@ export const scalingOperations = {
     details: 'The node responds when the target is recorded; the replicas move afterwards.',
     body: z.strictObject({
       topic: textField(),
-      partition: indexField(),
+      partition: nodeIdOrPartitionField(),
       replicas: withDescription(
         'The target, the preferred leader first.',
-        z.array(indexField()).check(z.minLength(1), z.maxLength(NODES_MAX)),
+        z.array(nodeIdOrPartitionField()).check(z.minLength(1), z.maxLength(NODES_MAX)),
       ),
     }),
     answer: z.strictObject({ replicas: nodeIds('The replicas before the move.') }),
@@ -168,7 +170,7 @@ export const scalingOperations = {
     summary: 'Cancels reassignments, so that the partitions return to their original replicas',
     body: z.strictObject({
       topic: withDescription('Default: all topics.', z.optional(textField())),
-      partition: withDescription('Default: all partitions of the topic.', z.optional(indexField())),
+      partition: withDescription('Default: all partitions of the topic.', z.optional(nodeIdOrPartitionField())),
     }),
     answer: z.strictObject({ cancelled: integerField() }),
     errors: ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],
@@ -205,7 +207,7 @@ export const scalingOperations = {
     subject: 'Cluster',
     summary: 'Shows what the removal of a node would move, or how far it is',
     query: z.strictObject({
-      node: indexField(),
+      node: nodeIdOrPartitionField(),
       machine: machine(),
       waitMs: withDescription(
         'While the node is leaving, waits up to this long for its removal before responding.',
@@ -227,7 +229,7 @@ export const scalingOperations = {
     details:
       'The controller moves the replicas of a leaving node away, and then removes the node permanently. The request is safe to repeat.',
     body: z.strictObject({
-      node: indexField(),
+      node: nodeIdOrPartitionField(),
       machine: machine(),
       undo: withDescription(
         'Keeps the node, and cancels the moves away from it unless it is down. Replicas that have moved stay where they are.',

@@ -4,7 +4,7 @@ import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
-  indexField,
+  nodeIdOrPartitionField,
   namedSchema,
   nextPageField,
   paginationFields,
@@ -198,11 +198,11 @@ export const topicOperations = {
     subject: 'Topics',
     summary: 'Deletes the oldest records of a partition',
     body: z.strictObject({
-      partition: indexField(),
+      partition: nodeIdOrPartitionField(),
       before: withDescription('Records below this offset are deleted.', integerField()),
     }),
     answer: z.strictObject({
-      partition: indexField(),
+      partition: nodeIdOrPartitionField(),
       logStart: withDescription('The new log start offset.', integerField()),
     }),
     errors: [...UNKNOWN, 'OFFSET_OUT_OF_RANGE', 'POLICY_VIOLATION'],

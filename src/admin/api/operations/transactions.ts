@@ -2,7 +2,14 @@
 
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { withDescription, indexField, namedSchema, nextPageField, paginationFields, integerField } from '../fields.ts'
+import {
+  withDescription,
+  nodeIdOrPartitionField,
+  namedSchema,
+  nextPageField,
+  paginationFields,
+  integerField,
+} from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 /** The maximum number of partitions for which one request looks up the producer that holds back the last stable offset. */
@@ -14,7 +21,7 @@ const transactionFields = {
     "Kafka's name of the state: `Empty`, `Ongoing`, `PrepareCommit`, `PrepareAbort`, `CompleteCommit` or `CompleteAbort`.",
     z.string(),
   ),
-  coordinator: withDescription('The node id of the transaction coordinator.', indexField()),
+  coordinator: withDescription('The node id of the transaction coordinator.', nodeIdOrPartitionField()),
   producerId: integerField(),
   producerEpoch: integerField(),
   timeoutMs: withDescription("The producer's `transaction.timeout.ms`.", integerField()),
@@ -81,7 +88,7 @@ export const transactionOperations = {
         partitionsDetail: z.array(
           z.strictObject({
             topic: z.string(),
-            partition: indexField(),
+            partition: nodeIdOrPartitionField(),
             lastStableOffset: withDescription('Null if the leader did not respond.', z.nullable(integerField())),
             highWatermark: withDescription('Null if the leader did not respond.', z.nullable(integerField())),
             holdsBack: withDescription(
@@ -128,7 +135,7 @@ export const transactionOperations = {
         `At most ${BLOCKING_PRODUCER_LOOKUPS_MAX}: those with the most offsets held back, sorted by partition.`,
         z.array(
           z.strictObject({
-            partition: indexField(),
+            partition: nodeIdOrPartitionField(),
             lastStableOffset: integerField(),
             highWatermark: integerField(),
             openMs: withDescription(

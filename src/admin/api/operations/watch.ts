@@ -3,7 +3,7 @@
 import * as z from 'zod/mini'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { EVENT_KINDS } from '../../watch/event-log.ts'
-import { withDescription, indexField, namedSchema, integerField } from '../fields.ts'
+import { withDescription, nodeIdOrPartitionField, namedSchema, integerField } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const milliseconds = z.nullable(z.number().check(z.gte(0)))
@@ -18,7 +18,7 @@ const times = namedSchema(
 const work = namedSchema(
   'NodeWork',
   z.strictObject({
-    nodeId: indexField(),
+    nodeId: nodeIdOrPartitionField(),
     atMs: withDescription('Milliseconds since 1970, by the clock of the node.', integerField()),
     up: z.literal(true),
     producedBytes: withDescription(
@@ -50,7 +50,7 @@ const nodeStats = namedSchema(
   z.discriminatedUnion('up', [
     work,
     z.strictObject({
-      nodeId: indexField(),
+      nodeId: nodeIdOrPartitionField(),
       atMs: integerField(),
       up: withDescription('The node is down or does not respond.', z.literal(false)),
     }),
@@ -62,7 +62,7 @@ const event = namedSchema(
   z.strictObject({
     id: withDescription('The event id, which stays the same when the event repeats and its count rises.', z.string()),
     atMs: withDescription('When the event first happened, by the clock of the node.', integerField()),
-    nodeId: withDescription('The node that reports the event.', indexField()),
+    nodeId: withDescription('The node that reports the event.', nodeIdOrPartitionField()),
     level: z.enum(['info', 'warn', 'error']),
     kind: z.enum(EVENT_KINDS),
     message: z.string(),
@@ -74,7 +74,7 @@ const event = namedSchema(
   }),
 )
 
-export const watchOperations = {
+export const monitoringOperations = {
   stats: {
     method: 'GET',
     path: '/stats',
@@ -100,7 +100,7 @@ export const watchOperations = {
     }),
     answer: z.strictObject({
       intervalSeconds: integerField(),
-      nodes: z.array(z.strictObject({ nodeId: indexField(), samples: z.array(work) })),
+      nodes: z.array(z.strictObject({ nodeId: nodeIdOrPartitionField(), samples: z.array(work) })),
     }),
   },
   events: {

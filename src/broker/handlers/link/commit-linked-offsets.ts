@@ -11,7 +11,7 @@ import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { onShareGroupCoordinator } from '../share-groups/coordinator.ts'
+import { callShareGroupCoordinator } from '../share-groups/coordinator.ts'
 
 type Request = RequestOf<typeof commitLinkedOffsets>
 type Response = ResponseInputOf<typeof commitLinkedOffsets>
@@ -90,7 +90,7 @@ export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response>
         startOffsets: new Map(some.map(({ partition, offset }) => [partition, offset])),
       }),
     )
-    const outcome = await onShareGroupCoordinator(this.services, groupId, (host) =>
+    const outcome = await callShareGroupCoordinator(this.services, groupId, (host) =>
       alterShareOffsets(host, groupId, topics, { isOfRestore: false }),
     )
     return offsets.map(

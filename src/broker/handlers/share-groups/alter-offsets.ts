@@ -17,7 +17,7 @@ import {
   errorCodeForAudit,
   refreshMetadataIfTopicUnknown,
   errorFieldsOf,
-  onShareGroupCoordinator,
+  callShareGroupCoordinator,
   shareGroupAccessError,
 } from './coordinator.ts'
 
@@ -53,7 +53,7 @@ export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Respon
     const checked = topics.map((topic) => this.#check(topic, allowed.has(topic.topicName)))
     const valid = validOffsets(checked)
     const isOfRestore = this.#isFromRestore(context, valid)
-    const outcome = await onShareGroupCoordinator(services, groupId, (host) =>
+    const outcome = await callShareGroupCoordinator(services, groupId, (host) =>
       alterShareOffsets(host, groupId, valid, { isOfRestore }),
     )
     const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))

@@ -1,7 +1,7 @@
 // How the handlers of share groups reach a group's coordinator.
 
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../base/format-level.ts'
-import { levelOf } from '../../../controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf } from '../../../controller/metadata/metadata-image.ts'
 import { GroupError } from '../../../groups/group-write-batch.ts'
 import type { CoordinatedGroups } from '../../../groups/coordinated-groups.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
@@ -16,7 +16,7 @@ export function shareGroupAccessError(
   operation: AclOperation,
   groupId: string,
 ): GroupError | undefined {
-  if (levelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
+  if (activeFeatureLevelOf(controller.image) < FeatureLevel.SHARE_GROUPS) {
     const message =
       `Share groups need ${CHRONIK_FEATURE_NAME} ${FeatureLevel.SHARE_GROUPS}: ` +
       `upgrade all nodes, and run "chronik cluster upgrade".`
@@ -26,7 +26,7 @@ export function shareGroupAccessError(
   return new GroupError(ErrorCode.GROUP_AUTHORIZATION_FAILED)
 }
 
-export function onShareGroupCoordinator<Response>(
+export function callShareGroupCoordinator<Response>(
   { groups }: Services,
   groupId: string,
   act: (host: CoordinatedGroups) => Promise<Response | GroupError>,

@@ -14,7 +14,7 @@ import {
   errorCodeForAudit,
   refreshMetadataIfTopicUnknown,
   errorFieldsOf,
-  onShareGroupCoordinator,
+  callShareGroupCoordinator,
   shareGroupAccessError,
 } from './coordinator.ts'
 
@@ -40,7 +40,9 @@ export class DeleteShareGroupOffsetsHandler extends BrokerHandler<Request, Respo
       const topicId = image.topics.get(topicName)?.id
       return topicId === undefined ? [] : [{ topicId, topicName }]
     })
-    const outcome = await onShareGroupCoordinator(services, groupId, (host) => deleteShareOffsets(host, groupId, known))
+    const outcome = await callShareGroupCoordinator(services, groupId, (host) =>
+      deleteShareOffsets(host, groupId, known),
+    )
     const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))
     const audited = known.map(({ topicId, topicName }) => [topicName, errorCodeForAudit(errorOf(topicId))] as const)
     auditRequestItems(services, context, 'shareOffsetsDeleted', audited, { group: groupId })

@@ -9,7 +9,7 @@ import { authorizedOperations } from '../../../security/authorized-operations.ts
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { errorFieldsOf, onShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
+import { errorFieldsOf, callShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
 
 type Request = RequestOf<typeof shareGroupDescribe>
 type Response = ResponseInputOf<typeof shareGroupDescribe>
@@ -39,7 +39,7 @@ export class ShareGroupDescribeHandler extends BrokerHandler<Request, Response> 
     const { describe } = AclOperation
     const group =
       shareGroupAccessError(services, context, describe, groupId) ??
-      (await onShareGroupCoordinator(services, groupId, (host) => describeShareGroup(host, groupId)))
+      (await callShareGroupCoordinator(services, groupId, (host) => describeShareGroup(host, groupId)))
     if (group instanceof GroupError) return group
     const assigned = group.members.flatMap(({ assignment }) => assignment.topicPartitions)
     const topics = [...new Set(assigned.map(({ topicName }) => topicName))]

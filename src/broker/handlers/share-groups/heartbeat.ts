@@ -2,7 +2,7 @@
 
 import { GroupError } from '../../../groups/group-write-batch.ts'
 import {
-  heartbeatShareGroup,
+  handleShareGroupHeartbeat,
   validateShareHeartbeat,
   type ShareHeartbeatRequest as Request,
   type ShareHeartbeatResponse as Response,
@@ -11,7 +11,7 @@ import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { RequestContext } from '../../handler.ts'
 import { BrokerHandler } from '../broker-handler.ts'
-import { errorFieldsOf, onShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
+import { errorFieldsOf, callShareGroupCoordinator, shareGroupAccessError } from './coordinator.ts'
 
 export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response> {
   readonly notes =
@@ -22,8 +22,8 @@ export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response>
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const response =
       this.#refusal(context, request) ??
-      (await onShareGroupCoordinator(this.services, request.groupId, (host) =>
-        heartbeatShareGroup(host, request, {
+      (await callShareGroupCoordinator(this.services, request.groupId, (host) =>
+        handleShareGroupHeartbeat(host, request, {
           clientId: context.clientId ?? '',
           clientHost: `/${context.clientHost}`,
           apiVersion: context.version,

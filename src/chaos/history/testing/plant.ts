@@ -2,7 +2,14 @@
 
 import type { Prng } from '../../../env/sim/prng.ts'
 import type { AnomalyName } from '../anomaly.ts'
-import type { FinalRead, History, HistoryOperation, Poll, Produce, ObservedRecord } from '../history.ts'
+import type {
+  FinalRead,
+  History,
+  HistoryOperation,
+  PollOperation,
+  ProduceHistoryOperation,
+  ObservedRecord,
+} from '../history.ts'
 
 /** Returns the history with an error planted, or undefined if the history has no suitable operation. */
 export type AnomalyInjector = (history: History, chance: Prng) => History | undefined
@@ -19,7 +26,7 @@ function finals(history: History): FinalRead[] {
   return history.filter((op) => op.kind === 'final')
 }
 
-function produces(history: History): Produce[] {
+function produces(history: History): ProduceHistoryOperation[] {
   return history.filter((op) => op.kind === 'produce')
 }
 
@@ -31,8 +38,8 @@ function same(a: ObservedRecord, b: { readonly topic: string; readonly partition
 function acknowledged(
   history: History,
   chance: Prng,
-  accept: (op: Produce, read: ObservedRecord, final: FinalRead) => boolean = () => true,
-): { readonly op: Produce; readonly read: ObservedRecord; readonly final: FinalRead } | undefined {
+  accept: (op: ProduceHistoryOperation, read: ObservedRecord, final: FinalRead) => boolean = () => true,
+): { readonly op: ProduceHistoryOperation; readonly read: ObservedRecord; readonly final: FinalRead } | undefined {
   const sent = new Map(
     produces(history).flatMap((op) =>
       op.records
@@ -58,13 +65,17 @@ function unread(history: History, value: string): History {
   )
 }
 
-function singlePolls(history: History): { op: Poll; records: ObservedRecord[] }[] {
+function singlePolls(history: History): { op: PollOperation; records: ObservedRecord[] }[] {
   return history
     .filter((op) => op.kind === 'poll')
     .flatMap((op) => [...Map.groupBy(op.records, (r) => r.partition).values()].map((records) => ({ op, records })))
 }
 
-function withRecords(op: Poll, out: readonly ObservedRecord[], into: readonly ObservedRecord[]): Poll {
+function withRecords(
+  op: PollOperation,
+  out: readonly ObservedRecord[],
+  into: readonly ObservedRecord[],
+): PollOperation {
   return { ...op, records: [...op.records.filter((r) => !out.includes(r)), ...into] }
 }
 
@@ -108,7 +119,7 @@ export const anomalyInjectors: Readonly<Partial<Record<AnomalyName, AnomalyInjec
     const record = one.records.find((r) => r.offset > 0)
     if (record === undefined) return undefined
     const moment = 1e9
-    const later: Produce = {
+    const later: ProduceHistoryOperation = {
       ...one,
       invoked: moment,
       completed: moment + 1,
@@ -130,7 +141,7 @@ export const anomalyInjectors: Readonly<Partial<Record<AnomalyName, AnomalyInjec
     const found = pick(chance, polls)
     if (found === undefined) return undefined
     const { op } = found
-    const again: Poll = { ...op, invoked: op.invoked + 0.3, completed: op.completed + 0.3 }
+    const again: PollOperation = { ...op, invoked: op.invoked + 0.3, completed: op.completed + 0.3 }
     return replaced(history, op, op, again)
   },
   'int-nonmonotonic-poll': (history, chance) => {

@@ -2,7 +2,7 @@
 // interchangeable. One pool is balanced in one step; several are balanced in turn until none changes.
 
 /** A member's share of one pool. */
-export interface PoolShare {
+export interface MemberPartitionQuota {
   /** `load` is the sum of the member's quotas in all pools. All of the member's shares refer to this one object. */
   readonly member: { load: number }
   /** The number of the pool's partitions that the member gets. Initially, the number in its previous target assignment. */
@@ -11,10 +11,10 @@ export interface PoolShare {
   owned: number
 }
 
-export interface PoolQuotas {
+export interface TopicPoolPartitionQuotas {
   readonly partitionCount: number
   /** Ordered by which member should gain or lose a partition first. */
-  readonly shares: readonly PoolShare[]
+  readonly shares: readonly MemberPartitionQuota[]
 }
 
 /**
@@ -27,7 +27,7 @@ const WORK_MAX = 500_000
  * Adjusts quotas until each pool's add up to its partition count, and no member has two partitions more than another member that
  * could take one of them.
  */
-export function balanceQuotas(pools: readonly PoolQuotas[]): void {
+export function balancePartitionQuotas(pools: readonly TopicPoolPartitionQuotas[]): void {
   // Balance the pools with the fewest subscribers first, because they are the most constrained.
   const ordered = pools.toSorted((a, b) => a.shares.length - b.shares.length)
   let work = 0
@@ -42,7 +42,7 @@ export function balanceQuotas(pools: readonly PoolQuotas[]): void {
   }
 }
 
-function isBalanced({ partitionCount, shares }: PoolQuotas): boolean {
+function isBalanced({ partitionCount, shares }: TopicPoolPartitionQuotas): boolean {
   let [assigned, loadMin, loadMax] = [0, Infinity, 0]
   for (const { member, quota } of shares) {
     assigned += quota
@@ -52,18 +52,18 @@ function isBalanced({ partitionCount, shares }: PoolQuotas): boolean {
   return assigned === partitionCount && loadMax <= loadMin + 1
 }
 
-const loadElsewhere = ({ member, quota }: PoolShare): number => member.load - quota
+const loadElsewhere = ({ member, quota }: MemberPartitionQuota): number => member.load - quota
 
 /**
  * Distributes the pool's partitions so that the least loaded subscribers reach an equal load. Leftover partitions go preferably to
  * members that already have them, to minimize movement.
  */
-function fill({ partitionCount, shares }: PoolQuotas): void {
+function fill({ partitionCount, shares }: TopicPoolPartitionQuotas): void {
   const loads = Int32Array.from(shares, loadElsewhere).toSorted()
   let [count, total] = [0, partitionCount]
   while (count < loads.length && loads[count]! * count <= total) total += loads[count++]!
   const level = Math.floor(total / count)
-  const quotaOf = (share: PoolShare): number => Math.max(0, level - loadElsewhere(share))
+  const quotaOf = (share: MemberPartitionQuota): number => Math.max(0, level - loadElsewhere(share))
   const eligible = shares.filter((share) => loadElsewhere(share) <= level)
   const keepers = eligible.filter((share) => share.quota > quotaOf(share)).toReversed()
   const preferred = [

@@ -4,7 +4,7 @@
 import { getOrInsert } from '../../../base/get-or-insert.ts'
 import type { Assignment } from '../../heartbeat/assignment.ts'
 import type { AssignableMember, AssignableTopic, AssignorInput } from './assignor.ts'
-import { balanceQuotas, type PoolShare } from './quotas.ts'
+import { balancePartitionQuotas, type MemberPartitionQuota } from './quotas.ts'
 
 interface Member {
   readonly input: AssignableMember
@@ -14,7 +14,7 @@ interface Member {
   changed: Map<string, number[]> | undefined
 }
 
-interface Share extends PoolShare {
+interface Share extends MemberPartitionQuota {
   readonly member: Member
   /** The number of partitions assigned to this share so far. */
   count: number
@@ -45,7 +45,7 @@ export function assignUniformly(input: AssignorInput): Map<string, Assignment> {
   const topics = pools.flatMap((pool) => pool.topics)
   const byId = new Map(topics.map((topic) => [topic.topicId, topic]))
   for (const member of members) keepPrevious(member, byId, input)
-  balanceQuotas(pools)
+  balancePartitionQuotas(pools)
   for (const pool of pools) {
     releaseExcess(pool, input)
     assignRoundRobin(pool)

@@ -12,9 +12,9 @@ import { GroupError } from '../../group-write-batch.ts'
 import type { CoordinatedGroups } from '../../coordinated-groups.ts'
 import { GroupRig, type GroupRigOptions } from '../../testing/group-rig.ts'
 import { type DescribedShareGroup, describeShareGroup } from '../describe.ts'
-import { heartbeatShareGroup, type ShareHeartbeatResponse } from '../heartbeat.ts'
+import { handleShareGroupHeartbeat, type ShareHeartbeatResponse } from '../heartbeat.ts'
 import { alterShareOffsets, deleteShareOffsets } from '../offsets.ts'
-import { firstStateError } from '../state-reconciler.ts'
+import { firstShareStateError } from '../state-reconciler.ts'
 
 const keyOf = ({ topicId, partition }: ShareTopicPartition): string => `${topicId}-${partition}`
 
@@ -114,7 +114,7 @@ export class ShareGroupRig {
     const subscribedTopicNames = topics ?? (epoch === 0 ? ['t'] : null)
     const request = { groupId: 'g', memberId, memberEpoch: epoch, rackId, subscribedTopicNames }
     const context = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 }
-    const response = await this.#settle((host) => heartbeatShareGroup(host, request, context))
+    const response = await this.#settle((host) => handleShareGroupHeartbeat(host, request, context))
     if (response instanceof GroupError) return { errorCode: response.errorCode, memberEpoch: 0, heartbeatIntervalMs: 0 }
     if (response.memberEpoch < 0) this.epochs.delete(memberId)
     else this.epochs.set(memberId, response.memberEpoch)
@@ -145,12 +145,12 @@ export class ShareGroupRig {
   async alter(topicName: string, offsets: readonly number[], isOfRestore = false): Promise<number> {
     const topics = [{ topicName, topicId: this.rig.idOf(topicName), startOffsets: new Map(offsets.entries()) }]
     const outcome = await this.#settle((host) => alterShareOffsets(host, 'g', topics, { isOfRestore }))
-    return firstStateError(outcome)?.errorCode ?? 0
+    return firstShareStateError(outcome)?.errorCode ?? 0
   }
 
   async deleteOffsets(topicName: string): Promise<number> {
     const topics = [{ topicName, topicId: this.rig.idOf(topicName) }]
-    return firstStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))?.errorCode ?? 0
+    return firstShareStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))?.errorCode ?? 0
   }
 
   /** Start offsets by partition; undefined where the share coordinator has no state. */

@@ -4,11 +4,11 @@ import { listGroups } from '../../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Client } from '../../client/client.ts'
-import type { Feature, FeatureRun } from '../../world/feature.ts'
+import type { Feature, FeatureHooks } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
-import { groupConfigs, SESSION_MS } from '../../client/group-timers.ts'
+import { groupTimeoutConfigs, SESSION_MS } from '../../client/group-timers.ts'
 import { GROUP, type GroupLedger, type Member, TOPIC } from './member.ts'
 import { checkFetchedOffset, checkExclusiveOwnership } from './ownership.ts'
 import { addPartitionsLater } from '../../client/admin.ts'
@@ -41,11 +41,11 @@ export const consumers: Feature = {
     'migrations to consumer',
     'migrations to classic',
   ],
-  configs: ({ seed }) => groupConfigs('consumer', seed),
+  configs: ({ seed }) => groupTimeoutConfigs('consumer', seed),
   create: (world) => new ConsumerWorkload(world),
 }
 
-class ConsumerWorkload implements FeatureRun {
+class ConsumerWorkload implements FeatureHooks {
   readonly topics = [{ name: TOPIC, partitions: FIRST_PARTITIONS }]
   readonly #world: World
   readonly #chance: Prng

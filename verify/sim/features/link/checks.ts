@@ -13,22 +13,26 @@ import {
   type LogDump,
   writeBatch,
 } from '../../../../src/server/testing/linked.ts'
-import { nameOf } from '../../client/client.ts'
+import { formatTopicPartition } from '../../client/client.ts'
 import type { FeatureGroup } from '../../world/feature.ts'
-import type { LinkedPair } from './pair.ts'
+import type { LinkedClusterPair } from './pair.ts'
 import { COMPACTED_PARTITION, PLAIN_PARTITION } from './plan.ts'
-import { SHARED_PRODUCER } from './workload.ts'
+import { COLLIDING_PRODUCER_IDENTITY } from './workload.ts'
 
 const isData = ({ value }: DumpedRecord): boolean => value !== 'marker'
 
-async function placesOf({ includesTopic }: LinkedPair, client: Cluster, isSource: boolean): Promise<TopicPartition[]> {
+async function placesOf(
+  { includesTopic }: LinkedClusterPair,
+  client: Cluster,
+  isSource: boolean,
+): Promise<TopicPartition[]> {
   const topics = (await listTopics(client)).filter(
     ({ name, internal }) => !internal && (!isSource || includesTopic(name)),
   )
   return topics.flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
 }
 
-function isCompacted({ world }: LinkedPair, { topic }: TopicPartition): boolean {
+function isCompacted({ world }: LinkedClusterPair, { topic }: TopicPartition): boolean {
   const configs = world.topics.find(({ name }) => name === topic)?.configs
   return topic === COMPACTED_PARTITION.topic || configs?.['cleanup.policy'] === 'compact'
 }
@@ -46,11 +50,14 @@ async function offsetOf(
   place: TopicPartition,
 ): Promise<number | undefined> {
   if (kind === 'consumer') return fetchGroupOffset(client, name, place)
-  return (await findShareOffsets(client, name)).find((one) => nameOf(one) === nameOf(place))?.startOffset ?? undefined
+  return (
+    (await findShareOffsets(client, name)).find((one) => formatTopicPartition(one) === formatTopicPartition(place))
+      ?.startOffset ?? undefined
+  )
 }
 
 /** The first difference between the clusters in records, transaction outcomes, log bounds or group offsets. */
-export async function findDifference(pair: LinkedPair): Promise<string | undefined> {
+export async function findDifference(pair: LinkedClusterPair): Promise<string | undefined> {
   const { from, to, world } = pair
   const places = await placesOf(pair, from, true)
   if (!isDeepStrictEqual(places, await placesOf(pair, to, false))) return 'the partitions differ'
@@ -64,12 +71,13 @@ export async function findDifference(pair: LinkedPair): Promise<string | undefin
       const copy = comparable(await dumpLog(to, place, isolation))
       world.count('records compared', copy.records.length)
       if (!isDeepStrictEqual(original, copy)) {
-        return `${nameOf(place)}, ${isolation}: ${summary(copy)} instead of ${summary(original)}`
+        return `${formatTopicPartition(place)}, ${isolation}: ${summary(copy)} instead of ${summary(original)}`
       }
     }
     for (const group of pair.groups) {
       const [original, copy] = [await offsetOf(from, group, place), await offsetOf(to, group, place)]
-      if (original !== copy) return `${nameOf(place)}: the group ${group.name} is at ${copy} instead of ${original}`
+      if (original !== copy)
+        return `${formatTopicPartition(place)}: the group ${group.name} is at ${copy} instead of ${original}`
     }
   }
   const { end, records } = await dumpLog(to, COMPACTED_PARTITION)
@@ -90,12 +98,12 @@ export function isPrefix(copy: LogDump, original: LogDump): boolean {
  * afterwards.
  */
 export async function checkFailedOver(
-  pair: LinkedPair,
+  pair: LinkedClusterPair,
   place: TopicPartition,
   { end: sealedAt, copiedEnd }: PartitionLink,
 ): Promise<void> {
   const { from, to } = pair
-  const fail = (text: string): void => pair.report('copy-differs', nameOf(place), text)
+  const fail = (text: string): void => pair.report('copy-differs', formatTopicPartition(place), text)
   const [copy, stable] = [await dumpLog(to, place), await dumpLog(to, place, 'read_committed')]
   if (copy.end !== sealedAt) fail(`the log ends at ${copy.end}, but was sealed at ${sealedAt}`)
   if (stable.end !== copy.end) fail(`a transaction is still open at offset ${stable.end}`)
@@ -118,15 +126,19 @@ export async function checkFailedOver(
  * Checks that a new batch is stored exactly once, even if it reuses a copied batch's producer id and sequence and is retried after a
  * crash.
  */
-export async function checkSharedProducerId(pair: LinkedPair): Promise<void> {
+export async function checkProducerIdCollision(pair: LinkedClusterPair): Promise<void> {
   const value = 'of the destination'
   for (let attempt = 0; attempt < 2; attempt++) {
     if (pair.chance.chance(0.5)) pair.crash(pair.destination, 0)
     await pair.untilServing()
     await dumpLog(pair.to, PLAIN_PARTITION)
-    await writeBatch(pair.to, PLAIN_PARTITION, [value], { producer: SHARED_PRODUCER })
+    await writeBatch(pair.to, PLAIN_PARTITION, [value], { producer: COLLIDING_PRODUCER_IDENTITY })
   }
   const { length } = (await dumpLog(pair.to, PLAIN_PARTITION)).records.filter((record) => record.value === value)
   if (length !== 1)
-    pair.report('record-lost', nameOf(PLAIN_PARTITION), `an acknowledged record is stored ${length} times`)
+    pair.report(
+      'record-lost',
+      formatTopicPartition(PLAIN_PARTITION),
+      `an acknowledged record is stored ${length} times`,
+    )
 }

@@ -7,14 +7,14 @@ import { describeLinks } from '../../../../src/link/link-state.ts'
 import { type PromoteOptions, type PromotionResult, PromotionRefused } from '../../../../src/link/link-types.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
 import { commitGroupOffset, dumpLog } from '../../../../src/server/testing/linked.ts'
-import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix } from './checks.ts'
-import { nameOf } from '../../client/client.ts'
+import { checkFailedOver, checkProducerIdCollision, findDifference, isPrefix } from './checks.ts'
+import { formatTopicPartition } from '../../client/client.ts'
 import { GROUP, type LinkPlan, PLAIN_PARTITION } from './plan.ts'
 import type { Workload } from './workload.ts'
-import { isOperationalError, type LinkedPair } from './pair.ts'
+import { isOperationalError, type LinkedClusterPair } from './pair.ts'
 
 type Ending = (
-  pair: LinkedPair,
+  pair: LinkedClusterPair,
   workload: Workload,
 ) => {
   /** Runs while the clients of every feature still write. */
@@ -40,7 +40,7 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
       await pair.world.sleep(1_500)
       const difference = await findDifference(pair)
       if (difference !== undefined) pair.report('copy-differs', 'after the promotion', difference)
-      await checkSharedProducerId(pair)
+      await checkProducerIdCollision(pair)
     },
   }),
 
@@ -61,7 +61,7 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
           if (!names.has(topic)) continue
           for (const state of partitions.values()) await checkFailedOver(pair, { topic, partition: state.index }, state)
         }
-        await checkSharedProducerId(pair)
+        await checkProducerIdCollision(pair)
       },
     }
   },
@@ -92,7 +92,7 @@ export const LINK_ENDING_HANDLERS: Readonly<Record<LinkPlan['ending'], Ending>> 
   }),
 }
 
-async function untilEqual(pair: LinkedPair): Promise<void> {
+async function untilEqual(pair: LinkedClusterPair): Promise<void> {
   let difference: string | undefined
   for (let seconds = 0; seconds < SETTLE_SECONDS; seconds += 2) {
     await pair.world.sleep(2_000)
@@ -102,11 +102,15 @@ async function untilEqual(pair: LinkedPair): Promise<void> {
   pair.report('copy-differs', 'while linked', difference!)
 }
 
-async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.resolve()): Promise<void> {
+async function expectRefusal(pair: LinkedClusterPair, beforeRelease = () => Promise.resolve()): Promise<void> {
   const options = pair.process(Infinity, () => undefined)
   try {
     await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN_PARTITION.topic })
-    pair.report('copy-differs', nameOf(PLAIN_PARTITION), 'it was promoted although the source has other records')
+    pair.report(
+      'copy-differs',
+      formatTopicPartition(PLAIN_PARTITION),
+      'it was promoted although the source has other records',
+    )
   } catch (error) {
     if (!isOperationalError(error)) throw error
     if (error instanceof PromotionRefused) pair.world.count('promotions refused')
@@ -119,7 +123,7 @@ async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.res
  * requests.
  */
 async function runUntilDone(
-  pair: LinkedPair,
+  pair: LinkedClusterPair,
   command: (options: PromoteOptions) => Promise<PromotionResult>,
   steps: number,
 ): Promise<PromotionResult> {
@@ -145,7 +149,7 @@ async function runUntilDone(
 }
 
 /** Makes the source lose already copied records and append different ones. The link must stop and leave the destination's log unchanged. */
-async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
+async function replaceHistory(pair: LinkedClusterPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
   const { from, to, chance } = pair
   await workload.write(PLAIN_PARTITION, 2)
   const original = await dumpLog(from, PLAIN_PARTITION)
@@ -165,17 +169,17 @@ async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => 
   }
   pair.world.note(`stopped: ${stopped}`)
   if (typeof stopped === 'string') pair.world.count('partitions stopped')
-  else pair.report('divergence-missed', nameOf(PLAIN_PARTITION), 'the partition did not stop')
+  else pair.report('divergence-missed', formatTopicPartition(PLAIN_PARTITION), 'the partition did not stop')
   pair.restartLink(0)
   await pair.world.sleep(1_500)
   const copy = await dumpLog(to, PLAIN_PARTITION)
   if (copy.start > 0 || !isPrefix(copy, original) || !isPrefix(original, copy)) {
-    pair.report('divergence-missed', nameOf(PLAIN_PARTITION), 'the copy has changed')
+    pair.report('divergence-missed', formatTopicPartition(PLAIN_PARTITION), 'the copy has changed')
   }
 }
 
 /** Snapshots the host's disk, and returns a function that restores the snapshot. */
-function copyDisk(pair: LinkedPair, host: SimHost): () => void {
+function copyDisk(pair: LinkedClusterPair, host: SimHost): () => void {
   const contents = Array.from(host.files.files(), ({ path, file }) => {
     const bytes = new Uint8Array(file.bytes)
     file.read(bytes, 0)

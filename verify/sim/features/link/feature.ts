@@ -6,7 +6,7 @@ import type { Feature } from '../../world/feature.ts'
 import { formatErrorStack } from '../../world/problems.ts'
 import { LINK_BUGS } from './bugs.ts'
 import { LINK_ENDING_HANDLERS } from './endings.ts'
-import { LinkedPair } from './pair.ts'
+import { LinkedClusterPair } from './pair.ts'
 import { planLink, planLinkOfMainCluster } from './plan.ts'
 import { Workload } from './workload.ts'
 
@@ -31,7 +31,7 @@ export const link: Feature = {
       ? planLinkOfMainCluster(simulation.chance.split('link plan'), world.plan.durationMs, spec.needs)
       : planLink(simulation.chance.split('plan'), spec.nodes, spec.needs)
     const faults = world.keep(plan.faults)
-    const pair = new LinkedPair(world, plan)
+    const pair = new LinkedClusterPair(world, plan)
     const workload = new Workload(pair)
     const ending = LINK_ENDING_HANDLERS[plan.ending](pair, workload)
     const guarded = (work: Promise<unknown>): Promise<unknown> =>

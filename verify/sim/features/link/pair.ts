@@ -4,7 +4,7 @@ import { ClientError, KafkaError, RequestError } from '../../../../src/client/cl
 import type { Cluster, TopicInfo } from '../../../../src/client/cluster.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
-import { LinkRun } from '../../../../src/link/link-run.ts'
+import { RunningClusterLink } from '../../../../src/link/link-run.ts'
 import { LinkError, type PromoteOptions } from '../../../../src/link/link-types.ts'
 import { ZERO_UUID } from '../../../../src/protocol/schema.ts'
 import { linkOptions } from '../../../../src/server/testing/linked.ts'
@@ -32,7 +32,7 @@ const CONFIG = {
 export const isOperationalError = (error: unknown): boolean =>
   [KafkaError, RequestError, ClientError, LinkError].some((type) => error instanceof type)
 
-export class LinkedPair {
+export class LinkedClusterPair {
   readonly world: World
   readonly plan: LinkPlan
   readonly chance: Prng
@@ -138,7 +138,7 @@ export class LinkedPair {
     const step = this.chance.chance(0.4) ? this.chance.between(1, 30) : Infinity
     const options = this.process(step, () => this.restartLink(0))
     this.#links.push(options.host)
-    new LinkRun({ ...options, bytesPerSecondMax: this.plan.bytesPerSecondMax })
+    new RunningClusterLink({ ...options, bytesPerSecondMax: this.plan.bytesPerSecondMax })
       .run()
       .catch((error: unknown) => this.report('client-failed', 'the link', formatErrorStack(error)))
   }

@@ -25,7 +25,7 @@ const FAULTS = [
   'isolate-destination',
 ] as const
 
-export interface LinkConditions {
+export interface ForcedLinkChoices {
   readonly ending?: (typeof ENDINGS)[number]
   /** If false, the link sees no topic ids and fetches by name, as from an old Kafka. */
   readonly hasTopicIds?: boolean
@@ -38,7 +38,7 @@ export interface LinkFault {
   readonly forMs: number
 }
 
-export interface LinkPlan extends Required<LinkConditions> {
+export interface LinkPlan extends Required<ForcedLinkChoices> {
   /** The size of the source cluster, or 0 if the source is the main cluster. */
   readonly sourceNodes: number
   readonly destinationNodes: number
@@ -47,7 +47,7 @@ export interface LinkPlan extends Required<LinkConditions> {
   readonly faults: readonly LinkFault[]
 }
 
-export function planLink(chance: Prng, nodes: number | undefined, given: LinkConditions): LinkPlan {
+export function planLink(chance: Prng, nodes: number | undefined, given: ForcedLinkChoices): LinkPlan {
   const { ending = chance.pick(ENDINGS), hasTopicIds = chance.chance(0.6) } = given
   return {
     ending,
@@ -67,7 +67,7 @@ export function planLink(chance: Prng, nodes: number | undefined, given: LinkCon
 }
 
 /** Plans a link whose source is the main cluster. The source must keep its records, so the run ends with a promotion or a failover. */
-export function planLinkOfMainCluster(chance: Prng, durationMs: number, given: LinkConditions): LinkPlan {
+export function planLinkOfMainCluster(chance: Prng, durationMs: number, given: ForcedLinkChoices): LinkPlan {
   const { ending = chance.pick(['promote', 'failover'] as const), hasTopicIds = chance.chance(0.6) } = given
   if (ending === 'truncate') throw new Error('only the profile "link" can truncate its source')
   return {

@@ -8,22 +8,22 @@ import { TransactionError } from '../../../../src/client/transactions/transactio
 import type { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
 import { commitGroupOffset, writeBatch } from '../../../../src/server/testing/linked.ts'
 import { initTransactionalProducer, runScriptedTransaction } from '../../../../src/server/testing/transaction-script.ts'
-import { isOperationalError, type LinkedPair } from './pair.ts'
+import { isOperationalError, type LinkedClusterPair } from './pair.ts'
 import { ADDED_TOPIC, COMPACTED_PARTITION, GROUP, PLAIN_PARTITION, TRIMMED_PARTITION } from './plan.ts'
 
 /** A producer identity that is used in both clusters, to test producer id collisions. */
-export const SHARED_PRODUCER = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+export const COLLIDING_PRODUCER_IDENTITY = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
 
 const WRITERS = ['first', 'second']
 
 export class Workload {
-  readonly #pair: LinkedPair
+  readonly #pair: LinkedClusterPair
   readonly #places: TopicPartition[] = [PLAIN_PARTITION, TRIMMED_PARTITION, COMPACTED_PARTITION]
   #loops: Promise<void>[] = []
   #isStopped = false
   #serial = 0
 
-  constructor(pair: LinkedPair) {
+  constructor(pair: LinkedClusterPair) {
     this.#pair = pair
   }
 
@@ -33,7 +33,7 @@ export class Workload {
       const policy = name === COMPACTED_PARTITION.topic ? 'compact' : 'delete'
       await createTopic(from, { name, partitions: 1, configs: { 'cleanup.policy': policy } })
     }
-    await writeBatch(from, PLAIN_PARTITION, ['of the source'], { producer: SHARED_PRODUCER })
+    await writeBatch(from, PLAIN_PARTITION, ['of the source'], { producer: COLLIDING_PRODUCER_IDENTITY })
   }
 
   start(): void {

@@ -9,12 +9,12 @@ import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-im
 import { ProgressTracker } from '../../../../src/raft/progress-tracker.ts'
 import { Raft } from '../../../../src/raft/raft.ts'
 import { Replica } from '../../../../src/raft/replica.ts'
-import { Roles } from '../../../../src/raft/roles.ts'
+import { RaftRoleTransitions } from '../../../../src/raft/roles.ts'
 import { VoterChange } from '../../../../src/raft/voter-change.ts'
 import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import { MultiRaft } from '../../../../src/replication/multiraft.ts'
-import { TieredStartVerifier } from '../../../../src/replication/catch-up/remote-starts.ts'
+import { TieredRangeVerifier } from '../../../../src/replication/catch-up/remote-starts.ts'
 import { JoinRequestHandler } from '../../../../src/server/members/join-request-handler.ts'
 import { LocalStore } from '../../../../src/storage/local-store.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
@@ -41,7 +41,9 @@ function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): (
     ended = self
     return original(test)
   })
-  const begun = replaceMethod(Roles.prototype, 'votersOfNewEpoch', (_self, original) => choose(ended!, original()))
+  const begun = replaceMethod(RaftRoleTransitions.prototype, 'votersOfNewEpoch', (_self, original) =>
+    choose(ended!, original()),
+  )
   return together(begun, counted)
 }
 
@@ -207,7 +209,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     plant: () =>
       together(
         replaceMethod(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
-        replaceMethod(TieredStartVerifier.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
+        replaceMethod(TieredRangeVerifier.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
       ),
   },
 ]

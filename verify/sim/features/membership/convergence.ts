@@ -12,7 +12,7 @@ import { areVoterSetsEqual, type VoterSets, sortVoterSets, formatVoterSets } fro
 type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
 
 /** Describes what has not converged yet, or returns undefined if everything has. */
-export function findUnconverged(world: World): string | undefined {
+export function describeNonConvergence(world: World): string | undefined {
   const image = world.invariants.image!
   const { nodes } = world.cluster
   const down = nodes.find(({ isUp }) => !isUp)

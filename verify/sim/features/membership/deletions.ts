@@ -13,7 +13,7 @@ import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-im
 import { tieredPartitionOf } from '../../../../src/tiering/object-names.ts'
 
 /** Starts the checks, and returns the functions that stop them. */
-export function watchDeletions(world: World, watch: QuorumInvariantChecker): (() => void)[] {
+export function watchReplicaDeletions(world: World, watch: QuorumInvariantChecker): (() => void)[] {
   const check = (node: number, id: LogId): void => {
     const { invariants } = world
     // Skip logs whose topic was deleted or belongs to another cluster.

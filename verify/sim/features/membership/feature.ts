@@ -2,16 +2,16 @@
 
 import { RaftGroup } from '../../../../src/replication/group/group.ts'
 import { replaceMethod } from '../../world/replace.ts'
-import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
-import { watchDeletions } from './deletions.ts'
+import { watchReplicaDeletions } from './deletions.ts'
 import { watchTombstoneRetention } from './kept-tombstones.ts'
-import { killedAtCounterName, PROBE_PARTITION } from './new-replica-dies.ts'
+import { replicaKillCounterName, PROBE_PARTITION } from './new-replica-dies.ts'
 import { Operator } from './operator.ts'
-import { MOVE_STEPS, planMembership, type Scenario, scenarioOf, planOverridesFor } from './plan.ts'
+import { REASSIGNMENT_STEP_NAMES, planMembership, type Scenario, scenarioOf, planOverridesFor } from './plan.ts'
 import { QuorumInvariantChecker } from './quorum-watch.ts'
 import { SCENARIO_RUNNERS } from './scenarios.ts'
-import { checkMembers, findUnconverged } from './convergence.ts'
+import { checkMembers, describeNonConvergence } from './convergence.ts'
 import { MEMBERSHIP_BUGS } from './bugs.ts'
 import type { Problem } from '../../world/problems.ts'
 
@@ -28,7 +28,7 @@ export const membership: Feature = {
   name: 'membership',
   bugs: MEMBERSHIP_BUGS,
   releases: 'recent',
-  moments: [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done'],
+  moments: [...REASSIGNMENT_STEP_NAMES, ...REASSIGNMENT_STEP_NAMES, 'replica deleted', 'end', 'produce done'],
   counters: [
     'reassignments',
     'cancelled reassignments',
@@ -50,7 +50,7 @@ export const membership: Feature = {
   plan: planMembership,
   create(world) {
     const watch = new QuorumInvariantChecker(world)
-    world.instrument(watchLogStarts(watch), watchTombstoneRetention(world), ...watchDeletions(world, watch))
+    world.instrument(watchLogStarts(watch), watchTombstoneRetention(world), ...watchReplicaDeletions(world, watch))
     if (world.spec.needs.scenario === undefined) for (const name of COUNTERS_OF_ALL_SCENARIOS) world.count(name, 0)
     return new MembershipWorkload(world, scenarioOf(world.spec), watch)
   },
@@ -65,7 +65,7 @@ const COUNTERS_OF_ALL_SCENARIOS = [
   'log resets below a held commit',
   'balanced clusters',
   'reassignments tried below the level',
-  ...MOVE_STEPS.map(killedAtCounterName),
+  ...REASSIGNMENT_STEP_NAMES.map(replicaKillCounterName),
 ]
 
 function watchLogStarts(watch: QuorumInvariantChecker): () => void {
@@ -77,7 +77,7 @@ function watchLogStarts(watch: QuorumInvariantChecker): () => void {
   })
 }
 
-class MembershipWorkload implements FeatureRun {
+class MembershipWorkload implements FeatureHooks {
   readonly topics: readonly FeatureTopic[]
   readonly #world: World
   readonly #scenario: Scenario
@@ -120,8 +120,8 @@ class MembershipWorkload implements FeatureRun {
     if (!(await world.stage(this.#played, this.#operatorIsStuck, CHANGES_MS_MAX))) return
     const settle = (): Promise<boolean> =>
       world.stage(
-        world.until(() => findUnconverged(world) === undefined),
-        () => this.#stuck(findUnconverged(world) ?? 'it settled too late'),
+        world.until(() => describeNonConvergence(world) === undefined),
+        () => this.#stuck(describeNonConvergence(world) ?? 'it settled too late'),
       )
     if (!(await settle()) || this.#scenario !== 'grow') return
     if (await world.stage(this.#operator.failFounderMount(), this.#operatorIsStuck)) await settle()

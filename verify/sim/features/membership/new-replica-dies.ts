@@ -5,7 +5,7 @@ import { produce } from '../../../../src/protocol/messages/produce.ts'
 import type { Client, SimTopicPartition } from '../../client/client.ts'
 import { createBatchBuilder, produceBody } from '../../client/producer.ts'
 import type { Operator } from './operator.ts'
-import { MOVE_STEPS } from './plan.ts'
+import { REASSIGNMENT_STEP_NAMES } from './plan.ts'
 import type { QuorumInvariantChecker } from './quorum-watch.ts'
 
 export const PROBE_PARTITION: SimTopicPartition = { topic: 'probe', partition: 0 }
@@ -13,14 +13,14 @@ const PAUSE_MS_MAX = 5_000
 /** The minimum time for which the node stays dead. It exceeds the failure detection time, so that a stall after detection is caught too. */
 const DEAD_MS_MIN = 2_000
 
-export const killedAtCounterName = (step: string): string => `new replicas killed at "${step}"`
+export const replicaKillCounterName = (step: string): string => `new replicas killed at "${step}"`
 
 export async function killNewReplica(operator: Operator, watch: QuorumInvariantChecker): Promise<void> {
   const { world, chance } = operator
   const replicas = operator.targetOf(PROBE_PARTITION)
   const node = world.cluster.nodes.find(({ id }) => !replicas.includes(id))!
   const logId = asLogId(`${operator.image.topics.get(PROBE_PARTITION.topic)!.id}-${PROBE_PARTITION.partition}`)
-  const step = chance.pick(MOVE_STEPS)
+  const step = chance.pick(REASSIGNMENT_STEP_NAMES)
   const progress = { writtenMs: world.nowMs, diedMs: Infinity }
   const isOver = (): boolean => progress.writtenMs > progress.diedMs + DEAD_MS_MIN
   void world.spawn('prober', (client) => keepWriting(client, progress, isOver))
@@ -40,7 +40,7 @@ export async function killNewReplica(operator: Operator, watch: QuorumInvariantC
   if (chance.chance(0.5)) node.kill()
   else node.powerCut()
   progress.diedMs = world.nowMs
-  world.count(killedAtCounterName(step))
+  world.count(replicaKillCounterName(step))
 
   await world.until(() => isOver() || world.nowMs - progress.writtenMs > PAUSE_MS_MAX)
   if (!isOver()) {

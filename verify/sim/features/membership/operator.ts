@@ -4,7 +4,7 @@ import { asNodeId } from '../../../../src/base/brand.ts'
 import { FeatureLevel } from '../../../../src/base/format-level.ts'
 import type { CommandResult } from '../../../../src/controller/commands.ts'
 import { isLeaving } from '../../../../src/controller/members/member-image.ts'
-import { levelOf, type MetadataImage } from '../../../../src/controller/metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type MetadataImage } from '../../../../src/controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../../../src/controller/metadata/metadata-view.ts'
 import {
   membershipOf,
@@ -16,7 +16,7 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { errorName } from '../../../../src/protocol/error-codes.ts'
 import { shuffled } from '../../faults/cluster-faults.ts'
 import type { SimNode } from '../../cluster/node.ts'
-import { nameOf, type SimTopicPartition } from '../../client/client.ts'
+import { formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
 import type { World } from '../../world/world.ts'
 
 const RESPONSE_MS_MAX = 500
@@ -53,7 +53,7 @@ export class Operator {
   awaitLevel(): Promise<void> {
     return this.until('the feature level', () => {
       const { image } = this.world.invariants
-      return image !== undefined && levelOf(image) >= LEVEL
+      return image !== undefined && activeFeatureLevelOf(image) >= LEVEL
     })
   }
 
@@ -61,14 +61,14 @@ export class Operator {
   async moveBelowLevel(): Promise<void> {
     const { world, chance } = this
     await world.until(() => world.invariants.image !== undefined)
-    while (levelOf(this.image) < LEVEL && world.problems.length === 0) {
+    while (activeFeatureLevelOf(this.image) < LEVEL && world.problems.length === 0) {
       const place = chance.pick(this.places())
       const isAccepted = await this.reassign(place, this.targetOf(place).toReversed())
-      if (levelOf(this.image) >= LEVEL) return
+      if (activeFeatureLevelOf(this.image) >= LEVEL) return
       world.count('reassignments tried below the level')
       if (isAccepted) {
-        const text = `it was reassigned at feature level ${levelOf(this.image)}`
-        world.report({ name: 'below-level', where: nameOf(place), text })
+        const text = `it was reassigned at feature level ${activeFeatureLevelOf(this.image)}`
+        world.report({ name: 'below-level', where: formatTopicPartition(place), text })
       }
       await world.sleep(RETRY_MS)
     }
@@ -169,7 +169,7 @@ export class Operator {
   }
 
   reassign(place: SimTopicPartition, replicas: readonly number[] | null): Promise<boolean> {
-    const what = `reassign ${nameOf(place)} to ${replicas?.join(',') ?? 'its original replicas'}`
+    const what = `reassign ${formatTopicPartition(place)} to ${replicas?.join(',') ?? 'its original replicas'}`
     return this.command(what, async (controller) => {
       const [result] = await controller.alterReassignments([{ ...place, replicas }])
       return result!

@@ -1,9 +1,9 @@
 // What a seed does to the members of the main cluster: its scenario, its machines and its faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { planRelease, upgradePhaseFor } from '../../cluster/aimed-plan.ts'
+import { chooseReleasedVersion, upgradePhaseFor } from '../../cluster/aimed-plan.ts'
 import type { BuildMix } from '../../cluster/builds.ts'
-import { supportsMembershipLevel, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
+import { supportsMembershipChanges, type Plan, type PlanOverrides, withConfigs } from '../../cluster/plan.ts'
 import { isDamageFault } from '../../faults/injector.ts'
 import type { SeedSpec } from '../../world/feature.ts'
 
@@ -30,7 +30,7 @@ export type Scenario = keyof typeof MACHINES
 export const SCENARIOS = Object.keys(MACHINES) as Scenario[]
 
 /** The steps of a reassignment. An aimed fault can hit the node on which a step is reached. */
-export const MOVE_STEPS = [
+export const REASSIGNMENT_STEP_NAMES = [
   'learner created',
   'learner caught up',
   'joint epoch begun',
@@ -40,7 +40,7 @@ export const MOVE_STEPS = [
   'final epoch accepted',
   'final epoch committed',
 ] as const
-export type MoveStep = (typeof MOVE_STEPS)[number]
+export type ReassignmentStepName = (typeof REASSIGNMENT_STEP_NAMES)[number]
 
 const DAMAGES_FROM = 4_000
 /** With this throttle a copy takes up to a second, so that it overlaps with faults, compaction and cancellations. */
@@ -53,7 +53,7 @@ const EAGER_CLEANER_CONFIGS = {
 }
 const BALANCER_CONFIGS = { 'chronik.balance.enable': 'true', 'chronik.balance.interval.ms': '1000' }
 
-export interface MembershipConditions {
+export interface ForcedMembershipChoices {
   readonly scenario?: Scenario
   /** Markers are compacted away within a second. */
   readonly compactsEagerly?: true
@@ -107,8 +107,8 @@ export function planMembership(base: Plan, chance: Prng, spec: SeedSpec): Plan {
 function planUpgrade(chance: Prng, nodes: number, wanted: BuildMix | undefined): Partial<Plan> {
   const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (!isUpgraded) return {}
-  const release = planRelease(chance, wanted)
-  const released = supportsMembershipLevel(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
+  const release = chooseReleasedVersion(chance, wanted)
+  const released = supportsMembershipChanges(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
   return {
     builds: Array.from({ length: nodes }, (_, i) => (i < released ? 'released' : 'today')),
     release,

@@ -8,7 +8,7 @@ import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
 import { formatPosition, type Message, EMPTY_LOG_POSITION, type ReplicaStepObserver } from '../../invariants/raft.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { World } from '../../world/world.ts'
-import type { MoveStep } from './plan.ts'
+import type { ReassignmentStepName } from './plan.ts'
 import {
   hasQuorum,
   isMember,
@@ -43,14 +43,14 @@ interface GroupFacts {
   readonly replicas: Map<number, ReplicaFacts>
 }
 
-export type StepListener = (step: MoveStep, node: number, group: LogId) => void
+export type ReassignmentStepListener = (step: ReassignmentStepName, node: number, group: LogId) => void
 
 const isBefore = (a: Position, b: Position): boolean => comparePositions(a, b) < 0
 
 export class QuorumInvariantChecker implements ReplicaStepObserver {
   readonly #world: World
   readonly #groups = new Map<LogId, GroupFacts>()
-  readonly listeners: StepListener[] = []
+  readonly listeners: ReassignmentStepListener[] = []
 
   constructor(world: World) {
     this.#world = world
@@ -289,7 +289,7 @@ export class QuorumInvariantChecker implements ReplicaStepObserver {
     this.#fail('healed-too-early', leader, text)
   }
 
-  #reach(step: MoveStep, { node, group }: ReplicaFacts): void {
+  #reach(step: ReassignmentStepName, { node, group }: ReplicaFacts): void {
     for (const listener of this.listeners) listener(step, node, group.id)
   }
 

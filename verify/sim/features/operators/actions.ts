@@ -9,16 +9,16 @@ import { SLOW_TIERING_INTERVALS, tieredConfigs } from '../../cluster/bucket.ts'
 import { type Retention, TopicLedger } from './ledger.ts'
 import { randomRetentionConfigs, FAULT_MS_MAX, isFault, type Step, type SimTopicSpec } from './plan.ts'
 import type { TrackedCluster, TrackedTopic } from './site.ts'
-import { describeOutcome, type Deployment } from './deployment.ts'
+import { describeOutcome, type OperatorClusters } from './deployment.ts'
 
 export interface TopicActionTarget {
-  readonly deployment: Deployment
+  readonly deployment: OperatorClusters
   readonly site: TrackedCluster
   readonly topic: TrackedTopic
 }
 
 /** Creates the topic, retrying until it exists. */
-export async function addTopic(deployment: Deployment, site: TrackedCluster, plan: SimTopicSpec): Promise<void> {
+export async function addTopic(deployment: OperatorClusters, site: TrackedCluster, plan: SimTopicSpec): Promise<void> {
   const { name, partitions, configs } = plan
   const replicationFactor = Math.min(3, site.options.nodes)
   for (;;) {
@@ -69,7 +69,7 @@ export async function setTiering(target: TopicActionTarget, chance: Prng): Promi
 }
 
 /** Runs a clone of the cluster, as for staging or a drill. Nothing that is done to the clone may harm the original. */
-export async function runClone({ deployment, site, topic }: TopicActionTarget, chance: Prng): Promise<void> {
+export async function runClusterClone({ deployment, site, topic }: TopicActionTarget, chance: Prng): Promise<void> {
   const clone = deployment.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
   const level = chance.pick(['files', 'blocks'] as const)
   clone.copyDisksOf(site, level)
@@ -97,7 +97,7 @@ export async function runClone({ deployment, site, topic }: TopicActionTarget, c
 }
 
 /** Whether no fault is planned near the current time, so that the original can keep renewing its bucket lease while a clone starts. */
-function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
+function isUndisturbed({ plan, world: { nowMs } }: OperatorClusters): boolean {
   const isNear = ({ atMs }: Step): boolean => Math.abs(atMs - nowMs) < FAULT_MS_MAX + 500
   return plan.scenario !== 'rebuild' && !plan.steps.some((step) => isFault(step) && isNear(step))
 }
@@ -106,7 +106,7 @@ function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
  * Waits for the cluster to renew its bucket lease twice, and returns false on timeout. One renewal is not enough, because it may
  * predate the cloning.
  */
-async function renewsTwice(deployment: Deployment, site: TrackedCluster): Promise<boolean> {
+async function renewsTwice(deployment: OperatorClusters, site: TrackedCluster): Promise<boolean> {
   const seen = new Set(leaseMarkers(deployment, site))
   const wanted = seen.size + 2
   for (let waitedMs = 0; seen.size < wanted && waitedMs < 5_000; waitedMs += 100) {
@@ -116,7 +116,7 @@ async function renewsTwice(deployment: Deployment, site: TrackedCluster): Promis
   return seen.size >= wanted
 }
 
-function leaseMarkers(deployment: Deployment, { clusterId }: TrackedCluster): string[] {
+function leaseMarkers(deployment: OperatorClusters, { clusterId }: TrackedCluster): string[] {
   const folder = `${clusterId}/lease/`
   return [...deployment.world.store.server.objects.keys()].filter((name) => name.startsWith(folder))
 }
@@ -135,7 +135,7 @@ function alter(
 
 /** Runs an admin command, and returns true if it was acknowledged. */
 async function administer(
-  deployment: Deployment,
+  deployment: OperatorClusters,
   site: TrackedCluster,
   what: string,
   body: (client: Cluster) => Promise<unknown>,

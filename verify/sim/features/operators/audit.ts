@@ -9,7 +9,7 @@ import { batchPositionsIn, nextOffsetAt } from '../../../../src/records/batch-he
 import { recordsOf } from '../../../../src/records/read.ts'
 import { describeMissing } from './ledger.ts'
 import type { TrackedCluster, TrackedTopic } from './site.ts'
-import { describeOutcome, type Deployment, type Outcome } from './deployment.ts'
+import { describeOutcome, type OperatorClusters, type Outcome } from './deployment.ts'
 
 const decoder = new TextDecoder()
 const LIMITS = { fetchWaitMs: 500, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
@@ -19,7 +19,7 @@ const EMPTY_FETCHES_MAX = 4
 const READABLE_WITHIN_MS = 30_000
 
 /** Audits random partitions until the seed is over. A read may fail, since there are faults; one that succeeds must be complete. */
-export async function auditContinuously(deployment: Deployment): Promise<void> {
+export async function auditContinuously(deployment: OperatorClusters): Promise<void> {
   const chance = deployment.world.simulation.chance.split('audit')
   while (deployment.world.phase !== 'ending') {
     await deployment.world.sleep(chance.between(1_000, 3_000))
@@ -31,7 +31,7 @@ export async function auditContinuously(deployment: Deployment): Promise<void> {
 }
 
 /** Checks that every partition of every live cluster is readable to its end. */
-export async function auditAllPartitions(deployment: Deployment): Promise<void> {
+export async function auditAllPartitions(deployment: OperatorClusters): Promise<void> {
   const insist = async (site: TrackedCluster, topic: TrackedTopic, partition: number): Promise<void> => {
     const deadlineMs = deployment.nowMs + READABLE_WITHIN_MS
     for (;;) {
@@ -54,7 +54,7 @@ export async function auditAllPartitions(deployment: Deployment): Promise<void> 
 }
 
 /** Reports live clusters that are fenced from the bucket. Such a cluster loses no data, but its disks fill up. */
-export async function reportFencedClusters(deployment: Deployment): Promise<void> {
+export async function reportFencedClusters(deployment: OperatorClusters): Promise<void> {
   for (const site of deployment.liveSites) {
     await deployment.until(() => site.cluster.isServing)
     const { fence } = await site.cluster.node(site.cluster.up[0]!).tiers!.check(false)
@@ -64,7 +64,7 @@ export async function reportFencedClusters(deployment: Deployment): Promise<void
 }
 
 function audit(
-  deployment: Deployment,
+  deployment: OperatorClusters,
   site: TrackedCluster,
   { name, ledger }: TrackedTopic,
   partition: number,

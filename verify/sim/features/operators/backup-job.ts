@@ -3,7 +3,7 @@
 
 import { BackupRun } from '../../../../src/backup/backup-run.ts'
 import { describeBackupBases } from '../../../../src/backup/bases.ts'
-import { OpenBackup } from '../../../../src/backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
 import { Metrics } from '../../../../src/base/metrics/registry.ts'
 import { fetchPositionKey } from '../../../../src/client/consumer/fetch-session.ts'
@@ -12,13 +12,13 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { metadataSourceOf, valuesInBackup } from '../../../../src/server/testing/backed-up.ts'
 import { describeMissing } from './ledger.ts'
 import type { TrackedCluster } from './site.ts'
-import { type Command, describeOutcome, type Deployment } from './deployment.ts'
+import { type Command, describeOutcome, type OperatorClusters } from './deployment.ts'
 
 export const BACKUP_NAME = 'nightly'
 /** The key prefix of the backups, which share the bucket with tiered storage. */
 const PREFIX = 'copies/'
 
-export const backupStoreOptions = (deployment: Deployment) => ({
+export const backupStoreOptions = (deployment: OperatorClusters) => ({
   prefix: PREFIX,
   partBytes: deployment.plan.uploadPartBytes * 4,
 })
@@ -30,7 +30,7 @@ export class BackupJob {
   runs = 0
   /** The outcome of the last run. */
   last = 'none has ended'
-  readonly #deployment: Deployment
+  readonly #deployment: OperatorClusters
   readonly #primary: TrackedCluster
   readonly #chance: Prng
   #running: { readonly command: Command<void>; readonly report: () => void } | undefined
@@ -42,7 +42,7 @@ export class BackupJob {
   /** The largest number of complete backups of the primary cluster that the bucket has held at once. */
   #copiesMax = 0
 
-  constructor(deployment: Deployment, primary: TrackedCluster) {
+  constructor(deployment: OperatorClusters, primary: TrackedCluster) {
     this.site = primary
     this.#deployment = deployment
     this.#primary = primary
@@ -131,7 +131,7 @@ export class BackupJob {
   }
 
   async #faultOf(store: MemoryStore): Promise<string | undefined> {
-    const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
+    const backup = await PointInTimeBackupView.open(store, { backup: BACKUP_NAME })
     if (backup === undefined) return 'there is no complete backup'
     this.#clusterId ??= backup.clusterId
     const copies = (await describeBackupBases(store)).filter(

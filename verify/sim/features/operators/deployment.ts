@@ -27,7 +27,7 @@ export interface Command<T> {
   kill(): void
 }
 
-export class Deployment {
+export class OperatorClusters {
   readonly world: World
   readonly plan: OperatorPlan
   readonly #sites: TrackedCluster[] = []

@@ -9,9 +9,9 @@ import { addTopic } from './actions.ts'
 import { auditContinuously, auditAllPartitions, reportFencedClusters } from './audit.ts'
 import { BackupJob } from './backup-job.ts'
 import { OPERATOR_BUGS } from './bugs.ts'
-import { Deployment } from './deployment.ts'
+import { OperatorClusters } from './deployment.ts'
 import { adaptPlanToMainCluster, planOperators, TIMELINE_MS } from './plan.ts'
-import { LiveProducer } from './producer.ts'
+import { LongLivedProducer } from './producer.ts'
 import { type ScenarioActors, OPERATOR_SCENARIO_RUNNERS } from './scenarios.ts'
 import { takeStep } from './steps.ts'
 
@@ -30,7 +30,7 @@ export const operators: Feature = {
     const drawn = planOperators(simulation.chance.split('plan'), spec.needs, spec.nodes)
     const plan = world.hasCluster ? adaptPlanToMainCluster(drawn, world.plan.nodes) : drawn
     const steps = world.keep(plan.steps)
-    const deployment = new Deployment(world, plan)
+    const deployment = new OperatorClusters(world, plan)
     const primary = deployment.addPrimary()
     const cast: ScenarioActors = { deployment, primary, job: new BackupJob(deployment, primary), producers: [] }
     const stage = (what: string, work: Promise<unknown>) => world.stage(work, what, STAGE_MS_MAX)
@@ -49,7 +49,7 @@ export const operators: Feature = {
         return Promise.all(plan.topics.map((topic) => addTopic(deployment, primary, topic)))
       },
       start() {
-        cast.producers.push(...plan.producers.map((name) => new LiveProducer(deployment, name, primary)))
+        cast.producers.push(...plan.producers.map((name) => new LongLivedProducer(deployment, name, primary)))
         jobDone = cast.job.run()
         void auditContinuously(deployment)
       },

@@ -89,7 +89,7 @@ export interface OperatorPlan {
 }
 
 /** Choices that are fixed instead of drawn, because a planted bug may show only under them. */
-export interface OperatorConditions {
+export interface ForcedOperatorChoices {
   readonly operatorScenario?: Scenario
   readonly step?: StepName
 }
@@ -99,12 +99,12 @@ export const TIMELINE_MS = 11_000
 /** The maximum duration of a fault. */
 export const FAULT_MS_MAX = 4_000
 /** When the primary cluster is lost, or the migration begins, provided that a backup is complete. */
-export const SCENARIO_AT_MS = 5_000
+export const SCENARIO_START_MS = 5_000
 /** Kafka's default, which a new cluster has unless its operator remembers the old config files. */
 export const DEFAULT_RETENTION_MS = 7 * 24 * 3_600_000
 const DAY_MS = 24 * 3_600_000
 
-export function planOperators(chance: Prng, conditions: OperatorConditions = {}, nodes?: number): OperatorPlan {
+export function planOperators(chance: Prng, conditions: ForcedOperatorChoices = {}, nodes?: number): OperatorPlan {
   const scenario = chance.pick<Scenario>(['steady', 'rebuild', 'rebuild', 'migrate'])
   const drawn = chance.pick([1, 1, 3])
   const tiering = planTiering(chance.split('tiering'))

@@ -4,17 +4,17 @@ import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { TrackedCluster, TrackedTopic } from './site.ts'
-import type { Deployment } from './deployment.ts'
+import type { OperatorClusters } from './deployment.ts'
 
 const encoder = new TextEncoder()
 const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000, deliveryTimeoutMs: 20_000 }
 
-export class LiveProducer {
+export class LongLivedProducer {
   /** The cluster that currently serves at the producer's bootstrap addresses. */
   site: TrackedCluster
   /** Resolves when the seed is over and every record is settled. */
   readonly done: Promise<void>
-  readonly #deployment: Deployment
+  readonly #deployment: OperatorClusters
   readonly #name: string
   readonly #chance: Prng
   readonly #producer: Producer
@@ -22,7 +22,7 @@ export class LiveProducer {
   readonly #busy = new Set<string>()
   #serial = 0
 
-  constructor(deployment: Deployment, name: string, site: TrackedCluster) {
+  constructor(deployment: OperatorClusters, name: string, site: TrackedCluster) {
     this.site = site
     this.#deployment = deployment
     this.#name = name

@@ -1,18 +1,18 @@
 // The operator runs `chronik restore`, and starts it again after each kill or failure until it is complete.
 
-import { OpenBackup } from '../../../../src/backup/open-backup.ts'
+import { PointInTimeBackupView } from '../../../../src/backup/open-backup.ts'
 import { describeConfig } from '../../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { RESTORING } from '../../../../src/restore/chosen-topics.ts'
+import { RESTORING_CONFIG_NAME } from '../../../../src/restore/chosen-topics.ts'
 import { RestoreRefused } from '../../../../src/restore/restore-plan.ts'
 import { RestoreRun } from '../../../../src/restore/restore-run.ts'
 import { BACKUP_NAME, backupStoreOptions } from './backup-job.ts'
 import { TopicLedger } from './ledger.ts'
 import type { TrackedCluster } from './site.ts'
-import { type Command, describeOutcome, type Deployment } from './deployment.ts'
+import { type Command, describeOutcome, type OperatorClusters } from './deployment.ts'
 
-export interface Restore {
+export interface RestoreRunOptions {
   readonly source: TrackedCluster
   readonly target: TrackedCluster
   /** The topics to restore, or undefined for all. */
@@ -21,7 +21,7 @@ export interface Restore {
   readonly reportedMs: number
 }
 
-export async function restore(deployment: Deployment, wanted: Restore): Promise<void> {
+export async function restore(deployment: OperatorClusters, wanted: RestoreRunOptions): Promise<void> {
   const { source, target, topics, reportedMs } = wanted
   const chance = deployment.world.simulation.chance.split('restore')
   const names = topics ?? [...source.topics.keys()]
@@ -32,11 +32,11 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
     target.topics.set(name, { ...topic, ledger, isRestoring: true })
   }
   /** The backup as each restore attempt opened it. It may have grown between attempts. */
-  const opened: OpenBackup[] = []
+  const opened: PointInTimeBackupView[] = []
   for (let isDone = false; !isDone;) {
     const command = deployment.command('restore', target, async (cluster, env) => {
       const store = deployment.world.store.storeOf(env, backupStoreOptions(deployment))
-      const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
+      const backup = await PointInTimeBackupView.open(store, { backup: BACKUP_NAME })
       if (backup === undefined) throw new Error('there is no complete backup')
       opened.push(backup)
       const run = new RestoreRun({ env, cluster, store, backup, topics, sealer: undefined })
@@ -64,7 +64,7 @@ export async function restore(deployment: Deployment, wanted: Restore): Promise<
 }
 
 /** Injects extra faults into the restore, which takes only tens of milliseconds and would rarely be hit by the planned faults. */
-function disturb(deployment: Deployment, target: TrackedCluster, command: Command<void>, chance: Prng): void {
+function disturb(deployment: OperatorClusters, target: TrackedCluster, command: Command<void>, chance: Prng): void {
   const soon = (strike: () => void): void =>
     deployment.world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
   if (chance.chance(0.5)) soon(() => command.kill())
@@ -81,7 +81,7 @@ function disturb(deployment: Deployment, target: TrackedCluster, command: Comman
 async function areComplete(cluster: Cluster, names: readonly string[]): Promise<boolean> {
   for (const name of names) {
     const configs = await describeConfig(cluster, { type: 'topic', name })
-    if (configs.some((config) => config.name === RESTORING && config.value === 'true')) return false
+    if (configs.some((config) => config.name === RESTORING_CONFIG_NAME && config.value === 'true')) return false
   }
   return true
 }

@@ -2,17 +2,17 @@
 
 import { addTopic } from './actions.ts'
 import type { BackupJob } from './backup-job.ts'
-import { DEFAULT_RETENTION_MS, planTopic, type Scenario, SCENARIO_AT_MS } from './plan.ts'
-import { LiveProducer } from './producer.ts'
+import { DEFAULT_RETENTION_MS, planTopic, type Scenario, SCENARIO_START_MS } from './plan.ts'
+import { LongLivedProducer } from './producer.ts'
 import { restore } from './restore.ts'
 import type { TrackedCluster } from './site.ts'
-import type { Deployment } from './deployment.ts'
+import type { OperatorClusters } from './deployment.ts'
 
 export interface ScenarioActors {
-  readonly deployment: Deployment
+  readonly deployment: OperatorClusters
   readonly primary: TrackedCluster
   readonly job: BackupJob
-  readonly producers: LiveProducer[]
+  readonly producers: LongLivedProducer[]
 }
 
 export const OPERATOR_SCENARIO_RUNNERS: Readonly<Record<Scenario, (cast: ScenarioActors) => Promise<void>>> = {
@@ -22,7 +22,7 @@ export const OPERATOR_SCENARIO_RUNNERS: Readonly<Record<Scenario, (cast: Scenari
 }
 
 async function untilBackedUp({ deployment, job }: ScenarioActors): Promise<void> {
-  await deployment.world.sleep(SCENARIO_AT_MS)
+  await deployment.world.sleep(SCENARIO_START_MS)
   await deployment.until(() => job.reportedMs >= 0)
 }
 
@@ -54,7 +54,7 @@ async function migrate(cast: ScenarioActors): Promise<void> {
   await restore(deployment, { source: primary, target, topics, reportedMs: job.reportedMs })
 }
 
-function addTarget(deployment: Deployment, name: string, hostPrefix: string): TrackedCluster {
+function addTarget(deployment: OperatorClusters, name: string, hostPrefix: string): TrackedCluster {
   const nodes = deployment.plan.targetNodes
   const site = deployment.addSite({ name, hostPrefix, nodes, retentionMs: DEFAULT_RETENTION_MS })
   site.supervise()
@@ -65,6 +65,6 @@ function addTarget(deployment: Deployment, name: string, hostPrefix: string): Tr
 async function putToUse({ deployment, producers }: ScenarioActors, site: TrackedCluster): Promise<void> {
   const topic = planTopic(deployment.world.simulation.chance.split('events'), 'events')
   await addTopic(deployment, site, { ...topic, partitions: 1 })
-  producers.push(new LiveProducer(deployment, 'early-producer', site))
+  producers.push(new LongLivedProducer(deployment, 'early-producer', site))
   await deployment.world.sleep(300)
 }

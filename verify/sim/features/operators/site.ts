@@ -2,7 +2,7 @@
 
 import type { ClusterHandle } from '../../cluster/handle.ts'
 import { SecondaryCluster, RESTART_CHECK_INTERVAL_MS } from '../../cluster/side-cluster.ts'
-import type { Deployment } from './deployment.ts'
+import type { OperatorClusters } from './deployment.ts'
 import type { TopicLedger } from './ledger.ts'
 import type { SimTopicSpec } from './plan.ts'
 
@@ -33,10 +33,10 @@ export class TrackedCluster {
   endedMs: number | undefined
   /** The cluster id, or undefined until a node has started serving. */
   clusterId: string | undefined
-  readonly #deployment: Deployment
+  readonly #deployment: OperatorClusters
   readonly #onDestroyed: (() => void)[] = []
 
-  constructor(deployment: Deployment, options: TrackedClusterOptions, cluster: ClusterHandle) {
+  constructor(deployment: OperatorClusters, options: TrackedClusterOptions, cluster: ClusterHandle) {
     this.#deployment = deployment
     this.options = options
     this.cluster = cluster

@@ -2,7 +2,7 @@
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { STORE_FAULT_SETTINGS, injectStoreFaults } from '../../faults/store-faults.ts'
-import { runClone, setRetention, setTiering, type TopicActionTarget, deleteRandomRecords } from './actions.ts'
+import { runClusterClone, setRetention, setTiering, type TopicActionTarget, deleteRandomRecords } from './actions.ts'
 import { FAULT_MS_MAX, type Step } from './plan.ts'
 import type { ScenarioActors } from './scenarios.ts'
 
@@ -10,7 +10,7 @@ const ACTION_RUNS = {
   trim: deleteRandomRecords,
   'set-retention': setRetention,
   'set-tiering': setTiering,
-  clone: runClone,
+  clone: runClusterClone,
 }
 
 /** Runs the step to its end. Its random choices do not depend on other steps, so that those can be omitted. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
-  checkQueue,
+  checkShareGroupHistory,
   type Delivery,
   type QueuedRecord,
   type QueueSettings,
@@ -30,7 +30,7 @@ function findings(
   const jobs = [{ token: 'job', key: 'k', partition: 0, offset: 0, fate }]
   const deadLetters = new Set(isDead ? ['job'] : [])
   const history = { settings, jobs, deliveries, deadLetters, lostFetches: [lost], trimmedBelow: [0] }
-  return checkQueue(history, true).map(({ name }) => name)
+  return checkShareGroupHistory(history, true).map(({ name }) => name)
 }
 
 test('a record ends accepted, dead-lettered, or archived for a reason', () => {

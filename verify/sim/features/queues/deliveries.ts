@@ -60,7 +60,7 @@ export interface QueueHistory {
  * Checks a share group's history. `isDrained` means that the start offsets have passed every job, and the dead-letter topic was read
  * since.
  */
-export function checkQueue(history: QueueHistory, isDrained: boolean): Problem[] {
+export function checkShareGroupHistory(history: QueueHistory, isDrained: boolean): Problem[] {
   const byToken = Map.groupBy(history.deliveries, ({ token }) => token)
   return history.jobs.flatMap((job) => {
     const deliveries = byToken.get(job.token) ?? []

@@ -6,16 +6,22 @@ import { produce } from '../../../../src/protocol/messages/produce.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
 import type { Client } from '../../client/client.ts'
-import { LogCopy } from '../../client/log-copy.ts'
+import { PartitionBatchArchive } from '../../client/log-copy.ts'
 import { createBatchBuilder, produceBody, TransactionalProducer } from '../../client/producer.ts'
-import { offsetOf } from '../../client/fetch.ts'
-import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import { listOffsetWithRetry } from '../../client/fetch.ts'
+import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
-import { checkQueue, type QueuedRecord, type QueueHistory } from './deliveries.ts'
-import { LOCK_MS, QUEUE, type ShareMemberContext, SHARE_GROUP, ShareMember } from './share-member.ts'
-import { StaleLeader, withStaleLeader } from './stale-leader.ts'
+import { checkShareGroupHistory, type QueuedRecord, type QueueHistory } from './deliveries.ts'
+import {
+  RECORD_LOCK_DURATION_MS,
+  SHARE_TOPIC,
+  type ShareMemberContext,
+  SHARE_GROUP,
+  ShareMember,
+} from './share-member.ts'
+import { StaleShareLeaderFault, withStaleLeader } from './stale-leader.ts'
 import { GROUP_RESOURCE_TYPE, addPartitionsLater, setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
-import { groupConfigs } from '../../client/group-timers.ts'
+import { groupTimeoutConfigs } from '../../client/group-timers.ts'
 import { QUEUE_BUGS } from './bugs.ts'
 
 const DEAD_LETTERS = { topic: 'dlq.jobs', partition: 0 }
@@ -40,8 +46,8 @@ export const queues: Feature = {
     'fetches from a deposed leader',
   ],
   configs: ({ seed }) => ({
-    ...groupConfigs('share', seed),
-    'group.share.min.record.lock.duration.ms': String(LOCK_MS),
+    ...groupTimeoutConfigs('share', seed),
+    'group.share.min.record.lock.duration.ms': String(RECORD_LOCK_DURATION_MS),
     'share.coordinator.state.topic.num.partitions': '1',
     'share.coordinator.state.topic.segment.bytes': '4096',
     'share.coordinator.snapshot.update.records.per.snapshot': '5',
@@ -54,11 +60,11 @@ export const queues: Feature = {
   create: (world) => new QueueWorkload(world),
 }
 
-class QueueWorkload implements FeatureRun, ShareMemberContext {
+class QueueWorkload implements FeatureHooks, ShareMemberContext {
   readonly groups = [{ name: SHARE_GROUP, kind: 'share' }] as const
   readonly topics: readonly FeatureTopic[]
   readonly history: QueueHistory
-  readonly staleLeader: StaleLeader
+  readonly staleLeader: StaleShareLeaderFault
   readonly #world: World
   readonly #chance: Prng
   #partitions: number
@@ -88,11 +94,11 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
       lostFetches: zeros(),
       trimmedBelow: zeros(),
     }
-    this.staleLeader = new StaleLeader(world, this.history)
+    this.staleLeader = new StaleShareLeaderFault(world, this.history)
     const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
     this.topics = [
       {
-        name: QUEUE,
+        name: SHARE_TOPIC,
         partitions: this.#partitions,
         configs: isTiered ? tieredConfigs(chance) : policy,
         hasSchema: true,
@@ -118,7 +124,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
       await client.sleep(client.chance.pick([0, 0, 1_500]))
       for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
       if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
-      await addPartitionsLater(client, QUEUE, PARTITIONS_MAX)
+      await addPartitionsLater(client, SHARE_TOPIC, PARTITIONS_MAX)
       this.#partitions = PARTITIONS_MAX
     }
     const trims = !this.history.settings.isCompacted && this.#chance.chance(0.4)
@@ -147,7 +153,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
       for (const node of world.cluster.nodes) node.powerCut(0)
       isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
     }
-    for (const problem of checkQueue(this.history, isDrained)) world.report(problem)
+    for (const problem of checkShareGroupHistory(this.history, isDrained)) world.report(problem)
     world.count('dead letters', this.history.deadLetters.size)
     this.isChecked = true
   }
@@ -169,7 +175,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
     await setConfigs(client, GROUP_RESOURCE_TYPE, SHARE_GROUP, {
       'share.auto.offset.reset': 'earliest',
       'share.isolation.level': isReadCommitted ? 'read_committed' : 'read_uncommitted',
-      'share.record.lock.duration.ms': String(LOCK_MS),
+      'share.record.lock.duration.ms': String(RECORD_LOCK_DURATION_MS),
       'share.delivery.count.limit': String(deliveryLimit),
       'chronik.share.retry.backoff.ms': String(backoffMs),
       'chronik.share.retry.backoff.max.ms': String(2 * backoffMs),
@@ -193,7 +199,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
   /** Sends one batch without retries, and returns whether it was acknowledged. */
   async #produce(client: Client, partition: number): Promise<boolean> {
     const jobs = this.#makeJobs(client, partition, 'commit')
-    const place = { topic: QUEUE, partition }
+    const place = { topic: SHARE_TOPIC, partition }
     const { outcome, response } = await client.call(produce, {
       to: place,
       version: 9,
@@ -218,7 +224,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
       }
       const partition = chance.below(this.#partitions)
       const jobs = this.#makeJobs(client, partition, 'abort')
-      const commits = (await producer.send({ topic: QUEUE, partition }, [jobs])) && chance.chance(0.5)
+      const commits = (await producer.send({ topic: SHARE_TOPIC, partition }, [jobs])) && chance.chance(0.5)
       await client.sleep(chance.between(0, 150))
       if (commits) for (const job of jobs) job.fate = 'unknown'
       const result = await producer.end(commits)
@@ -229,7 +235,7 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
   }
 
   async #trim(client: Client): Promise<void> {
-    const copy = new LogCopy({ topic: QUEUE, partition: 0 })
+    const copy = new PartitionBatchArchive({ topic: SHARE_TOPIC, partition: 0 })
     while (this.#world.isFaulty) {
       await copy.follow(client)
       const trimmed = copy.trim(client)
@@ -245,14 +251,14 @@ class QueueWorkload implements FeatureRun, ShareMemberContext {
     const drained = this.#world.spawn('auditor', async (client) => {
       for (let partition = 0; partition < this.#partitions; partition++) {
         while ((await write?.(client, partition)) === false) await client.backOff()
-        const end = await offsetOf(client, { topic: QUEUE, partition }, 'end')
+        const end = await listOffsetWithRetry(client, { topic: SHARE_TOPIC, partition }, 'end')
         for (let start = 0; start < end; await client.sleep(100)) {
           start = await startOffsetOf(client, partition)
           text = `partition ${partition} ends at ${end}, and the group's start offset is ${start}`
         }
       }
       if (!this.history.settings.hasDeadLetters) return
-      const letters = new LogCopy(DEAD_LETTERS)
+      const letters = new PartitionBatchArchive(DEAD_LETTERS)
       await letters.catchUp(client)
       for (const { token } of letters.batches.flatMap(({ entries }) => entries)) this.history.deadLetters.add(token)
     })
@@ -265,7 +271,7 @@ async function startOffsetOf(client: Client, partition: number): Promise<number>
   const { response } = await client.call(describeShareGroupOffsets, {
     to: { group: SHARE_GROUP },
     version: 1,
-    body: { groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: QUEUE, partitions: [partition] }] }] },
+    body: { groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: SHARE_TOPIC, partitions: [partition] }] }] },
     errorOf: ({ groups }) => groups[0]!.errorCode,
   })
   const found = response?.groups[0]?.topics[0]?.partitions[0]

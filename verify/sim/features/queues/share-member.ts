@@ -1,6 +1,6 @@
 // A member of a share group: heartbeats, and one share session with each leader. It accepts, releases, rejects, renews and forgets records.
 
-import type { RequestLane } from '../../../../src/client/cluster.ts'
+import type { ConnectionPoolKey } from '../../../../src/client/cluster.ts'
 import { ErrorCode, errorName, isRetriable } from '../../../../src/protocol/error-codes.ts'
 import type { ResponseOf } from '../../../../src/protocol/message.ts'
 import { AcknowledgeType, shareAcknowledge } from '../../../../src/protocol/messages/share-acknowledge.ts'
@@ -9,15 +9,15 @@ import { shareGroupHeartbeat } from '../../../../src/protocol/messages/share-gro
 import type { Client, Reply } from '../../client/client.ts'
 import { parseBatches } from '../../client/fetch.ts'
 import type { Delivery, QueueHistory, AcknowledgementKind } from './deliveries.ts'
-import type { StaleLeader } from './stale-leader.ts'
+import type { StaleShareLeaderFault } from './stale-leader.ts'
 
 export const SHARE_GROUP = 'sharers'
-export const QUEUE = 'jobs'
-export const LOCK_MS = 1_000
+export const SHARE_TOPIC = 'jobs'
+export const RECORD_LOCK_DURATION_MS = 1_000
 
 export interface ShareMemberContext {
   readonly history: QueueHistory
-  readonly staleLeader: Pick<StaleLeader, 'strike'>
+  readonly staleLeader: Pick<StaleShareLeaderFault, 'strike'>
   /** True once the final check has finished, which tells the members to leave. */
   readonly isChecked: boolean
   /** Returns an id of the leader's in-memory share state, which changes whenever that state may have been lost. */
@@ -54,7 +54,7 @@ export class ShareMember {
   readonly #identity: { readonly groupId: string; readonly memberId: string }
   readonly #sessions = new Map<number, Session>()
   /** A dedicated connection for the share session, which would be lost if another request's timeout closed the connection. */
-  readonly #lane: RequestLane
+  readonly #lane: ConnectionPoolKey
   #topicId = ''
   #assigned: readonly number[] = []
   #epoch = 0
@@ -77,7 +77,7 @@ export class ShareMember {
     const client = this.#client
     const lane = client.cluster.openLane()
     for (;;) {
-      const subscribedTopicNames = this.#hasFailed ? [QUEUE] : null
+      const subscribedTopicNames = this.#hasFailed ? [SHARE_TOPIC] : null
       const isLast = this.#isLeaving
       const {
         outcome,
@@ -112,7 +112,7 @@ export class ShareMember {
     while (!this.#view.isChecked && !client.misbehaves(0.015)) {
       const leaders = new Map<number, number[]>()
       for (const partition of this.#assigned) {
-        const nodeId = await client.locate({ topic: QUEUE, partition })
+        const nodeId = await client.locate({ topic: SHARE_TOPIC, partition })
         if (nodeId !== undefined) leaders.set(nodeId, [...(leaders.get(nodeId) ?? []), partition])
       }
       for (const [nodeId, partitions] of leaders) {
@@ -123,7 +123,7 @@ export class ShareMember {
       }
       await client.sleep(client.chance.between(10, 80))
       if (client.misbehaves(0.005)) client.world.crash(client.name)
-      if (client.misbehaves(0.01)) await client.sleep(LOCK_MS + client.chance.between(-100, 200))
+      if (client.misbehaves(0.01)) await client.sleep(RECORD_LOCK_DURATION_MS + client.chance.between(-100, 200))
       for (const session of this.#sessions.values()) {
         if (session.held.length > 0 && client.misbehaves(0.1)) await this.#renew(session)
         // Sometimes acknowledge with a separate request. Otherwise the acknowledgements are piggybacked on the next fetch.
@@ -288,7 +288,7 @@ export class ShareMember {
     this.#sessions.delete(session.nodeId)
     session.held = []
     this.#view.failed()
-    for (const partition of session.partitions) this.#client.forget({ topic: QUEUE, partition })
+    for (const partition of session.partitions) this.#client.forget({ topic: SHARE_TOPIC, partition })
     return false
   }
 
@@ -296,7 +296,7 @@ export class ShareMember {
     if (errorCode === 0) return
     if (!isRetriable(errorCode)) throw new Error(`share partition: unexpected ${errorName(errorCode)}`)
     this.#view.failed()
-    this.#client.forget({ topic: QUEUE, partition })
+    this.#client.forget({ topic: SHARE_TOPIC, partition })
   }
 
   #isUpgrading(outcome: string): boolean {

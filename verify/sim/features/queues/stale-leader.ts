@@ -27,7 +27,7 @@ export function withStaleLeader(plan: Plan, chance: Prng): Plan {
   }
 }
 
-export class StaleLeader {
+export class StaleShareLeaderFault {
   readonly #world: World
   readonly #history: QueueHistory
   #isArmed = false

@@ -63,7 +63,7 @@ async function answer(service: Chronik['registry'], request: RegistryHttpRequest
   return { kind: 'refused', code }
 }
 
-export function withSlowWorkers(world: World, env: Env, nodeId: number): Env {
+export function withSlowSchemaWorkers(world: World, env: Env, nodeId: number): Env {
   const chance = world.simulation.chance.split(`workers ${nodeId} ${world.nowMs}`)
   const workers: Env['workers'] = {
     start(...args) {

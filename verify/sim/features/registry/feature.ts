@@ -3,15 +3,15 @@
 import { SCHEMAS_TOPIC } from '../../../../src/controller/internal-topics.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
 import type { Client } from '../../client/client.ts'
-import { LogCopy } from '../../client/log-copy.ts'
-import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import { PartitionBatchArchive } from '../../client/log-copy.ts'
+import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { setConfigs, TOPIC_RESOURCE_TYPE } from '../../client/admin.ts'
 import { REGISTRY_BUGS } from './bugs.ts'
-import { callRegistry, withSlowWorkers } from './endpoints.ts'
-import { bodyOf, SchemaLedger } from './ledger.ts'
+import { callRegistry, withSlowSchemaWorkers } from './endpoints.ts'
+import { schemaRequestBody, SchemaLedger } from './ledger.ts'
 import { SingleWriterSubject } from './owned-subject.ts'
-import { failSomeIdChecks, VALIDATED_TOPIC, ValidatedProducer } from './producer.ts'
+import { failSomeIdChecks, VALIDATED_TOPIC, SchemaValidatedProducer } from './producer.ts'
 import { MultiWriterSubject } from './shared-subject.ts'
 
 export const registry: Feature = {
@@ -36,19 +36,19 @@ export const registry: Feature = {
     'log.cleaner.delete.retention.ms': seed % 2 === 0 ? '0' : '500',
   }),
   create(world) {
-    world.cluster.wraps.push((env, nodeId) => withSlowWorkers(world, env, nodeId))
+    world.cluster.wraps.push((env, nodeId) => withSlowSchemaWorkers(world, env, nodeId))
     world.instrument(failSomeIdChecks(world))
     return new RegistryWorkload(world, new SchemaLedger(world))
   },
 }
 
-class RegistryWorkload implements FeatureRun {
+class RegistryWorkload implements FeatureHooks {
   readonly topics: readonly FeatureTopic[]
   readonly #world: World
   readonly #ledger: SchemaLedger
   readonly #shared: MultiWriterSubject
   readonly #owned: SingleWriterSubject[] = []
-  readonly #producer: ValidatedProducer
+  readonly #producer: SchemaValidatedProducer
   readonly #clients: Promise<void>[] = []
 
   constructor(world: World, ledger: SchemaLedger) {
@@ -58,7 +58,7 @@ class RegistryWorkload implements FeatureRun {
     this.#world = world
     this.#ledger = ledger
     this.#shared = new MultiWriterSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
-    this.#producer = new ValidatedProducer(ledger, this.#shared)
+    this.#producer = new SchemaValidatedProducer(ledger, this.#shared)
   }
 
   /** Registers one shared schema for the other features' topics, so that they validate schema ids too. */
@@ -69,7 +69,7 @@ class RegistryWorkload implements FeatureRun {
     await world.spawn('registrar', async (client) => {
       const schema = this.#ledger.newSchema(client.chance)
       for (const { name } of topics) {
-        const call = { line: `POST /subjects/${name}-value/versions`, body: bodyOf(schema) }
+        const call = { line: `POST /subjects/${name}-value/versions`, body: schemaRequestBody(schema) }
         let reply = await callRegistry(client, call)
         for (; reply.kind !== 'ok'; reply = await callRegistry(client, call)) await client.backOff()
         world.schemaId = this.#ledger.acknowledge(reply.json, schema).id
@@ -131,7 +131,7 @@ class RegistryWorkload implements FeatureRun {
       }
     }
     await this.#producer.check(client)
-    const log = new LogCopy({ topic: SCHEMAS_TOPIC, partition: 0 })
+    const log = new PartitionBatchArchive({ topic: SCHEMAS_TOPIC, partition: 0 })
     await log.catchUp(client)
     const kept = log.batches.flatMap(({ entries }) => entries).length
     world.count('compacted registry records', log.nextOffset - kept)

@@ -22,7 +22,7 @@ export interface ObservedSchemaVersion {
 
 export const areCompatible = (a: TestSchema, b: TestSchema): boolean => a.field !== b.field || a.type === b.type
 
-export function bodyOf({ unique, field, type }: TestSchema): { readonly schema: string } {
+export function schemaRequestBody({ unique, field, type }: TestSchema): { readonly schema: string } {
   const fields = [
     { name: unique, type: 'int', default: 0 },
     { name: field, type, default: type === 'int' ? 0 : '' },

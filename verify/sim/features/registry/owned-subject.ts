@@ -4,7 +4,7 @@
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Client } from '../../client/client.ts'
-import { areCompatible, bodyOf, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
+import { areCompatible, schemaRequestBody, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
 import { callRegistry } from './endpoints.ts'
 
 type Modelled = Omit<ObservedSchemaVersion, 'id'> & { readonly id?: number }
@@ -78,7 +78,7 @@ export class SingleWriterSubject {
     const isTwin = ledger.owned.length > 0 && chance.chance(0.2)
     const schema = isTwin ? chance.pick(ledger.owned).schema : ledger.newSchema(chance)
     const live = before.filter(({ deleted }) => !deleted)
-    const request = { line: `POST /subjects/${this.#name}/versions`, body: bodyOf(schema) }
+    const request = { line: `POST /subjects/${this.#name}/versions`, body: schemaRequestBody(schema) }
     if (live.some((one) => one.schema.unique === schema.unique)) {
       return void (await this.#change(client, request))
     }
@@ -128,7 +128,7 @@ export class SingleWriterSubject {
       { line: `PUT /mode/${this.#name}?force=true`, body: { mode: 'IMPORT' } },
       {
         line: `POST /subjects/${this.#name}/versions`,
-        body: { ...bodyOf(ledger.newSchema(client.chance)), id },
+        body: { ...schemaRequestBody(ledger.newSchema(client.chance)), id },
         refusal: { code: RegistryErrorCode.notPermitted, otherwise: 'id-reused' },
         counter: 'refused imports',
       },

@@ -7,7 +7,7 @@ import { RegistryError } from '../../../../src/schema-registry/errors.ts'
 import { SchemaRegistry } from '../../../../src/schema-registry/registry.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { Client } from '../../client/client.ts'
-import { LogCopy } from '../../client/log-copy.ts'
+import { PartitionBatchArchive } from '../../client/log-copy.ts'
 import { produceBody } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
 import type { SchemaLedger } from './ledger.ts'
@@ -32,10 +32,10 @@ export function failSomeIdChecks(world: World): () => void {
   )
 }
 
-export class ValidatedProducer {
+export class SchemaValidatedProducer {
   readonly #ledger: SchemaLedger
   readonly #subject: MultiWriterSubject
-  readonly #log = new LogCopy(PLACE)
+  readonly #log = new PartitionBatchArchive(PLACE)
   #identity: { readonly producerId: number; readonly producerEpoch: number } | undefined
   /** Each batch has one record, whose key is its sequence number. */
   #sequence = 0

@@ -2,7 +2,7 @@
 
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { Client } from '../../client/client.ts'
-import { areCompatible, bodyOf, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
+import { areCompatible, schemaRequestBody, type SchemaLedger, type ObservedSchemaVersion } from './ledger.ts'
 import { callRegistry } from './endpoints.ts'
 
 export class MultiWriterSubject {
@@ -56,7 +56,7 @@ export class MultiWriterSubject {
     const ledger = this.#ledger
     const schema = ledger.newSchema(client.chance)
     const line = `POST /subjects/${this.#name}/versions`
-    const reply = await callRegistry(client, { line, body: bodyOf(schema) })
+    const reply = await callRegistry(client, { line, body: schemaRequestBody(schema) })
     if (reply.kind === 'refused' && reply.code !== RegistryErrorCode.incompatibleSchema) {
       throw new Error(`${line}: unexpected ${reply.code}`)
     }

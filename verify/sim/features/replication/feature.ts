@@ -4,16 +4,16 @@
 import { checkHistory } from '../../../../src/chaos/history/check.ts'
 import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
-import { requireLatestLevel } from '../../faults/upgrades.ts'
+import { requireLatestFeatureLevel } from '../../faults/upgrades.ts'
 import type { Feature } from '../../world/feature.ts'
 import { REPLICATION_BUGS } from './bugs/all.ts'
 import { compareReplicaBytes, requireConverged } from './checks/convergence.ts'
-import { endClients, readEverything, requireProgress } from './checks/final-read.ts'
-import { topicExistenceKey, runAdmin, recordRegisterWrite } from './clients/admin.ts'
+import { endClients, readAllPartitions, requireProgress } from './checks/final-read.ts'
+import { topicExistenceKey, runAdmin, recordSingleValueWrite } from './clients/admin.ts'
 import { runCompactedTopicWriter } from './clients/compacted-topic.ts'
-import { runMember, runReader } from './clients/consumers.ts'
-import { runSessionWatcher } from './clients/fetch-session.ts'
-import { runResender } from './clients/late-retries.ts'
+import { runMember, runAssignedConsumer } from './clients/consumers.ts'
+import { runFetchSessionChecker } from './clients/fetch-session.ts'
+import { runLateRetryProducer } from './clients/late-retries.ts'
 import { runPinnedClient } from './clients/pinned-client.ts'
 import { runProducer } from './clients/producers.ts'
 import { runTopicRecreator } from './clients/recreated-topics.ts'
@@ -39,7 +39,7 @@ export const replication: Feature = {
       recover: () => requireProgress(workload).then(() => endClients(workload)),
       async check() {
         if (world.plan.nodes > 1) await requireConverged(workload)
-        if (world.plan.builds !== undefined) await requireLatestLevel(world)
+        if (world.plan.builds !== undefined) await requireLatestFeatureLevel(world)
       },
       audit: () => audit(workload).finally(() => judgeHistory(workload)),
     }
@@ -57,7 +57,8 @@ async function createMainTopic(client: Client): Promise<void> {
     topicId = (await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })).topicId
     workload.served.topic(TOPIC, topicId)
   }
-  while ((await recordRegisterWrite(client, topicExistenceKey(TOPIC), 'there', call)) !== 'ok') await pause(client, 50)
+  while ((await recordSingleValueWrite(client, topicExistenceKey(TOPIC), 'there', call)) !== 'ok')
+    await pause(client, 50)
   const common = { kind: 'write', retried: false, outcome: 'ok' } as const
   workload.recorder.note(name, { ...common, register: `partitions of ${TOPIC}`, value: String(partitions) })
   workload.recorder.note(name, { ...common, register: `id of ${TOPIC}`, value: topicId })
@@ -69,13 +70,13 @@ function spawnClients(workload: Workload): void {
   plan.producers.forEach((producer, i) => {
     workload.spawn(`producer-${i + 1}`, (client) => runProducer(client, producer))
   })
-  for (let i = 1; i <= plan.readers; i++) workload.spawn(`reader-${i}`, runReader)
+  for (let i = 1; i <= plan.readers; i++) workload.spawn(`reader-${i}`, runAssignedConsumer)
   for (let i = 1; i <= plan.members; i++) workload.spawn(`member-${i}`, runMember)
   workload.spawn('admin', runAdmin)
   workload.spawn('churner', runTopicRecreator)
-  workload.spawn('resender', runResender)
+  workload.spawn('resender', runLateRetryProducer)
   workload.spawn('keeper', runCompactedTopicWriter)
-  workload.spawn('session-watcher', runSessionWatcher)
+  workload.spawn('session-watcher', runFetchSessionChecker)
   if (workload.tiering !== undefined) workload.spawn('ager', runTieredTopicWriter)
   for (let id = 1; plan.nodes > 1 && id <= plan.nodes; id++) {
     workload.spawn(`stayer-${id}`, (client) => runPinnedClient(client, id))
@@ -90,7 +91,7 @@ async function audit(workload: Workload): Promise<void> {
   else if (plan.lastStop) {
     await simulation.settle(Promise.all(cluster.nodes.map((node) => node.stop())), { withinMs: STOP_MS_MAX })
   }
-  await readEverything(workload)
+  await readAllPartitions(workload)
   if (plan.nodes === 1) return
   await requireConverged(workload)
   await compareReplicaBytes(workload)

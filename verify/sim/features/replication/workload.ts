@@ -144,7 +144,7 @@ export function pause({ workload, env }: Client, ms: number): Promise<void> {
   return sleepFor(env.timers, workload.phase === 'working' ? leisurely : ms)
 }
 
-export interface Attempt<T> {
+export interface ClientCallResult<T> {
   readonly outcome: CallOutcome
   readonly value: T | undefined
   readonly retried: boolean
@@ -155,7 +155,7 @@ export interface Attempt<T> {
  * Runs the call and classifies its outcome. The client library may have retried, in which case an earlier try may have taken effect,
  * or may still do so, although the last one failed.
  */
-export async function attempt<T>(client: Client, call: () => Promise<T>): Promise<Attempt<T>> {
+export async function attempt<T>(client: Client, call: () => Promise<T>): Promise<ClientCallResult<T>> {
   const { clock } = client.env
   const startedMs = clock.monotonicMs()
   const retried = (): boolean => clock.monotonicMs() - startedMs >= RETRY_MS_MIN
@@ -178,7 +178,7 @@ const MAY_BE_DONE: ReadonlySet<string> = new Set([
 ])
 
 /** Like `attempt`, for a request that the client library does not retry. */
-export async function attemptOnce<T>(client: Client, call: () => Promise<T>): Promise<Attempt<T>> {
+export async function attemptOnce<T>(client: Client, call: () => Promise<T>): Promise<ClientCallResult<T>> {
   const result = await attempt(client, call)
   if (result.outcome === 'ok') return { ...result, retried: false }
   const outcome = isCertainlyNotDone(result.error) ? 'fail' : 'indeterminate'

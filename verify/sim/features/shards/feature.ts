@@ -5,9 +5,9 @@ import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'
 import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../../src/client/cluster.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
-import { StopOrder } from '../../../../src/peers/stop-order.ts'
+import { ShutdownSequencer } from '../../../../src/peers/stop-order.ts'
 import type { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { FOUNDERS, kafkaAddressOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
+import { FOUNDING_MACHINE_IDS, kafkaAddressOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
 import type { Feature } from '../../world/feature.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
@@ -43,8 +43,10 @@ class Scenario {
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation
-    this.#machines = FOUNDERS.map((id) => new SimMachine(this.#simulation, id))
-    this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaAddressOf) })
+    this.#machines = FOUNDING_MACHINE_IDS.map((id) => new SimMachine(this.#simulation, id))
+    this.#client = new Cluster(this.#simulation.host('client').boot(), {
+      bootstrap: FOUNDING_MACHINE_IDS.map(kafkaAddressOf),
+    })
   }
 
   async run(): Promise<void> {
@@ -68,7 +70,7 @@ class Scenario {
     assert.ok(result.ok, JSON.stringify(result))
     await this.#check()
     const used = new Set(partitionsOf(one).flatMap(({ replicas }) => replicas))
-    assert.equal(used.size, SHARDS * FOUNDERS.length, 'balancing fills the new shards')
+    assert.equal(used.size, SHARDS * FOUNDING_MACHINE_IDS.length, 'balancing fills the new shards')
   }
 
   async #crash(): Promise<void> {
@@ -103,7 +105,7 @@ class Scenario {
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the start', other.start(SHARDS - 1))
     let handovers = 0
-    const stopCounting = replaceMethod(StopOrder.prototype, 'leave', (_self, original, args) => {
+    const stopCounting = replaceMethod(ShutdownSequencer.prototype, 'leave', (_self, original, args) => {
       handovers += 1
       return original(...args)
     })
@@ -149,7 +151,7 @@ class Scenario {
     const voters = nodes.filter(({ role }) => role === 'voter').map(({ machine }) => Number(machine))
     assert.deepEqual(
       voters.toSorted((a, b) => a - b),
-      FOUNDERS,
+      FOUNDING_MACHINE_IDS,
     )
   }
 

@@ -13,7 +13,7 @@ import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import type { Chronik } from '../../../../src/server/chronik.ts'
 import { SIM_SECRET } from '../../../../src/server/testing/sim-cluster.ts'
 
-export const FOUNDERS = [1, 2, 3]
+export const FOUNDING_MACHINE_IDS = [1, 2, 3]
 export const STOP_WAIT_MS = 120_000
 
 const hosted = <T extends Pick<Address, 'port'>>(at: T): T & Address => ({ ...at, host: `shard-${at.port % 100}` })
@@ -51,7 +51,7 @@ export class SimMachine {
     const host = this.#simulation.host(`supervisor-${this.id}`)
     host.kill()
     const sets = ['http=off', `node.id=${this.id}`, `chronik.stop.wait.ms=${STOP_WAIT_MS}`]
-    const peers = FOUNDERS.map((nodeId) => ({ nodeId, ...raftOf(nodeId) }))
+    const peers = FOUNDING_MACHINE_IDS.map((nodeId) => ({ nodeId, ...raftOf(nodeId) }))
     const options = {
       ...optionsOf(...sets),
       listeners: [{ name: 'PLAINTEXT', ...kafkaAddressOf(this.id) }],

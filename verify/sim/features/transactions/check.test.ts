@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Batch } from '../../client/fetch.ts'
 import { checkTransactions } from './check.ts'
-import { emptyHistory, type History, type Read, type Transaction } from './history.ts'
+import { emptyHistory, type History, type ReadCommittedFetch, type Transaction } from './history.ts'
 
 const batch = (offset: number, producerId: number, what: string): Batch => ({
   offset,
@@ -40,7 +40,7 @@ function sound() {
   const input = [batch(0, 1, 'a0'), batch(1, 3, 'c0'), batch(2, 1, 'commit'), batch(3, 3, 'abort')]
   const output = [batch(0, 2, 'b0'), batch(1, 2, 'commit')]
   const history: History = emptyHistory()
-  const read: Read = {
+  const read: ReadCommittedFetch = {
     partition: 'in',
     reader: 'r',
     from: 0,

@@ -3,7 +3,7 @@
 
 import type { Problem, ProblemName } from '../../world/problems.ts'
 import { type LoggedRecord, withTransactionOutcomes } from '../../client/log-copy.ts'
-import type { History, Read, Transaction } from './history.ts'
+import type { History, ReadCommittedFetch, Transaction } from './history.ts'
 
 type Fail = (name: ProblemName, where: string, text: string) => void
 
@@ -76,7 +76,7 @@ function checkOutcome({ history, records, logged, committed, fail }: Facts, txn:
   }
 }
 
-function checkRead({ history, records, writers, committed, fail }: Facts, read: Read): void {
+function checkRead({ history, records, writers, committed, fail }: Facts, read: ReadCommittedFetch): void {
   const { partition, from, nextOffset, entries, lastStableOffset, highWatermark } = read
   const where = `${read.reader} in ${partition} from ${from}, at ${read.atMs.toFixed(1)} ms`
   for (const { token, offset } of entries) {

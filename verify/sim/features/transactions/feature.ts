@@ -2,17 +2,17 @@
 // tiered. `check.ts` judges what they saw.
 
 import { tieredConfigs } from '../../cluster/bucket.ts'
-import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
-import { LogCopy } from '../../client/log-copy.ts'
-import { type Batch, type Entry, offsetOf } from '../../client/fetch.ts'
-import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import { type Client, formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
+import { PartitionBatchArchive } from '../../client/log-copy.ts'
+import { type Batch, type FetchedRecord, listOffsetWithRetry } from '../../client/fetch.ts'
+import type { Feature, FeatureHooks, FeatureTopic } from '../../world/feature.ts'
 import { STAGE_MS_MAX, type World } from '../../world/world.ts'
 import { checkTransactions } from './check.ts'
 import { emptyHistory } from './history.ts'
-import { runImporter } from './importer.ts'
+import { runTransactionalImporter } from './importer.ts'
 import { reportOrphanedTransactions, repeatMarkersLate } from './marker-faults.ts'
 import * as observing from './observer.ts'
-import { Processor } from './processor.ts'
+import { ReadProcessWriteApp } from './processor.ts'
 import { TRANSACTION_BUGS } from './bugs.ts'
 
 const { INPUTS, OUTPUT, COMPACTED_TABLE_PARTITION: TABLE } = observing
@@ -46,13 +46,13 @@ export const transactions: Feature = {
   },
 }
 
-class TransactionWorkload implements FeatureRun {
+class TransactionWorkload implements FeatureHooks {
   readonly groups = [{ name: observing.GROUP, kind: 'consumer' }] as const
   readonly topics: readonly FeatureTopic[]
   readonly #world: World
   readonly #history = emptyHistory()
-  readonly #processors: readonly Processor[]
-  readonly #copies = [...INPUTS, OUTPUT].map((place) => new LogCopy(place))
+  readonly #processors: readonly ReadProcessWriteApp[]
+  readonly #copies = [...INPUTS, OUTPUT].map((place) => new PartitionBatchArchive(place))
   readonly #trims: boolean
   readonly #imports: boolean
   #imported: Promise<void> | undefined
@@ -70,7 +70,7 @@ class TransactionWorkload implements FeatureRun {
     ]
     this.#processors = INPUTS.map((input) => {
       const versions = chance.pick([[1], [2], [2], [1, 2]] as const)
-      return new Processor(world, this.#history, { input, versions, timeoutMs: chance.pick([300, 1_000]) })
+      return new ReadProcessWriteApp(world, this.#history, { input, versions, timeoutMs: chance.pick([300, 1_000]) })
     })
   }
 
@@ -78,7 +78,8 @@ class TransactionWorkload implements FeatureRun {
     const world = this.#world
     for (const processor of this.#processors) processor.start()
     void world.spawn('observer', (client) => observing.runObserver(client, this.#history))
-    if (this.#imports) this.#imported = world.spawn('importer', (client) => runImporter(client, this.#history))
+    if (this.#imports)
+      this.#imported = world.spawn('importer', (client) => runTransactionalImporter(client, this.#history))
     if (this.#trims) void world.spawn('trimmer', (client) => this.#trim(client))
   }
 
@@ -120,29 +121,30 @@ class TransactionWorkload implements FeatureRun {
   async #awaitEnds(client: Client, waitsFor: (what: string) => void): Promise<void> {
     await this.#world.until(() => this.#world.heldBack === 0)
     for (const place of [...INPUTS, OUTPUT, TABLE]) {
-      waitsFor(nameOf(place))
-      const end = await offsetOf(client, place, 'end')
+      waitsFor(formatTopicPartition(place))
+      const end = await listOffsetWithRetry(client, place, 'end')
       while ((await observing.readStableOffset(client, this.#history, place)) < end) await client.sleep(100)
     }
     waitsFor('the offsets of the group')
-    for (const input of INPUTS) this.#history.offsets.push(await observing.readOffset(client, input, true))
+    for (const input of INPUTS)
+      this.#history.offsets.push(await observing.readCommittedGroupOffset(client, input, true))
   }
 
   async #readEverything(client: Client): Promise<void> {
     for (const copy of this.#copies) {
       await copy.catchUp(client)
-      this.#history.logs.set(nameOf(copy.place), copy)
+      this.#history.logs.set(formatTopicPartition(copy.place), copy)
       await this.#readToEnd(client, copy.place, copy.trimmedBelow)
     }
-    this.#history.tables.set(nameOf(TABLE), await this.#readToEnd(client, TABLE, 0))
+    this.#history.tables.set(formatTopicPartition(TABLE), await this.#readToEnd(client, TABLE, 0))
   }
 
-  async #readToEnd(client: Client, place: SimTopicPartition, start: number): Promise<Entry[]> {
-    const end = await offsetOf(client, place, 'end')
-    const entries: Entry[] = []
+  async #readToEnd(client: Client, place: SimTopicPartition, start: number): Promise<FetchedRecord[]> {
+    const end = await listOffsetWithRetry(client, place, 'end')
+    const entries: FetchedRecord[] = []
     for (let from = start; from < end;) {
       const fetched = await observing.readCommitted(client, this.#history, place, { from })
-      if (fetched === 'trimmed') throw new Error(`${nameOf(place)}: ${from} is out of range`)
+      if (fetched === 'trimmed') throw new Error(`${formatTopicPartition(place)}: ${from} is out of range`)
       if (fetched === undefined || fetched.nextOffset === from) await client.backOff()
       entries.push(...(fetched?.entries ?? []))
       from = fetched?.nextOffset ?? from
@@ -156,7 +158,7 @@ class TransactionWorkload implements FeatureRun {
     const tableWrites = transactions
       .filter(({ asked, told }) => asked?.outcome === 'commit' && told?.result === 'done')
       .flatMap(({ writes }) => writes.filter(({ partition }) => tables.has(partition)))
-    const kept = new Set(tables.get(nameOf(TABLE))?.map(({ token }) => token))
+    const kept = new Set(tables.get(formatTopicPartition(TABLE))?.map(({ token }) => token))
     world.count('compacted records', tableWrites.filter(({ token }) => !kept.has(token)).length)
     world.count('unknown outcomes', transactions.filter(({ told }) => told?.result === 'unknown').length)
     const unended = transactions.filter(({ told, writes }) => told?.result !== 'done' && writes[0]?.offset)

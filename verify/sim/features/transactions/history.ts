@@ -1,9 +1,9 @@
 // The history of the transaction workload's clients. Times are simulated milliseconds, and partitions are identified by name.
 
-import type { EndTxnResult, Write } from '../../client/producer.ts'
-import type { Batch, Entry } from '../../client/fetch.ts'
+import type { EndTxnResult, RecordToProduce } from '../../client/producer.ts'
+import type { Batch, FetchedRecord } from '../../client/fetch.ts'
 
-export interface PartitionWrite extends Write {
+export interface PartitionWrite extends RecordToProduce {
   readonly partition: string
   /** For an output record, the offset of the input record that it was derived from. */
   readonly source?: number
@@ -35,19 +35,19 @@ export interface InitProducerIdResult {
 }
 
 /** A read_committed fetch. */
-export interface Read {
+export interface ReadCommittedFetch {
   readonly partition: string
   readonly reader: string
   readonly from: number
   readonly nextOffset: number
-  readonly entries: readonly Entry[]
+  readonly entries: readonly FetchedRecord[]
   readonly lastStableOffset: number
   readonly highWatermark: number
   readonly atMs: number
 }
 
 /** The result of a ListOffsets request for the last stable offset. */
-export interface StableOffsetRead {
+export interface StableOffsetObservation {
   readonly partition: string
   readonly offset: number
   readonly sentMs: number
@@ -55,7 +55,7 @@ export interface StableOffsetRead {
 }
 
 /** The result of an OffsetFetch request. */
-export interface OffsetRead {
+export interface OffsetFetchObservation {
   readonly partition: string
   /** The committed offset, or -1 if there is none. */
   readonly offset: number
@@ -75,13 +75,13 @@ export interface PartitionLog {
 export interface History {
   readonly transactions: Transaction[]
   readonly grants: InitProducerIdResult[]
-  readonly reads: Read[]
-  readonly stableOffsets: StableOffsetRead[]
-  readonly offsets: OffsetRead[]
+  readonly reads: ReadCommittedFetch[]
+  readonly stableOffsets: StableOffsetObservation[]
+  readonly offsets: OffsetFetchObservation[]
   /** The full logs of the partitions that are not compacted. */
   readonly logs: Map<string, PartitionLog>
   /** For each compacted partition, what a read_committed consumer read from start to end after the last transaction. */
-  readonly tables: Map<string, readonly Entry[]>
+  readonly tables: Map<string, readonly FetchedRecord[]>
 }
 
 export const emptyHistory = (): History => ({

@@ -4,7 +4,7 @@
 import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../../src/client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../../../src/client/transactions/transactional-producer.ts'
-import { type Client, nameOf } from '../../client/client.ts'
+import { type Client, formatTopicPartition } from '../../client/client.ts'
 import type { History, PartitionWrite, Transaction } from './history.ts'
 import { INPUTS } from './observer.ts'
 
@@ -12,7 +12,7 @@ const TRANSACTIONAL_ID = 'importer'
 const TIMEOUT_MS = 500
 
 /** Starts a new producer whenever a call fails, until the faults end. */
-export async function runImporter(client: Client, history: History): Promise<void> {
+export async function runTransactionalImporter(client: Client, history: History): Promise<void> {
   const { world, chance } = client
   while (world.isFaulty) {
     const producer = new TransactionalProducer(client.cluster, {
@@ -49,7 +49,11 @@ async function transact(client: Client, history: History, producer: Transactiona
   }
   history.transactions.push(txn)
   for (const place of INPUTS) {
-    const write: PartitionWrite = { partition: nameOf(place), key: '', token: `${txn.id}#${place.partition}` }
+    const write: PartitionWrite = {
+      partition: formatTopicPartition(place),
+      key: '',
+      token: `${txn.id}#${place.partition}`,
+    }
     txn.writes.push(write)
     producer.send({ ...place, key: null, value: Buffer.from(write.token) }).then(
       ({ offset }) => (write.offset = offset),

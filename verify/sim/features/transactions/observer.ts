@@ -1,9 +1,9 @@
 // The topics of the transaction workload, and the reads that go into its history.
 
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
-import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
-import { type FetchResult, fetchOnce, offsetOf } from '../../client/fetch.ts'
-import type { History, OffsetRead } from './history.ts'
+import { type Client, formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
+import { type FetchResult, fetchOnce, listOffsetWithRetry } from '../../client/fetch.ts'
+import type { History, OffsetFetchObservation } from './history.ts'
 
 /** The input partitions. One transactional id consumes each, and all write to each, so that the checker can detect read cycles. */
 export const INPUTS: readonly SimTopicPartition[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
@@ -26,7 +26,7 @@ export async function readCommitted(
   if (typeof fetched !== 'object') return fetched
   const { entries, nextOffset, lastStableOffset, highWatermark } = fetched
   history.reads.push({
-    partition: nameOf(place),
+    partition: formatTopicPartition(place),
     reader: client.name,
     atMs: client.world.nowMs,
     from,
@@ -40,17 +40,17 @@ export async function readCommitted(
 
 export async function readStableOffset(client: Client, history: History, place: SimTopicPartition): Promise<number> {
   const sentMs = client.world.nowMs
-  const offset = await offsetOf(client, place, 'stable')
-  history.stableOffsets.push({ partition: nameOf(place), offset, sentMs, atMs: client.world.nowMs })
+  const offset = await listOffsetWithRetry(client, place, 'stable')
+  history.stableOffsets.push({ partition: formatTopicPartition(place), offset, sentMs, atMs: client.world.nowMs })
   return offset
 }
 
 /** Retries until the group's offset is known; with `requireStable`, until no transaction has one pending. */
-export async function readOffset(
+export async function readCommittedGroupOffset(
   client: Client,
   place: SimTopicPartition,
   requireStable: boolean,
-): Promise<OffsetRead> {
+): Promise<OffsetFetchObservation> {
   const sentMs = client.world.nowMs
   const topics = [{ name: place.topic, partitionIndexes: [place.partition] }]
   const response = await client.insist(offsetFetch, {
@@ -60,7 +60,7 @@ export async function readOffset(
     errorOf: (answer) => answer.errorCode || answer.topics[0]!.partitions[0]!.errorCode,
   })
   const { committedOffset: offset, metadata } = response.topics[0]!.partitions[0]!
-  return { partition: nameOf(place), offset, transaction: metadata ?? '', requireStable, sentMs }
+  return { partition: formatTopicPartition(place), offset, transaction: metadata ?? '', requireStable, sentMs }
 }
 
 /** Reads the output's high watermark as soon as the offset of a just-committed transaction is visible. */
@@ -71,9 +71,9 @@ export async function readOutputEndAfterCommit(
   transaction: string,
 ): Promise<void> {
   for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
-    const read = await readOffset(client, place, false)
+    const read = await readCommittedGroupOffset(client, place, false)
     if (read.transaction === transaction) {
-      history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
+      history.offsets.push({ ...read, outputEnd: await listOffsetWithRetry(client, OUTPUT, 'end') })
       return
     }
     await client.sleep(attempt)
@@ -89,8 +89,8 @@ export async function runObserver(client: Client, history: History): Promise<voi
     const from = chance.chance(0.5) ? chance.between(0, stable) : Math.max(0, stable - chance.below(3))
     await readCommitted(client, history, place, { from, maxWaitMs: chance.pick([0, 50]) })
     if (chance.chance(0.4)) {
-      const read = await readOffset(client, chance.pick(INPUTS), false)
-      history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
+      const read = await readCommittedGroupOffset(client, chance.pick(INPUTS), false)
+      history.offsets.push({ ...read, outputEnd: await listOffsetWithRetry(client, OUTPUT, 'end') })
     }
     await client.sleep(chance.between(10, 150) * world.plan.leisure)
   }

@@ -1,7 +1,7 @@
 // A read-process-write application with one transactional id. Its instances crash, pause beyond the transaction timeout, and are replaced
 // while they still run, which makes them zombies.
 
-import { type Client, nameOf, type SimTopicPartition } from '../../client/client.ts'
+import { type Client, formatTopicPartition, type SimTopicPartition } from '../../client/client.ts'
 import { TransactionalProducer } from '../../client/producer.ts'
 import type { World } from '../../world/world.ts'
 import type { History, PartitionWrite, Transaction } from './history.ts'
@@ -11,11 +11,11 @@ import {
   INPUTS,
   OUTPUT,
   readCommitted,
-  readOffset,
+  readCommittedGroupOffset,
   COMPACTED_TABLE_PARTITION,
 } from './observer.ts'
 
-export interface ProcessorOptions {
+export interface ReadProcessWriteAppOptions {
   readonly input: SimTopicPartition
   /** Each instance uses one of these transaction versions. */
   readonly versions: readonly (1 | 2)[]
@@ -25,8 +25,8 @@ export interface ProcessorOptions {
 const TABLE_KEYS = 5
 const RECORDS_MAX = 6
 
-export class Processor {
-  readonly options: ProcessorOptions
+export class ReadProcessWriteApp {
+  readonly options: ReadProcessWriteAppOptions
   readonly history: History
   readonly transactionalId: string
   /** The highest offset whose commit was confirmed. */
@@ -37,7 +37,7 @@ export class Processor {
   readonly #running = new Set<number>()
   #latest = 0
 
-  constructor(world: World, history: History, options: ProcessorOptions) {
+  constructor(world: World, history: History, options: ReadProcessWriteAppOptions) {
     this.#world = world
     this.history = history
     this.options = options
@@ -64,14 +64,14 @@ export class Processor {
 
 class Instance {
   readonly #client: Client
-  readonly #processor: Processor
+  readonly #processor: ReadProcessWriteApp
   readonly #version: 1 | 2
   readonly #producer: TransactionalProducer
   /** The position in the input partition. Undefined if it must be fetched from the group. */
   #position: number | undefined
   #serial = 0
 
-  constructor(client: Client, processor: Processor) {
+  constructor(client: Client, processor: ReadProcessWriteApp) {
     const { transactionalId, options } = processor
     this.#client = client
     this.#processor = processor
@@ -90,7 +90,7 @@ class Instance {
         this.#position = undefined
       }
       if (this.#position === undefined || chance.chance(0.1)) {
-        const read = await readOffset(this.#client, options.input, true)
+        const read = await readCommittedGroupOffset(this.#client, options.input, true)
         history.offsets.push(read)
         this.#position = Math.max(0, read.offset)
       }
@@ -110,7 +110,7 @@ class Instance {
       transactionalId: processor.transactionalId,
       version: this.#version,
       ...this.#producer.identity,
-      input: nameOf(processor.options.input),
+      input: formatTopicPartition(processor.options.input),
       writes: [],
       reads: [],
     }
@@ -165,7 +165,7 @@ class Instance {
   ): Promise<boolean> {
     if (records.length === 0) return true
     const writes = records.map((record, i) => {
-      return { ...record, partition: nameOf(place), token: `${txn.id}#${txn.writes.length + i}` }
+      return { ...record, partition: formatTopicPartition(place), token: `${txn.id}#${txn.writes.length + i}` }
     })
     txn.writes.push(...writes)
     const isPipelined = writes.length > 1 && this.#client.chance.chance(0.3)

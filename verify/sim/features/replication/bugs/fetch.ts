@@ -1,7 +1,7 @@
 // Planted bugs in how a fetch session tracks which of its partitions have changed.
 
 import { FetchEntry } from '../../../../../src/broker/fetch/fetch-entry.ts'
-import { FetchSet } from '../../../../../src/broker/fetch/fetch-set.ts'
+import { FetchPartitionSet } from '../../../../../src/broker/fetch/fetch-set.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replaceMethod } from '../../../world/replace.ts'
 
@@ -15,7 +15,7 @@ export const FETCH_BUGS: readonly Bug[] = [
     name: 'session-deaf-between-requests',
     what: 'a commit between two requests of a fetch session marks its partition as changed, but not as pending',
     plant: () =>
-      replaceMethod(FetchSet.prototype, 'markChanged', (set, original, [entry]) => {
+      replaceMethod(FetchPartitionSet.prototype, 'markChanged', (set, original, [entry]) => {
         if (set.active === undefined && entry.partition !== undefined) entry.hasChanged = true
         else original(entry)
       }),

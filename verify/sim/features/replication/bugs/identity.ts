@@ -4,7 +4,7 @@
 import { asLeaderEpoch, asOffset } from '../../../../../src/base/brand.ts'
 import { METADATA_LOG_ID } from '../../../../../src/controller/metadata/metadata-image.ts'
 import { ClusterNode } from '../../../../../src/peers/cluster-node.ts'
-import { Formation } from '../../../../../src/peers/formation.ts'
+import { ClusterFormation } from '../../../../../src/peers/formation.ts'
 import { RaftGroup } from '../../../../../src/replication/group/group.ts'
 import { MultiRaft } from '../../../../../src/replication/multiraft.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
@@ -56,12 +56,12 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     // Wipe node 1, because it is the node that would form a new cluster.
     needs: { damages: ['wipe'], victim: 1 },
     plant: () => {
-      const nodes = new WeakMap<Formation, ClusterNode>()
+      const nodes = new WeakMap<ClusterFormation, ClusterNode>()
       const known = replaceMethod(ClusterNode.prototype, 'setFormation', (self, original, [formation]) => {
         nodes.set(formation, self)
         original(formation)
       })
-      const told = replaceMethod(Formation.prototype, 'receive', (self, original, [from, body]) => {
+      const told = replaceMethod(ClusterFormation.prototype, 'receive', (self, original, [from, body]) => {
         const node = nodes.get(self)
         const status = JSON.parse(decoder.decode(body)) as {
           readonly formed: { readonly voters: readonly (readonly [number, string])[] } | null

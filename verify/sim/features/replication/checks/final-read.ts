@@ -81,7 +81,7 @@ function* behind(workload: Workload): Iterable<{ readonly reader: string; readon
 }
 
 /** Reads all partitions with a new client. Throws if that is impossible, which also fails the seed. */
-export async function readEverything(workload: Workload): Promise<void> {
+export async function readAllPartitions(workload: Workload): Promise<void> {
   const { simulation } = workload.world
   let done = false
   const client = workload.spawn('final-reader', async (reader) => {

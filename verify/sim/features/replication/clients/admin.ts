@@ -145,7 +145,7 @@ export async function recordTopicList(client: Client, names: readonly string[] =
 }
 
 /** Runs a write to a single-value register, and records it in the history. */
-export async function recordRegisterWrite(
+export async function recordSingleValueWrite(
   client: Client,
   register: string,
   value: string,
@@ -165,7 +165,7 @@ async function grow(client: Client): Promise<void> {
   const count = workload.partitions + 1
   if (count > PARTITIONS_MAX) return
   const call = () => increasePartitionCount(cluster, TOPIC, count)
-  const outcome = await recordRegisterWrite(client, `partitions of ${TOPIC}`, String(count), call)
+  const outcome = await recordSingleValueWrite(client, `partitions of ${TOPIC}`, String(count), call)
   if (outcome === 'ok') workload.partitions = count
   if (outcome !== 'indeterminate') return
   const { value: topics } = await attempt(client, () => listTopics(cluster))
@@ -185,7 +185,7 @@ async function alter(client: Client): Promise<void> {
   const value = client.chance.pick(values)
   const resource = { type: 'topic', name: TOPIC } as const
   const call = () => alterConfig(client.cluster, resource, { [name]: value })
-  await recordRegisterWrite(client, `${name} of ${TOPIC}`, value, call)
+  await recordSingleValueWrite(client, `${name} of ${TOPIC}`, value, call)
 }
 
 /**
@@ -209,7 +209,7 @@ async function alterTiering(client: Client): Promise<void> {
   }
   const configs = configsOf(chance)
   const call = () => alterConfig(cluster, { type: 'topic', name: TOPIC }, configs)
-  await recordRegisterWrite(client, `tiering of ${TOPIC}`, value, call)
+  await recordSingleValueWrite(client, `tiering of ${TOPIC}`, value, call)
 }
 
 async function askConfig(client: Client): Promise<void> {

@@ -10,12 +10,12 @@ import { attempt, GROUP, pause, readerPartitionKey, TOPIC, type Client } from '.
 const POLL_MS = 200
 const FETCH = { fetchWaitMs: 100, fetchBytesMax: 512 * 1024, partitionBytesMax: 128 * 1024 } as const
 
-export function readRecord(record: ConsumedRecord, incarnation = record.topic): ObservedRecord {
+export function toObservedRecord(record: ConsumedRecord, incarnation = record.topic): ObservedRecord {
   const { partition, offset, key, value } = record
   return { topic: incarnation, partition, offset, value: recordIdOfValue(value), crc: crcOf(key, value) }
 }
 
-export async function runReader(client: Client): Promise<void> {
+export async function runAssignedConsumer(client: Client): Promise<void> {
   const { workload, chance, name } = client
   const consumer = new Consumer(client.cluster, { ...FETCH, onOutOfRange: 'beginning', retryBackoffMs: 50 })
   let assigned = 0
@@ -27,7 +27,7 @@ export async function runReader(client: Client): Promise<void> {
     }
     const begun = workload.recorder.begin(name)
     const records = await consumer.poll(POLL_MS)
-    const read = records.map((record) => readRecord(record))
+    const read = records.map((record) => toObservedRecord(record))
     workload.recorder.end(begun, read.length === 0 ? undefined : { kind: 'poll', records: read })
     if (read.length > 0 || isAtEnd(client, consumer)) workload.progressed(client)
     if (workload.phase === 'reading') notePlaces(client, client.role, consumer)
@@ -102,7 +102,7 @@ async function membership(client: Client, consumer: GroupConsumer): Promise<void
       await pause(client, 50)
       continue
     }
-    const read = records.map((record) => readRecord(record))
+    const read = records.map((record) => toObservedRecord(record))
     const body = { kind: 'poll', group: GROUP, records: read } as const
     workload.recorder.end(begun, read.length === 0 ? undefined : body)
     if (isLast) notePlaces(client, GROUP, consumer)

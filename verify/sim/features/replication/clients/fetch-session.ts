@@ -15,7 +15,7 @@ import { type Client, pause, TOPIC } from '../workload.ts'
 
 const ROUNDS_PER_SESSION = 30
 
-export async function runSessionWatcher(client: Client): Promise<void> {
+export async function runFetchSessionChecker(client: Client): Promise<void> {
   while (client.workload.phase !== 'over') {
     try {
       await watchOneLeader(client)

@@ -26,7 +26,7 @@ interface Sent {
   readonly crc: number
 }
 
-export async function runResender(client: Client): Promise<void> {
+export async function runLateRetryProducer(client: Client): Promise<void> {
   const { chance } = client
   for (let serial = 0; isStillProducing(client); serial++) {
     const topic = `${client.name}-topic-${serial}`

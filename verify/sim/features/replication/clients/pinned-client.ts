@@ -9,7 +9,7 @@ import { offsetCommit } from '../../../../../src/protocol/messages/offset-commit
 import { offsetFetch } from '../../../../../src/protocol/messages/offset-fetch.ts'
 import { produce } from '../../../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../../../src/records/build.ts'
-import type { Produce } from '../../../../../src/chaos/history/history.ts'
+import type { ProduceHistoryOperation } from '../../../../../src/chaos/history/history.ts'
 import type { OperationInvocation, OperationBody } from '../../../../../src/chaos/history/recorder.ts'
 import { NODE_PORT, nodeHost } from '../../../cluster/node.ts'
 import { attemptOnce, pause, TOPIC, type Client } from '../workload.ts'
@@ -115,7 +115,7 @@ async function writeRecord(client: Client, connect: Connect): Promise<void> {
   const index = chance.below(workload.partitions)
   const token = `${name}/${++workload.lastStayed}`
   const { key, value, crc } = workload.content.make(token, chance.between(10, 300))
-  const body = (outcome: Produce['records'][number]['outcome'], offset: number): OperationBody => ({
+  const body = (outcome: ProduceHistoryOperation['records'][number]['outcome'], offset: number): OperationBody => ({
     kind: 'produce',
     acks: 'all',
     idempotent: false,

@@ -3,19 +3,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProduceBatch } from '../../../../../src/client/producer/produce-batch.ts'
-import { Pipeline, type ImitatedClient } from './pipeline.ts'
+import { PartitionSendQueue, type ImitatedClient } from './pipeline.ts'
 
 const PLACE = { topic: 'orders', partition: 0 } as const
 const IDENTITY = { producerId: 7, producerEpoch: 0 } as const
 
 class Line {
-  readonly pipeline: Pipeline
+  readonly pipeline: PartitionSendQueue
   readonly lost: number[] = []
   readonly written: number[] = []
   readonly #batches: ProduceBatch[]
 
   constructor(manner: ImitatedClient, count: number) {
-    this.pipeline = new Pipeline(PLACE, manner, { codec: 'none' })
+    this.pipeline = new PartitionSendQueue(PLACE, manner, { codec: 'none' })
     this.#batches = Array.from({ length: count }, (_, ordinal) => {
       const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })
       const settle = { resolve: () => this.written.push(ordinal), reject: () => this.lost.push(ordinal) }

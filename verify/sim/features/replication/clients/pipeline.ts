@@ -17,7 +17,7 @@ export type ImitatedClient = 'librdkafka' | 'java'
 
 const IN_FLIGHT_MAX = 5
 
-export class Pipeline {
+export class PartitionSendQueue {
   readonly topic: string
   readonly partition: number
   readonly #manner: ImitatedClient

@@ -7,7 +7,7 @@ import { ProduceSender, type SendOutcome } from '../../../../../src/client/produ
 import { ProducerIdSource } from '../../../../../src/client/producer/producer-identity.ts'
 import type { ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
 import type { ProducerRecord } from '../../../../../src/client/producer/record-partitioner.ts'
-import { Pipeline, type ImitatedClient } from './pipeline.ts'
+import { PartitionSendQueue, type ImitatedClient } from './pipeline.ts'
 import { attempt, type Client } from '../workload.ts'
 
 /** The interval at which blocked batches are checked again. */
@@ -21,8 +21,8 @@ export class PipeliningProducer {
   readonly #manner: ImitatedClient
   readonly #sender: ProduceSender
   readonly #identity: ProducerIdSource
-  readonly #pipelines = new Map<string, Pipeline>()
-  readonly #open = new Map<Pipeline, ProduceBatch>()
+  readonly #pipelines = new Map<string, PartitionSendQueue>()
+  readonly #open = new Map<PartitionSendQueue, ProduceBatch>()
   #nextOrdinal = 0
   #wake: Timer | undefined
   #refreshing = false
@@ -67,11 +67,11 @@ export class PipeliningProducer {
     })
   }
 
-  #pipelineOf(topic: string, partition: number): Pipeline {
+  #pipelineOf(topic: string, partition: number): PartitionSendQueue {
     const key = `${topic} ${partition}`
     const known = this.#pipelines.get(key)
     if (known !== undefined) return known
-    const pipeline = new Pipeline({ topic, partition }, this.#manner, this.#options)
+    const pipeline = new PartitionSendQueue({ topic, partition }, this.#manner, this.#options)
     this.#pipelines.set(key, pipeline)
     return pipeline
   }
@@ -93,7 +93,7 @@ export class PipeliningProducer {
     }
   }
 
-  #send(pipeline: Pipeline, nowMs: number): void {
+  #send(pipeline: PartitionSendQueue, nowMs: number): void {
     const { topic, partition } = pipeline
     const leader = this.#client.cluster.leaderOf(topic, partition)
     const identity = this.#identity.current()
@@ -116,7 +116,7 @@ export class PipeliningProducer {
     })
   }
 
-  #settle(pipeline: Pipeline, batch: ProduceBatch, outcome: SendOutcome): void {
+  #settle(pipeline: PartitionSendQueue, batch: ProduceBatch, outcome: SendOutcome): void {
     const { env, workload, name } = this.#client
     const { retryBackoffMs } = this.#options
     const againMs = env.clock.monotonicMs() + retryBackoffMs * (0.8 + 0.4 * env.random.float())

@@ -5,7 +5,7 @@ import { Producer } from '../../../../../src/client/producer/producer.ts'
 import type { ProducerRecord } from '../../../../../src/client/producer/record-partitioner.ts'
 import { ProduceError } from '../../../../../src/client/producer/produce-batch.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
-import type { CallOutcome, Produce, SentRecord } from '../../../../../src/chaos/history/history.ts'
+import type { CallOutcome, ProduceHistoryOperation, SentRecord } from '../../../../../src/chaos/history/history.ts'
 import { FIRST_RELEASE } from '../../../../../harness/released/releases.ts'
 import { PipeliningProducer } from './pipelined-producer.ts'
 import type { ProducerPlan } from '../../../cluster/plan.ts'
@@ -104,7 +104,9 @@ export async function produce(
     sending.push({ topic, partition, key, value })
     return { topic: incarnation, partition, value: token, crc, outcome: 'indeterminate', offset: -1 }
   })
-  const body = (sent: readonly SentRecord[]): Omit<Produce, 'process' | 'invoked' | 'completed' | 'invokedMs'> => ({
+  const body = (
+    sent: readonly SentRecord[],
+  ): Omit<ProduceHistoryOperation, 'process' | 'invoked' | 'completed' | 'invokedMs'> => ({
     kind: 'produce',
     acks,
     idempotent,

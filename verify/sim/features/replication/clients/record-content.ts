@@ -7,7 +7,7 @@ import type { Prng } from '../../../../../src/env/sim/prng.ts'
 const encoder = new TextEncoder()
 const NOISE_BYTES = 64 * 1024
 
-export interface Content {
+export interface SimRecordContent {
   readonly key: Uint8Array | null
   readonly value: Uint8Array
   readonly crc: number
@@ -24,7 +24,7 @@ export class RecordContentGenerator {
     this.#noise = new Uint8Array(words.buffer)
   }
 
-  make(token: string, bytes: number): Content {
+  make(token: string, bytes: number): SimRecordContent {
     const head = encoder.encode(`${token}\n`)
     const value = new Uint8Array(Math.max(head.length, bytes))
     value.set(head)

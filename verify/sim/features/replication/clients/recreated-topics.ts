@@ -4,7 +4,11 @@
 
 import { createTopic, deleteTopic } from '../../../../../src/client/admin/topics.ts'
 import { Coordinator } from '../../../../../src/client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../../../src/client/consumer/group-offsets.ts'
+import {
+  commitOffsets,
+  fetchCommitted,
+  NON_MEMBER_COMMITTER,
+} from '../../../../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
 import type { Producer } from '../../../../../src/client/producer/producer.ts'
 import type { ObservedRecord } from '../../../../../src/chaos/history/history.ts'
@@ -147,7 +151,7 @@ async function commitFor(client: Client, topic: string, incarnation: string): Pr
       new Coordinator(cluster, GROUP),
       GROUP,
       [{ topic, partition: 0, offset }],
-      NO_MEMBER,
+      NON_MEMBER_COMMITTER,
       cluster.requestTimeoutMs,
     ),
   )
