@@ -80,8 +80,7 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   if (answer !== undefined) {
     const schema = toOpenApiSchema(answer, 'output', components)
     const type = describeAcceptedValues(schema)
-    const named =
-      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${type}](#${type.toLowerCase()}).`
+    const named = schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${type}](#${type.toLowerCase()}).`
     parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)

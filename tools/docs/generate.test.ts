@@ -14,7 +14,7 @@ for (const { path, text } of await generatedPages()) {
   })
 }
 
-test("the API page shows every path", () => {
+test('the API page shows every path', () => {
   assert.deepEqual(unlistedOperations(apiPage()), [])
   assert.ok(unlistedOperations('').length > 15)
 })

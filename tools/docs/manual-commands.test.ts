@@ -8,7 +8,13 @@ import { type Command, CommanderError } from 'commander'
 import { Failure } from '../../src/base/failure.ts'
 import { commands } from '../../src/cli/commands.ts'
 import { buildCommandLineParser } from '../../src/cli/program.ts'
-import { extractChronikArguments, commandLines, quotedCommands, matchesDocumentedOutput, extractConsoleExamples } from '../../harness/docs/manual-commands.ts'
+import {
+  extractChronikArguments,
+  commandLines,
+  quotedCommands,
+  matchesDocumentedOutput,
+  extractConsoleExamples,
+} from '../../harness/docs/manual-commands.ts'
 
 const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
@@ -59,7 +65,7 @@ test('every chronik command in the manual parses', async () => {
   assert.deepEqual(problems, [])
 })
 
-test("a wrong command, option or argument count is detected", async () => {
+test('a wrong command, option or argument count is detected', async () => {
   const wrong = [
     'chronik topics list',
     './bin/chronik topic make orders',
