@@ -22,7 +22,7 @@ export class LinkProblemReportWriter {
     this.#options = options
   }
 
-  /** Needs `Level.LINK_REPORTS`. A lease of 0 means that the process is exiting. Throws as `alterLinks` does. */
+  /** Needs `FeatureLevel.LINK_REPORTS`. A lease of 0 means that the process is exiting. Throws as `alterLinks` does. */
   async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     const { destination, selection = '' } = this.#options
     const problems = summarizeLinkProblems(all)

@@ -23,7 +23,7 @@ export interface FormationStatus {
    * that id.
    */
   readonly asks: string | null
-  /** From `Level.MEMBERSHIP` on: the current members, whereas `formed` lists the founders. */
+  /** From `FeatureLevel.MEMBERSHIP` on: the current members, whereas `formed` lists the founders. */
   readonly members?: MemberList
 }
 

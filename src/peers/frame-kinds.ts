@@ -14,6 +14,6 @@ export const FrameKind = {
   FORMATION: 6,
   /** Which followers lag in the groups that the sender leads (`in-sync.ts`). */
   LAGGING: 7,
-  /** From `Level.BATCHED_FRAMES`: appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
+  /** From `FeatureLevel.BATCHED_FRAMES`: appends and acknowledgements of many groups (`batched/entry-codec.ts`). */
   GROUP_BATCH: 8,
 } as const

@@ -102,7 +102,7 @@ export const API_KEYS = {
 
 /**
  * Chronik's own APIs, with keys far from those of Kafka and other vendors. ApiVersions does not list them, so clients never see an
- * unknown key. A node serves them if it supports `Level.LINK`.
+ * unknown key. A node serves them if it supports `FeatureLevel.LINK`.
  */
 export const LINK_API_KEYS = {
   DescribeLinks: { key: 25_000, flexibleSince: 0 },

@@ -70,7 +70,7 @@ function transactionFault(bytes: Uint8Array, at: number): string | undefined {
 }
 
 /**
- * Clamps each batch's maximum timestamp like `maxTimestampAt`, for clusters below `Level.WIDE_BATCH_HEADERS`. Returns the input if
+ * Clamps each batch's maximum timestamp like `maxTimestampAt`, for clusters below `FeatureLevel.WIDE_BATCH_HEADERS`. Returns the input if
  * nothing changes, and otherwise a copy. The CRCs are recomputed, so the caller must verify them first.
  */
 export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
@@ -85,7 +85,7 @@ export function withClampedMaxTimestamp(batches: Uint8Array): Uint8Array {
   return result
 }
 
-/** Whether any record in the batches needs `Level.WIDE_TIMESTAMPS`. This decompresses the batches. */
+/** Whether any record in the batches needs `FeatureLevel.WIDE_TIMESTAMPS`. This decompresses the batches. */
 export function hasTimestampsBeyondSafeRange(batches: Uint8Array): boolean {
   for (const at of header.batchPositionsIn(batches)) {
     const baseMs = header.baseTimestampAt(batches, at)

@@ -26,7 +26,7 @@ export interface ValidationRules {
   readonly keyRequired: boolean
   /** Only Produce ≥ 7 may carry zstd (KIP-110). */
   readonly zstdAllowed: boolean
-  /** Whether timestamps beyond ±2^53 may be stored, because every node can read them (`Level.WIDE_TIMESTAMPS`). */
+  /** Whether timestamps beyond ±2^53 may be stored, because every node can read them (`FeatureLevel.WIDE_TIMESTAMPS`). */
   readonly wideTimestampsAllowed?: boolean | undefined
 }
 

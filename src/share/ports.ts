@@ -77,7 +77,7 @@ export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined if there are no other nodes. */
   readonly calls: RpcTransport | undefined
-  /** The other live nodes, which can be asked to pause a member. Empty below feature level `Level.SHARE_PAUSES`. */
+  /** The other live nodes, which can be asked to pause a member. Empty below feature level `FeatureLevel.SHARE_PAUSES`. */
   pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs
   groupConfigs(groupId: string): GroupConfigs

@@ -49,7 +49,7 @@ export interface Store {
   /**
    * Drops the log. Its files are deleted once the drop is durable. The handle is invalid immediately, except for `settled`.
    * `tombstone` is the hard state that a removed replica leaves behind, atomically with the drop (law R7). It requires
-   * `Level.MEMBERSHIP`.
+   * `FeatureLevel.MEMBERSHIP`.
    */
   drop(id: LogId, tombstone?: StoredHardState): void
   /** The tombstones of removed replicas. No id has both a tombstone and a log. */
@@ -118,7 +118,7 @@ export interface StoredHardState {
   readonly suspect: boolean
   /**
    * The minimum log end position for elections: this replica neither campaigns with a shorter log nor votes for one (law R7). Not
-   * stored below `Level.MEMBERSHIP`.
+   * stored below `FeatureLevel.MEMBERSHIP`.
    */
   readonly floor?: Position
 }
@@ -126,7 +126,7 @@ export interface StoredHardState {
 /** The state of a log after a snapshot install. The log has leader epochs but no data below `begin`. */
 export interface LogInstallState {
   readonly logStart: Offset
-  /** The new local start offset and log end offset. Defaults to `logStart`; a higher value requires `Level.TIERS`. */
+  /** The new local start offset and log end offset. Defaults to `logStart`; a higher value requires `FeatureLevel.TIERS`. */
   readonly begin?: Offset
   /** The whole epoch table from the log start on, ascending. No epoch starts above `begin`, and the last is the log end's epoch. */
   readonly epochs: readonly EpochStart[]
@@ -165,7 +165,7 @@ export interface StoredLog {
   saveHardState(state: StoredHardState): void
   readonly durableHardState: StoredHardState
 
-  /** Starts a leader epoch at the log end, optionally with new voters, which require `Level.MEMBERSHIP`. */
+  /** Starts a leader epoch at the log end, optionally with new voters, which require `FeatureLevel.MEMBERSHIP`. */
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void
   /**
    * Appends whole record batches, which must already have their base offset and leader epoch, be contiguous from `end.offset`, and
@@ -188,7 +188,7 @@ export interface StoredLog {
 
   /**
    * Deletes the local data below `to`, a batch boundary, once tiered storage has it. Journaled before any segment is deleted. The log
-   * start offset and the epochs are unchanged. The data must be committed, and the store must be at `Level.TIERS` or above.
+   * start offset and the epochs are unchanged. The data must be committed, and the store must be at `FeatureLevel.TIERS` or above.
    */
   release(to: Offset): void
 

@@ -1,4 +1,5 @@
-// The metadata records for cluster membership, from `Level.MEMBERSHIP` on. Founding nodes become members through their broker records.
+// The metadata records for cluster membership, from `FeatureLevel.MEMBERSHIP` on. Founding nodes become members through their broker
+// records.
 
 import type { NodeId } from '../../base/brand.ts'
 import { bool, field, nullable, string } from '../../protocol/schema.ts'
@@ -21,7 +22,7 @@ export const member = defineRecord({
     return { ...state, members: new Map(state.members).set(id, entry) }
   },
   snapshot: {
-    // Omit members that their broker record fully describes, so that snapshots below `Level.MEMBERSHIP` contain no member records.
+    // Omit members that their broker record fully describes, so that snapshots below `FeatureLevel.MEMBERSHIP` contain no member records.
     ofCluster: ({ members, brokers }) =>
       [...members.values()].filter((one) => one.leaving || one.machine !== null || !brokers.has(String(one.nodeId))),
   },

@@ -158,7 +158,7 @@ class Comparer {
   }
 }
 
-/** Below `Level.WIDE_BATCH_HEADERS`, the copy has a clamped maximum timestamp. */
+/** Below `FeatureLevel.WIDE_BATCH_HEADERS`, the copy has a clamped maximum timestamp. */
 function isSameBatch(original: Uint8Array, copy: Uint8Array): boolean {
   if (original.length !== copy.length) return false
   const crc = crcAt(copy, 0)

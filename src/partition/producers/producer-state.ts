@@ -38,7 +38,7 @@ export interface ProducedBatch {
   /** Inclusive. */
   readonly lastOffset: Offset
   readonly leaderEpoch: LeaderEpoch
-  /** Set if the topic used LogAppendTime. Snapshots before `Level.PRODUCERS_APPEND_TIMES` do not store it. */
+  /** Set if the topic used LogAppendTime. Snapshots before `FeatureLevel.PRODUCERS_APPEND_TIMES` do not store it. */
   readonly logAppendTimeMs?: number
 }
 

@@ -1,5 +1,5 @@
-// `members.json` in the data directory: this node's id and its list of members. It exists from `Level.MEMBERSHIP` on, on nodes with a
-// Raft listener. Like the directory's identity, it survives damage of the journal.
+// `members.json` in the data directory: this node's id and its list of members. It exists from `FeatureLevel.MEMBERSHIP` on, on nodes with
+// a Raft listener. Like the directory's identity, it survives damage of the journal.
 
 import type { NodeId } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'

@@ -59,7 +59,7 @@ export class MemberTable {
     if (file !== undefined) this.#set(this.#withPeersOption(file.list, file.peers))
   }
 
-  /** Undefined until the cluster is known to be at `Level.MEMBERSHIP`. Until then, its members are its founders. */
+  /** Undefined until the cluster is known to be at `FeatureLevel.MEMBERSHIP`. Until then, its members are its founders. */
   get list(): MemberList | undefined {
     return this.#list
   }

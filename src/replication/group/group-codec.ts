@@ -48,10 +48,13 @@ const KINDS = {
   'higher-term': 13,
 } as const satisfies { readonly [K in Message['kind']]: number }
 
-/** From `Level.TIERS` on: an install whose local log begins above the log start offset, because earlier records are in tiered storage. */
+/**
+ * From `FeatureLevel.TIERS` on: an install whose local log begins above the log start offset, because earlier records are in tiered
+ * storage.
+ */
 const INSTALL_ABOVE = 15
 /**
- * From `Level.MEMBERSHIP` on: an append and an install whose epoch starts carry voter configurations. That install always encodes
+ * From `FeatureLevel.MEMBERSHIP` on: an append and an install whose epoch starts carry voter configurations. That install always encodes
  * `begin`.
  */
 const APPEND_WITH_VOTERS = 16
