@@ -22,7 +22,7 @@ const profile: CpuProfile = {
 
 test("callers include their callees' time, idle time is excluded, and each module has its self time", () => {
   const svg = flameGraph(profile, 'a < b')
-  assert.match(svg, /a &lt; b, 8\.0 s of processor time/)
+  assert.match(svg, /a &lt; b, 8\.0 s of CPU time/)
   assert.match(svg, /<title>commit \(storage\), 87\.5 %<\/title>/)
   assert.match(svg, /<title>write \(node\), 75\.0 %<\/title>/)
   assert.match(svg, />storage 13 %</)

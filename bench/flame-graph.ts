@@ -69,7 +69,7 @@ export function flameGraph(profile: CpuProfile, title: string, leaveOutSeconds =
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
     '<style>text { font: 11px monospace; fill: #111 } .head { font: 14px sans-serif; fill: #6b7280 }</style>',
-    `<text class="head" x="4" y="15">${escapeXml(title)}, ${(root.us / 1e6).toFixed(1)} s of processor time</text>`,
+    `<text class="head" x="4" y="15">${escapeXml(title)}, ${(root.us / 1e6).toFixed(1)} s of CPU time</text>`,
     legend(rooms, root.us),
     ...boxes,
     '</svg>',

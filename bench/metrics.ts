@@ -72,9 +72,7 @@ async function cost(): Promise<void> {
     const { cpuMs, watchedMs, callers } = await node.spent(() => produce(Number(options.seconds)))
     for (const [name, ms] of callers) console.log(`${percent(ms / cpuMs).padStart(8)}  ${name}`)
     const share = watchedMs / cpuMs
-    console.log(
-      `watched: ${percent(share)} of ${(cpuMs / 1000).toFixed(1)} s of processor time (bar ${percent(BAR_COST)})`,
-    )
+    console.log(`watched: ${percent(share)} of ${(cpuMs / 1000).toFixed(1)} s of CPU time (bar ${percent(BAR_COST)})`)
     if (share > BAR_COST) process.exitCode = 1
   } finally {
     await watched()

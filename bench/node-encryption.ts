@@ -90,7 +90,7 @@ async function measure(frameBytes: number, encryption: PeerEncryptionMode): Prom
 }
 
 if (options.receive === '') {
-  console.log(`processor time for each MiB; ${formatMachineStatus()}`)
+  console.log(`CPU time for each MiB; ${formatMachineStatus()}`)
   for (const frameBytes of FRAMES_BYTES) {
     for (const encryption of ['accepted', 'required'] as const) {
       console.log(await measure(frameBytes, encryption))

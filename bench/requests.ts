@@ -49,7 +49,7 @@ const measured = async (what: string, act: () => Promise<unknown>): Promise<void
     await sleep(AFTER_MS)
   })
   const busiest = turns.busiestMs.slice(0, 3).map((ms) => ms.toFixed(1))
-  console.log(`${what}: ${busiest.join(', ')} ms of processor time; ${formatEventLoopStats(turns)}`)
+  console.log(`${what}: ${busiest.join(', ')} ms of CPU time; ${formatEventLoopStats(turns)}`)
 }
 try {
   await withCluster(kafkaPort, async (cluster) => {

@@ -42,8 +42,8 @@ test('a constant rate is a flat line, however it was sampled', () => {
 })
 
 test('a restart or missing samples leave a gap', () => {
-  const anew = of(sample(100, 1000), sample(105, 2000), sample(110, 10), sample(115, 110))
-  assert.deepEqual(rateSeries(anew, [1], produced).lines, [[200, null, 20]])
+  const restarted = of(sample(100, 1000), sample(105, 2000), sample(110, 10), sample(115, 110))
+  assert.deepEqual(rateSeries(restarted, [1], produced).lines, [[200, null, 20]])
   const down: NodeStats = { nodeId: 1, atMs: 105_000, up: false }
   const gone = of(sample(100, 0), down, sample(110, 100), sample(115, 200))
   assert.deepEqual(rateSeries(gone, [1], produced).lines, [[null, null, 20]])

@@ -312,8 +312,8 @@ test('one topic is restored to a point in time, and the rest of the cluster with
     assert.deepEqual([missing, skipped].map(namesOf), [['other'], ['orders']])
     const named = await newRestoreRun(cluster, store, { topics: ['orders', 'other'] })
     await assert.rejects(cluster.settle(named.plan()), /topic orders already exists/)
-    const stranger = await newRestoreRun(cluster, store, { sealer: new SecretSealer('another key') })
-    await assert.rejects(cluster.settle(stranger.plan()), WrongKey)
+    const wrongKeyRun = await newRestoreRun(cluster, store, { sealer: new SecretSealer('another key') })
+    await assert.rejects(cluster.settle(wrongKeyRun.plan()), WrongKey)
     const unknown = await newRestoreRun(cluster, store, { topics: ['odrers'] })
     await assert.rejects(cluster.settle(unknown.plan()), /the backup has no topic odrers/)
   }
