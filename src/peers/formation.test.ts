@@ -6,6 +6,7 @@ import { asNodeId, type NodeId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ClusterFormation, FormationError, type FormedCluster } from './formation.ts'
+import type { MemberList } from './membership/member-list.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
 const address = (id: number, host = 'localhost'): PeerAddress => ({ nodeId: asNodeId(id), host, port: 9192 + id })
@@ -16,6 +17,14 @@ interface Statement {
   readonly from: NodeIdentity
   readonly to: NodeId
   readonly body: Uint8Array
+}
+
+interface FounderOptions {
+  readonly directory?: string
+  readonly formed?: FormedCluster
+  readonly lost?: boolean
+  /** A member list that the node has received, but that its directory is not bound to. */
+  readonly list?: MemberList
 }
 
 /** One process of one node. Its messages wait in `said` until the test delivers them. */
@@ -34,7 +43,7 @@ class Founder {
   constructor(
     id: number,
     peers: readonly PeerAddress[],
-    { directory = `d${id}`, formed, lost }: { directory?: string; formed?: FormedCluster; lost?: boolean } = {},
+    { directory = `d${id}`, formed, lost, list }: FounderOptions = {},
   ) {
     const nodeId = asNodeId(id)
     this.identity = { nodeId, directoryId: directory, bootId: `b${id}` }
@@ -52,6 +61,7 @@ class Founder {
       peers,
       formed,
       ...(lost === undefined ? {} : { lost }),
+      ...(list === undefined ? {} : { membership: { list, clusterId: undefined, merge: () => {} } }),
       newClusterId: () => `cluster-of-${id}`,
       send: (to, body) => {
         assert.notEqual(to, nodeId, 'nobody talks to itself')
@@ -280,6 +290,18 @@ test('an empty node joins a cluster that lists it', async () => {
   await talk([old, late])
   assert.deepEqual(late.outcome, formed(1))
   assert.deepEqual(late.adopted, [formed(1)])
+})
+
+test("an empty node that knows the members joins at its own address, but is rejected at another member's", async () => {
+  const members = voters(1, 2, 3).map((voter) => ({ ...voter, ...address(voter.nodeId), addressEpoch: 0 }))
+  const list = { clusterId: formed(1).clusterId, members, removed: [] }
+  const old = new Founder(1, addresses(1, 2, 3), { formed: formed(1) }).start()
+  const late = new Founder(3, addresses(1, 2, 3), { list }).start()
+  const misplaced = new Founder(2, [address(1), { ...address(3), nodeId: asNodeId(2) }], { list }).start()
+  await talk([old, late, misplaced])
+  assert.deepEqual(late.outcome, formed(1))
+  assert.match(misplaced.refusal, /this Raft address belongs to node 3 of the cluster cluster-of-1/)
+  assert.deepEqual(misplaced.adopted, [])
 })
 
 test('an empty node is rejected by a cluster that does not list it', async () => {

@@ -145,6 +145,14 @@ test('R7: a node outside the configuration changes nothing by coming up, but is 
   assert.equal(single.raft.leader, 9)
 })
 
+test('a leader replicates to a new learner without waiting for another event; a follower does not', () => {
+  const learners = { kind: 'learners', nodes: [asNodeId(9)] } as const
+  const leader = new SingleReplicaHarness().lead()
+  leader.up(9)
+  assert.equal(leader.step(learners).replicate, true)
+  assert.equal(new SingleReplicaHarness().step(learners).replicate, false)
+})
+
 test('R8: losing a peer other than the leader does not affect the leader', () => {
   const single = new SingleReplicaHarness()
   claim(single, 2)

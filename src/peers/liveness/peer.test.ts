@@ -90,6 +90,18 @@ test('no delta is sent before the peer is up, or before the previous delta is ac
   )
 })
 
+test('a peer is idle only while it is up and has acknowledged the last delta', () => {
+  const { peer, own, next } = pair()
+  const first = next()
+  assert.ok(!peer.isIdle(own), 'the frame may have been lost')
+  const all = answer(first, { seq: first.seq, claims: 3, objections: 1, status: 1 })
+  assert.ok(peer.answered(all, 1_001))
+  peer.confirmed(all)
+  assert.ok(peer.isIdle(own))
+  peer.up = false
+  assert.ok(!peer.isIdle(own))
+})
+
 test('a round is requested at once and only once, even if heartbeats carried earlier rounds not meant for the peer', () => {
   const { peer, own, next } = pair()
   const first = next()
