@@ -200,7 +200,8 @@ export class ChaosRun {
     } catch (error) {
       end = endOf(error)
     }
-    await stage.settled()
+    const failure = await stage.settled()
+    if (failure !== undefined && end.how === 'complete') end = endOf(failure.error)
     if (end.how === 'interrupted' && parts.disaster?.isUnrestored !== true) {
       // Repair the cluster even after an interrupt, because the user still wants to know whether anything was lost.
       const last = new ScenarioContext({ ...parts, stopping: new RunCancellation() })

@@ -15,7 +15,8 @@ import type { LiveView, MetricSample } from './report-data.ts'
 import { joinWithAnd } from './report/words.ts'
 import type { ClusterScaler } from './scaling/cluster-scaler.ts'
 import { scrapeNodeMetrics } from './scrape.ts'
-import type { RunCancellation } from './cancellation.ts'
+import { BackgroundTasks } from './background-tasks.ts'
+import { type RunCancellation, RunCancelled } from './cancellation.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 
 /** Thrown when the cluster does not recover after its faults were repaired. */
@@ -63,7 +64,8 @@ export class ScenarioContext {
   readonly #parts: ScenarioDependencies
   readonly #corruptibleNodes: readonly number[]
   readonly #startedMs = nowMs()
-  readonly #backgroundTasks = new Set<Promise<void>>()
+  /** A restart in the background may be killed again on purpose. `waitForFullIsr` reports a node that stays down. */
+  readonly #background = new BackgroundTasks((error) => error instanceof RunCancelled || error instanceof NotRecovered)
 
   constructor(parts: ScenarioDependencies) {
     this.#parts = parts
@@ -168,13 +170,13 @@ export class ScenarioContext {
         if (one.toMs !== undefined) one.toMs = one.fromMs
       }),
     )
-    for (const insist of believers) this.#later(insist)
+    for (const insist of believers) this.#background.start(insist)
     journal.breaks.push(...struck)
     view.note(`${nodesText(nodes)} ${nodeFaults[how].text}`)
     const first = struck[0]
     if (first === undefined || !isCompared) return
     this.#keep(first, 'before', before)
-    this.#later(async () => {
+    this.#background.start(async () => {
       await this.rest(DURING_MS)
       if (first.toMs === undefined) this.#keep(first, 'during', await this.#samples(true))
     })
@@ -217,7 +219,7 @@ export class ScenarioContext {
   restartInBackground(node: number): void {
     // Do not time this recovery, because the node may be killed again before it completes.
     for (const one of this.#parts.journal.open) if (one.node === node) one.isOver = true
-    this.#later(() => this.mend(node))
+    this.#background.start(() => this.mend(node))
   }
 
   async #mendOne(one: InjectedFault): Promise<void> {
@@ -264,9 +266,9 @@ export class ScenarioContext {
     if (last !== undefined) this.#keep(last, 'after', await this.#samples(true))
   }
 
-  /** Waits for the stage's background tasks to finish. */
-  async settled(): Promise<void> {
-    await Promise.allSettled(this.#backgroundTasks)
+  /** Waits for the background tasks to finish, and returns the first one's failure. */
+  settled(): Promise<{ readonly error: unknown } | undefined> {
+    return this.#background.settled()
   }
 
   #whatIsWrong(missing: readonly string[]): string {
@@ -276,12 +278,6 @@ export class ScenarioContext {
     })
     const seconds = RECOVERY_MS_MAX / 1000
     return [`After ${seconds} s not all replicas were in sync: ${missing.slice(0, 4).join('; ')}.`, ...said].join(' ')
-  }
-
-  #later(work: () => Promise<void>): void {
-    const going = work()
-    this.#backgroundTasks.add(going)
-    void going.catch(() => undefined).finally(() => this.#backgroundTasks.delete(going))
   }
 
   /** Scrapes the metrics of all running nodes, or returns nothing unless `wanted`. */
