@@ -2,7 +2,7 @@
 
 import { fork, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { startWatchdog } from './watchdog.ts'
+import { runQueueMsOf, startWatchdog } from './watchdog.ts'
 import type { Summary, SeedTask } from './summary.ts'
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
@@ -46,7 +46,11 @@ export class SeedProcessPool {
   run(task: SeedTask): Promise<Summary> {
     const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV })
     return new Promise((resolve) => {
-      const stopWaiting = startWatchdog(SEED_MS_MAX, () => child.kill('SIGKILL'))
+      const stopWaiting = startWatchdog(
+        SEED_MS_MAX,
+        () => child.kill('SIGKILL'),
+        () => runQueueMsOf(child.pid),
+      )
       const done = (summary: Summary): void => {
         stopWaiting()
         child.off('message', answered)

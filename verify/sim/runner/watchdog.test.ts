@@ -22,3 +22,15 @@ test('a cancelled watchdog does not fire', async () => {
   stop()
   await sleep(120)
 })
+
+test('time that the watched process waited for a CPU does not count', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] })
+  const giveUp = t.mock.fn()
+  let runQueueMs = 5_000
+  startWatchdog(600, giveUp, () => runQueueMs)
+  runQueueMs += 900
+  t.mock.timers.tick(1_490)
+  assert.equal(giveUp.mock.callCount(), 0)
+  t.mock.timers.tick(10)
+  assert.equal(giveUp.mock.callCount(), 1)
+})
