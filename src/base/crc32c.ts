@@ -1,12 +1,16 @@
 // CRC-32C (Castagnoli), the checksum of Kafka's record batches and of all Chronik file formats. Long inputs use the native module.
-// Short ones use a table-driven loop (slicing-by-8), which beats the native call below about 300 bytes and is also the fallback if
+// Short ones use a table-driven loop (slicing-by-8), which beats the native call below about 200 bytes and is also the fallback if
 // the native module cannot be loaded.
+//
+// `@node-rs/crc32` is pinned to 1.10.7, because 1.10.8 calls a function for every CRC instruction on x64 and is four times slower
+// (decision 0068).
 
 import { createRequire } from 'node:module'
+import { mayLoadSse42Code } from './cpu-features.ts'
 
 type NativeCrc32c = (bytes: Uint8Array, seed?: number) => number
 
-const NATIVE_BYTES_MIN = 300
+const NATIVE_BYTES_MIN = 200
 const POLYNOMIAL_REVERSED = 0x82f63b78
 
 /** The constant polynomial 1, in the reversed bit order that the CRC uses. */
@@ -108,6 +112,7 @@ function buildTables(): Int32Array {
 }
 
 function loadNative(): NativeCrc32c | undefined {
+  if (!mayLoadSse42Code()) return undefined
   try {
     const loaded: { crc32c: NativeCrc32c } = createRequire(import.meta.url)('@node-rs/crc32')
     // Use the native module only if it computes the standard check value from the catalogue of CRC algorithms.
