@@ -119,6 +119,7 @@ const folders: Rule = {
 
 /** Pure modules without imports that the console shares, so that it parses input exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
+  'src/base/csv-cell.ts',
   'src/base/point-in-time.ts',
   'src/base/primitive-formats.ts',
   'src/admin/api-path.ts',

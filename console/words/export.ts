@@ -1,5 +1,6 @@
 // Records as a file: JSON lines, which `chronik produce` reads, and CSV, which is safe to open in a spreadsheet.
 
+import { csvTextCell } from '../../src/base/csv-cell.ts'
 import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { bytesOf } from './data.ts'
 
@@ -68,13 +69,13 @@ export function csvLines(topic: string, records: readonly RecordRow[]): string[]
     const { partition, offset, headers } = record
     const [key, value] = [cellOf(record, 'key'), cellOf(record, 'value')]
     return [
-      textCell(topic),
+      csvTextCell(topic),
       partition,
       offset,
       timeCell(record),
-      textCell(key.content),
-      textCell(value.content),
-      textCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
+      csvTextCell(key.content),
+      csvTextCell(value.content),
+      csvTextCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
       key.encoding,
       value.encoding,
     ]
@@ -94,19 +95,5 @@ function cellOf(record: RecordRow, part: Part): { readonly content: string; read
 function timeCell({ timestampMs, exactTimestamp }: RecordRow): string {
   if (timestampMs === -1) return ''
   const date = new Date(timestampMs)
-  return Number.isNaN(date.getTime()) ? textCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
-}
-
-/** Matches text that a spreadsheet would run as a formula. The full-width signs trigger formulas in East Asian locales. */
-const FORMULA = /^[\t\r\n]|^\s*[=+\-@＝＋－＠]/
-/** Matches numbers that a spreadsheet would round to 15 digits or strip of leading zeros. */
-const ALTERED_NUMBER = /^(\d{16,}|0\d+)$/
-
-/**
- * A leading apostrophe makes a spreadsheet treat the cell as text. A cell that already starts with one gets another, so the escaping
- * is reversible.
- */
-function textCell(text: string): string {
-  const needsGuard = FORMULA.test(text) || ALTERED_NUMBER.test(text) || text.startsWith("'")
-  return `"${needsGuard ? "'" : ''}${text.replaceAll('"', '""')}"`
+  return Number.isNaN(date.getTime()) ? csvTextCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
 }
