@@ -5,6 +5,7 @@ import { assert } from '../base/assert.ts'
 import { SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
 import type { Counter, LabelledMetric, Metrics } from '../base/metrics/registry.ts'
+import type { StallReports } from '../base/metrics/stall-reports.ts'
 import type { Clock } from '../env/env.ts'
 import { PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { errorName } from '../protocol/error-codes.ts'
@@ -17,6 +18,17 @@ type Stages = { readonly [Stage in 'queue' | 'append' | 'commit' | 'respond']: H
  * together.
  */
 const STAGES_EVERY_MS = 1
+
+/** The APIs whose slow requests count as stalls: hot-path requests that, unlike a fetch or a join, never wait by design. */
+const LATENCY_CRITICAL_APIS: ReadonlySet<string> = new Set([
+  'Produce',
+  'AddPartitionsToTxn',
+  'AddOffsetsToTxn',
+  'TxnOffsetCommit',
+  'EndTxn',
+  'OffsetCommit',
+  'ShareAcknowledge',
+])
 
 export class RequestMetrics {
   readonly #clock: Clock
@@ -31,6 +43,7 @@ export class RequestMetrics {
     this.#clock = options.clock
     const labels = ['api']
     const families: Families = {
+      stalls: metrics.stalls,
       requests: metrics.counters({ name: 'chronik_requests_total', help: 'Completed client requests', labels }),
       requestBytes: metrics.counters({
         name: 'chronik_request_bytes_total',
@@ -91,6 +104,7 @@ export class RequestMetrics {
 }
 
 interface Families {
+  readonly stalls: StallReports
   readonly requests: LabelledMetric<Counter>
   readonly requestBytes: LabelledMetric<Counter>
   readonly responseBytes: LabelledMetric<Counter>
@@ -100,6 +114,9 @@ interface Families {
 
 /** The instruments of one API. */
 export class ApiMetrics {
+  readonly name: string
+  /** Undefined unless the API is latency-critical. */
+  readonly stalls: StallReports | undefined
   readonly requests: Counter
   readonly requestBytes: Counter
   readonly responseBytes: Counter
@@ -109,6 +126,8 @@ export class ApiMetrics {
   readonly error: (code: number) => void
 
   constructor(api: string, families: Families, stages: Stages | undefined) {
+    this.name = api
+    this.stalls = LATENCY_CRITICAL_APIS.has(api) ? families.stalls : undefined
     this.requests = families.requests.of(api)
     this.requestBytes = families.requestBytes.of(api)
     this.responseBytes = families.responseBytes.of(api)
@@ -150,11 +169,12 @@ export class RequestMetricsRecorder {
   }
 
   written(nowMs: number, bytes: number): void {
-    const { requests, requestBytes, responseBytes, duration } = this.#api
+    const { requests, requestBytes, responseBytes, duration, stalls, name } = this.#api
     requests.add()
     requestBytes.add(this.#bytes)
     responseBytes.add(bytes)
     duration.observe((nowMs - this.#arrivedMs) / 1000)
+    stalls?.ended('request', nowMs - this.#arrivedMs, name)
     this.#times?.end('respond', nowMs)
   }
 }

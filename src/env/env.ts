@@ -2,6 +2,7 @@
 // these, so that it also runs in the simulator. `env/node` is the real implementation and `env/sim` the simulated one. Both pass the
 // contract tests in `env/contract`.
 
+import type { ProcessActivity } from './activity.ts'
 import type { Disk } from './disk.ts'
 import type { Network } from './network.ts'
 import type { OutgoingHttp } from './outgoing-http.ts'
@@ -79,6 +80,8 @@ export interface Host {
   cpuSeconds(): number
   /** The number of open file descriptors and their limit, or undefined if the OS does not report them. */
   descriptors(): Promise<{ readonly open: number; readonly max: number } | undefined>
+  /** What the process has spent its time on, up to this call. Garbage collection is measured only during `watchLoop`. */
+  activity(): Promise<ProcessActivity>
   /** Calls `late` several times per second with the event loop lag. Returns a function that stops the reports. */
   watchLoop(late: (seconds: number) => void): () => void
 }

@@ -13,9 +13,13 @@ export class Limiter {
     this.#max = max
   }
 
+  get hasFreeSlot(): boolean {
+    return this.#running < this.#max
+  }
+
   /** Calls `start` when a slot is free. The operation must call `release` exactly once when it ends. */
   run(start: () => void): void {
-    if (this.#running < this.#max) {
+    if (this.hasFreeSlot) {
       this.#running += 1
       start()
     } else {

@@ -37,7 +37,7 @@ import { openReplication } from './replication.ts'
 import { SINGLE_NODE_LEADER_MOVER } from '../admin/node-cluster-admin.ts'
 import { createCoordinatorMetadataView } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
-import { declareDiskMetrics, declareProcessMetrics, monitorEventLoopDelay } from '../admin/metrics/process-metrics.ts'
+import { declareDiskMetrics, declareProcessMetrics, monitorStalls } from '../admin/metrics/process-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMover } from '../admin/leader-moves.ts'
 import { openInternalConnector } from './internal-connector.ts'
@@ -193,7 +193,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   declareProcessMetrics(metrics, env)
   declareShardMetrics(metrics, options.shard)
   options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
-  closing.add('loop watch', monitorEventLoopDelay(metrics, env))
+  closing.add('loop watch', monitorStalls(metrics, env, startConfig['chronik.stall.threshold.ms']))
   const rules = () => known.metadata?.image.accessRules
   const authorizer = options.authorizer ?? createAuthorizer(startConfig, env, rules)
   const early = { env, given, metrics, closing }

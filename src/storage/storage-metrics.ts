@@ -3,6 +3,7 @@
 import { BYTES_BUCKETS, SECONDS_BUCKETS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
+import type { StallReports } from '../base/metrics/stall-reports.ts'
 import type { Clock } from '../env/env.ts'
 import type { StoreOptions } from './options.ts'
 import type { Store } from './store.ts'
@@ -12,10 +13,12 @@ export class JournalMetrics {
   readonly #clock: Clock
   readonly #syncs: Histogram
   readonly #groupBytes: Histogram
+  readonly #stalls: StallReports
   #sinceMs: number | undefined
 
   constructor(metrics: Metrics, clock: Clock) {
     this.#clock = clock
+    this.#stalls = metrics.stalls
     this.#syncs = metrics.histogram(
       {
         name: 'chronik_journal_sync_duration_seconds',
@@ -47,7 +50,9 @@ export class JournalMetrics {
 
   synced(): void {
     if (this.#sinceMs === undefined) return
-    this.#syncs.observe((this.#clock.monotonicMs() - this.#sinceMs) / 1000)
+    const durationMs = this.#clock.monotonicMs() - this.#sinceMs
+    this.#syncs.observe(durationMs / 1000)
+    this.#stalls.ended('fsync', durationMs)
     this.#sinceMs = undefined
   }
 }

@@ -4,6 +4,7 @@ import { SECONDS_BUCKETS } from '../../base/metrics/buckets.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
+import { FlightRecorder } from './flight-recorder.ts'
 
 export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }: Env): void {
   const startSeconds = clock.nowMs() / 1000
@@ -22,13 +23,23 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
   )
 }
 
-/** Samples the event loop delay until the returned function is called. */
-export function monitorEventLoopDelay(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
+/** Samples the event loop delay and runs the flight recorder, until the returned function is called. */
+export function monitorStalls(
+  metrics: Metrics,
+  env: Pick<Env, 'clock' | 'host' | 'log'>,
+  thresholdMs: number,
+): () => void {
   const delays = metrics.histogram(
     { name: 'chronik_event_loop_delay_seconds', help: 'Event loop delay, sampled twenty times per second' },
     SECONDS_BUCKETS,
   )
-  return host.watchLoop((seconds) => delays.observe(seconds))
+  const recorder = new FlightRecorder(metrics, env, thresholdMs)
+  void recorder.sample()
+  return env.host.watchLoop((seconds) => {
+    delays.observe(seconds)
+    metrics.stalls.ended('event_loop', seconds * 1000)
+    void recorder.sample()
+  })
 }
 
 export function declareDiskMetrics(

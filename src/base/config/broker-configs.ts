@@ -337,6 +337,13 @@ export const brokerConfigs = {
       'Until the feature level is raised, nodes can be downgraded to the previous version. With -1, only `chronik cluster ' +
       'upgrade` raises the feature level.',
   }),
+  'chronik.stall.threshold.ms': intConfig({
+    default: 100,
+    min: 1,
+    documentation:
+      'The duration from which an event loop delay, a journal fsync or a produce, commit or acknowledgement request counts as ' +
+      'a stall. The node counts each stall in chronik_stalls_total, and logs what it was doing meanwhile.',
+  }),
   'chronik.stop.wait.ms': intConfig({
     default: 0,
     min: 0,

@@ -8,6 +8,7 @@
 import { assert } from '../assert.ts'
 import type { HistogramBuckets } from './buckets.ts'
 import { Histogram, HistogramSnapshot } from './histogram.ts'
+import { StallReports } from './stall-reports.ts'
 
 export interface MetricDefinition {
   readonly name: string
@@ -79,6 +80,7 @@ const LABEL = /^[a-z][a-z0-9_]*$/
 const NONE: readonly string[] = []
 
 export class Metrics {
+  readonly stalls = new StallReports()
   readonly #families = new Map<string, MetricFamily>()
   readonly #refreshes: (() => Promise<void>)[] = []
 

@@ -12,8 +12,10 @@ import {
   type OpenMode,
 } from '../disk.ts'
 import { lockFile } from './disk-lock.ts'
+import type { ActivityMeter } from './node-activity.ts'
 import { NodeFile } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
+import { threadShares } from './threads.ts'
 
 const { O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -29,7 +31,11 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
 const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
 
 export class NodeDisk implements Disk {
-  readonly #pool = new DiskPool()
+  readonly #pool: DiskPool
+
+  constructor(meter?: ActivityMeter) {
+    this.#pool = new DiskPool(threadShares(), meter)
+  }
 
   async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
     const lane = options.lane ?? 'background'

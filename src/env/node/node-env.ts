@@ -3,6 +3,7 @@
 import type { Env } from '../env.ts'
 import { HostNames } from './host-names.ts'
 import { createLogger, type LogOptions } from './logger.ts'
+import { ActivityMeter } from './node-activity.ts'
 import { NodeClock, NodeRandom, NodeTimers } from './node-clock.ts'
 import { NodeDisk } from './node-disk.ts'
 import { NodeHost } from './node-host.ts'
@@ -18,15 +19,16 @@ export interface NodeEnvOptions {
 export function nodeEnv(options: NodeEnvOptions = {}): Env {
   refuseOlderNode()
   const names = new HostNames()
+  const meter = new ActivityMeter()
   return {
     clock: new NodeClock(),
     timers: new NodeTimers(),
     random: new NodeRandom(),
-    disk: new NodeDisk(),
+    disk: new NodeDisk(meter),
     network: new NodeNetwork(names),
     outgoingHttp: new NodeOutgoingHttp(names),
     log: createLogger(options.log),
-    host: new NodeHost({ json: options.log?.json ?? false }),
+    host: new NodeHost({ json: options.log?.json ?? false, meter }),
     workers: new NodeWorkers(),
   }
 }

@@ -2,8 +2,10 @@
 
 import { writeSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
+import type { ProcessActivity } from '../activity.ts'
 import type { Host, LogFields } from '../env.ts'
 import { formatLine } from '../log-line.ts'
+import { ActivityMeter } from './node-activity.ts'
 
 /** EX_SOFTWARE from sysexits.h: the process exited because continuing would have been unsafe. */
 export const FATAL_EXIT_CODE = 70
@@ -12,8 +14,10 @@ const LOOP_WATCH_MS = 50
 
 export class NodeHost implements Host {
   readonly #json: boolean
+  readonly #meter: ActivityMeter
 
-  constructor(options: { readonly json: boolean }) {
+  constructor(options: { readonly json: boolean; readonly meter?: ActivityMeter }) {
+    this.#meter = options.meter ?? new ActivityMeter()
     this.#json = options.json
   }
 
@@ -55,6 +59,10 @@ export class NodeHost implements Host {
     return { open: names.length - 1, max: max === undefined ? Infinity : Number(max) }
   }
 
+  activity(): Promise<ProcessActivity> {
+    return this.#meter.read()
+  }
+
   watchLoop(late: (seconds: number) => void): () => void {
     let dueMs = performance.now() + LOOP_WATCH_MS
     const timer = setInterval(() => {
@@ -64,7 +72,11 @@ export class NodeHost implements Host {
       dueMs = nowMs + LOOP_WATCH_MS
     }, LOOP_WATCH_MS)
     timer.unref()
-    return () => clearInterval(timer)
+    const stopWatchingGc = this.#meter.watchGarbageCollection()
+    return () => {
+      clearInterval(timer)
+      stopWatchingGc()
+    }
   }
 }
 

@@ -1,5 +1,6 @@
 // One simulated machine: a persistent disk, and one process at a time.
 
+import { NO_ACTIVITY } from '../activity.ts'
 import { assert } from '../../base/assert.ts'
 import type { Env, Host, LogFields, Logger, LogLevel } from '../env.ts'
 import { formatLine } from '../log-line.ts'
@@ -182,6 +183,7 @@ export class SimHost {
       memoryBytes: () => MEMORY_BYTES,
       cpuSeconds: () => 0,
       descriptors: () => Promise.resolve(undefined),
+      activity: () => Promise.resolve(NO_ACTIVITY),
       // Event loop turns take no simulated time, so there is never any lag.
       watchLoop: () => () => {},
     }

@@ -1,6 +1,7 @@
 // Test support: a clock and timers that advance only when the test tells them to. Use it for unit tests; tests of whole nodes use the
 // simulation.
 
+import { NO_ACTIVITY } from '../activity.ts'
 import type { Clock, Host, Timer, Timers } from '../env.ts'
 
 interface Scheduled {
@@ -54,6 +55,7 @@ export class FakeClock implements Clock, Timers {
     cpuSeconds: () => 0,
     descriptors: () => Promise.resolve(undefined),
     compute: (work) => work(),
+    activity: () => Promise.resolve(NO_ACTIVITY),
     watchLoop: () => () => {},
   }
 

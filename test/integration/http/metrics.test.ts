@@ -13,6 +13,7 @@ import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 /** Labels with bounded cardinality: their values are entities of the cluster, or come from a fixed table. */
 const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'api',
+  'cause',
   'client_id',
   'direction',
   'error',
