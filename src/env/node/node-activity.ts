@@ -1,6 +1,7 @@
 // Measures `ProcessActivity` for one environment. The disk's pool reports its operations here, and the host reads the totals.
 
 import { readFileSync } from 'node:fs'
+import { PerformanceObserver } from 'node:perf_hooks'
 import type { DiskWork, ProcessActivity } from '../activity.ts'
 
 /** The time during which at least one of several overlapping operations was under way. */
