@@ -10,7 +10,7 @@ export const layers: readonly (readonly string[])[] = [
   ['replication'],
   ['replicated-log'],
   ['partition', 'controller', 'groups', 'transactions', 'share', 'schema-registry', 'tiering'],
-  ['broker', 'backup'],
+  ['broker', 'backup', 'query'],
   ['restore'],
   ['link'],
   ['admin'],

@@ -298,6 +298,7 @@ const namesOnce: Rule = {
 
 interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>
+  readonly optionalDependencies?: Readonly<Record<string, string>>
   readonly devDependencies?: Readonly<Record<string, string>>
 }
 
@@ -310,8 +311,8 @@ const pins: Rule = {
   name: 'pins',
   why: 'a fresh clone installs what was tested',
   check: (files) => {
-    const { dependencies = {}, devDependencies = {} } = manifestOf(files)
-    return Object.entries({ ...dependencies, ...devDependencies })
+    const { dependencies, optionalDependencies, devDependencies } = manifestOf(files)
+    return Object.entries({ ...dependencies, ...optionalDependencies, ...devDependencies })
       .filter(([, version]) => !/^\d+\.\d+\.\d+(-[\w.]+)?$/.test(version))
       .map(([name, version]) => ({
         rule: 'pins',
@@ -326,8 +327,8 @@ const declared: Rule = {
   name: 'declared',
   why: 'what src imports is a runtime dependency, and each of those has its page in docs/decisions',
   check: (files) => {
-    const { dependencies = {} } = manifestOf(files)
-    const names = Object.keys(dependencies)
+    const { dependencies, optionalDependencies } = manifestOf(files)
+    const names = Object.keys({ ...dependencies, ...optionalDependencies })
     const undeclared = files
       .filter((file) => isSource(file.path) && !isTest(file.path))
       .flatMap((file) =>

@@ -23,7 +23,7 @@ const TYPES = 'server/chronik.d.ts'
 export function bundle(outDir) {
   // Load esbuild lazily, because run.mjs starts before any dependency is installed.
   const { buildSync } = createRequire(import.meta.url)('esbuild')
-  const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
   try {
     buildSync({
       entryPoints: [
@@ -42,7 +42,7 @@ export function bundle(outDir) {
       format: 'esm',
       platform: 'node',
       target: 'node24',
-      external: Object.keys(dependencies).filter((name) => !TAKEN_IN.includes(name)),
+      external: Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => !TAKEN_IN.includes(name)),
       sourcemap: 'linked',
       sourcesContent: false,
       logLevel: 'warning',

@@ -1,0 +1,69 @@
+// The port for a child process that does work whose cost a client controls, and that a worker thread cannot contain because it runs
+// native code. The child gets an empty environment and one pipe, and can be killed at any time. The port is not part of `Env`, so that
+// a node loads its implementation only when it needs it.
+
+/** One message on the pipe. `body` survives JSON; `bytes` travels beside it without being encoded. */
+export interface PipeMessage<Body> {
+  readonly body: Body
+  readonly bytes: Uint8Array
+}
+
+/** The child's end of the pipe. Both methods block, and end the process if the parent is gone. */
+export interface ParentPipe<Sent, Received> {
+  send(body: Sent): void
+  receive(): PipeMessage<Received>
+}
+
+/**
+ * The exports of a module that runs in a confined process. Load the module only with `import()`, so that the bundler emits it as a
+ * separate file with these exports.
+ */
+export interface ConfinedProgram<ToChild, ToParent> {
+  readonly programModuleUrl: string
+  /** Called in the child, which exits when the promise settles. */
+  runConfined(pipe: ParentPipe<ToParent, ToChild>): Promise<void>
+}
+
+export interface Confinement {
+  /** The limit on the process's private memory (`ulimit -d`). */
+  readonly memoryBytes?: number | undefined
+  /** The limit on CPU time (`ulimit -t`), which also ends a child that outlives its parent. */
+  readonly cpuSeconds?: number | undefined
+  /** Whether the child has the lowest CPU priority. It always has the highest OOM score. */
+  readonly background: boolean
+  /** Whether to create a private temporary directory, which is removed when the child ends. */
+  readonly scratch: boolean
+  /** A file that the child produces. It writes to `draftFile`, which `keepOutput` renames and which is removed otherwise. */
+  readonly outputFile?: string | undefined
+  /** The child is killed if it sends a larger message. */
+  readonly messageBytesMax: number
+}
+
+export interface ConfinedExit {
+  /** `memory`: an allocation failed, or the OOM killer struck. `cpu`, `message-size`: that limit was exceeded. */
+  readonly cause: 'memory' | 'cpu' | 'message-size' | 'other'
+  /** The exit code or signal, and the start of the child's error output. */
+  readonly detail: string
+}
+
+export interface ConfinedProcess<Sent, Received> {
+  readonly scratchDirectory: string | undefined
+  readonly draftFile: string | undefined
+  /** The message is dropped if the child has ended. */
+  send(body: Sent, bytes?: readonly Uint8Array[]): void
+  /** One call at a time. A child whose messages are not received blocks, so a slow parent holds it back. */
+  receive(): Promise<{ readonly body: Received } | { readonly exit: ConfinedExit }>
+  keepOutput(): Promise<void>
+  /** Sends SIGKILL, and resolves once the child has ended and its files are removed. Idempotent. */
+  stop(): Promise<void>
+}
+
+export interface ConfinedProcesses {
+  /** The memory that the machine, or this process's container, can still provide. */
+  availableMemoryBytes(): number
+  /** Throws if the temporary directory or the draft file cannot be created. */
+  start<ToChild, ToParent>(
+    program: ConfinedProgram<ToChild, ToParent>,
+    confinement: Confinement,
+  ): ConfinedProcess<ToChild, ToParent>
+}

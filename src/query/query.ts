@@ -1,0 +1,174 @@
+// The types that callers of `runQuery` use: what a query needs, its limits, and what it returns.
+
+import type { Cluster } from '../client/cluster.ts'
+import type { ConfinedProcesses } from '../env/confined-process.ts'
+import type { FramedSchemaId } from '../schemas/records/framing.ts'
+import type { SchemaWithReferences } from '../schemas/schema.ts'
+
+/** What a query reads from, and as whom. An error that one of these functions throws fails the query, and is passed on unchanged. */
+export interface QueryContext {
+  /** The query opens and closes its own fetch connections, and leaves the client open. */
+  readonly cluster: Cluster
+  readonly processes: ConfinedProcesses
+  /** Without a registry, a record that names a schema is undecodable. */
+  readonly schemas?: SchemaSource | undefined
+  /** Whether the caller may read the topic. It is asked before every request for the topic. Omit it if the brokers check ACLs. */
+  readonly mayRead?: (topic: string) => boolean
+  /** Called once with the topics that the statement names, before they are authorized. */
+  readonly onTopics?: (topics: readonly string[]) => void
+  /** Called after each fetch. The records are not used until the returned promise resolves, so a quota can throttle the scan. */
+  readonly onFetched?: (topic: string, bytes: number) => void | Promise<void>
+}
+
+/** A schema registry, as the caller may see it. Both methods reject if the registry is unavailable. */
+export interface SchemaSource {
+  /** Resolves to the schema, or to the reason why there is none, which becomes the `_kafka_error` of the records that name it. */
+  byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string>
+  /** Resolves to the subject's versions, oldest first, or to none if the subject does not exist. */
+  versions(subject: string): Promise<readonly SchemaWithReferences[]>
+}
+
+/** An absent limit does not apply. */
+export interface QueryLimits {
+  readonly timeMs?: number | undefined
+  /** DuckDB's `memory_limit`. Default: 256 MiB. */
+  readonly memoryBytes?: number | undefined
+  /** The operating system's limit on the engine process. The query is refused if the machine or container has less available. */
+  readonly processMemoryBytes?: number | undefined
+  /** Default: all cores. */
+  readonly threads?: number | undefined
+  /** A result with more rows is truncated. */
+  readonly rows?: number | undefined
+  /** A result whose cells take more bytes as JSON fails. */
+  readonly resultBytes?: number | undefined
+  /** Whether DuckDB may spill to a private temporary directory. Default: false. */
+  readonly spill?: boolean | undefined
+}
+
+/** Adds a column or overrides its type, as `--column amount=DOUBLE` does. */
+export interface ColumnOverride {
+  readonly name: string
+  readonly type: string
+  /** Default: every topic of the query. */
+  readonly topic?: string | undefined
+}
+
+export interface QueryRequest {
+  readonly sql: string
+  readonly columns?: readonly ColumnOverride[] | undefined
+  /** Resolves the columns and the offset ranges, but does not run the query. */
+  readonly explain?: boolean | undefined
+  /** Writes the result to this Parquet file instead of calling `onRows`. The file appears only when it is complete. */
+  readonly parquetFile?: string | undefined
+  /** Set it to false to scan whole topics whatever the filters say. The rows must be the same. */
+  readonly pushdown?: boolean | undefined
+  readonly limits?: QueryLimits | undefined
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * How to read a cell's text. `number`: all digits, or `NaN`, `Infinity` or `-Infinity`. `boolean`: `true` or `false`. `timestamp`:
+ * ISO 8601 in UTC. `binary`: base64. `json`: JSON with exact numbers, for JSON, lists, structs and maps. `text`: everything else.
+ */
+export type CellKind = 'number' | 'boolean' | 'timestamp' | 'binary' | 'json' | 'text'
+
+export interface ResultColumn {
+  readonly name: string
+  /** DuckDB's name of the type, such as `DECIMAL(10,2)`. */
+  readonly type: string
+  readonly kind: CellKind
+}
+
+/** Every value is text, so that 64-bit integers and decimals stay exact. SQL's NULL is null. */
+export type Cell = string | null
+export type Row = readonly Cell[]
+
+export interface QueryListener {
+  /** Called once, before any rows. */
+  onColumns?(columns: readonly ResultColumn[]): void
+  /** Called as rows are found. The query waits for the returned promise. Rows are an answer only once `runQuery` has resolved. */
+  onRows?(rows: readonly Row[]): void | Promise<void>
+  /** Called after each fetch. */
+  onProgress?(progress: QueryProgress): void
+}
+
+export interface QueryProgress {
+  readonly scannedRecords: number
+  readonly fetchedBytes: number
+  /** The offsets read so far, and the offsets in all ranges. A `LIMIT` may end the query before they meet. */
+  readonly offsetsDone: number
+  readonly offsetsTotal: number
+}
+
+/** The offsets of one partition that the query covers: from `start` up to, but not including, `end`. */
+export interface OffsetRange {
+  readonly topic: string
+  readonly partition: number
+  readonly start: number
+  readonly end: number
+}
+
+/** A partition whose range ends below the high watermark, because a transaction is still open. */
+export interface HeldBackPartition {
+  readonly topic: string
+  readonly partition: number
+  readonly lastStableOffset: number
+  readonly highWatermark: number
+}
+
+export interface UndecodableRecord {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly error: string
+}
+
+export interface QuerySummary {
+  readonly columns: readonly ResultColumn[]
+  readonly rowCount: number
+  /** True if the row limit cut the result short. */
+  readonly truncated: boolean
+  /** Partitions that a filter excludes are absent. */
+  readonly ranges: readonly OffsetRange[]
+  readonly heldBack: readonly HeldBackPartition[]
+  /** A record counts once for each reference to its topic that read it. */
+  readonly scannedRecords: number
+  readonly fetchedBytes: number
+  readonly undecodableRecords: number
+  /** The first few undecodable records. */
+  readonly undecodable: readonly UndecodableRecord[]
+  /** Messages for the user about the columns, such as a field that the sample lacked. */
+  readonly warnings: readonly string[]
+  readonly elapsedMs: number
+}
+
+export type QueryErrorCode =
+  /** A syntax error, an unknown column or function, or a statement that is not one query. */
+  | 'invalid-query'
+  | 'unknown-topic'
+  | 'forbidden'
+  /** The query failed on the data, as when a value does not fit its column's type. */
+  | 'query-failed'
+  /** A partition could not be read. */
+  | 'unavailable'
+  /** Records of the range were deleted, or the topic was replaced, during the scan. */
+  | 'data-changed'
+  | 'time-limit'
+  | 'memory-limit'
+  | 'result-limit'
+  /** The machine or container has less memory available than `processMemoryBytes`. */
+  | 'no-memory'
+  | 'cancelled'
+  /** DuckDB is not installed. */
+  | 'engine-missing'
+  | 'engine-failed'
+
+/** The message is meant for the user, and may span several lines. */
+export class QueryError extends Error {
+  override readonly name = 'QueryError'
+  readonly code: QueryErrorCode
+  constructor(code: QueryErrorCode, message: string, options?: ErrorOptions) {
+    super(message, options)
+    this.code = code
+  }
+}
