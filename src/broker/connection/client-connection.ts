@@ -74,6 +74,7 @@ export class ClientConnection {
       this.#pump()
     })
     connection.start({
+      yieldsToAccepts: true,
       onData: (chunk) => {
         this.#receive(chunk)
         const inFlight = this.#responses.requests.length

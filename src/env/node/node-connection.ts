@@ -3,6 +3,7 @@
 import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
+import { acceptBursts } from './accept-bursts.ts'
 import { plainHost } from './plain-host.ts'
 import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 
@@ -55,7 +56,9 @@ export class NodeConnection implements Connection {
     const room = () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN))
     let hadRoom = false
     this.#socket.on('data', (chunk: Uint8Array) => {
-      if (!this.#ending) handlers.onData(chunk)
+      if (this.#ending) return
+      if (acceptBursts.isActive && handlers.yieldsToAccepts === true) return this.#yieldToAccepts(chunk)
+      handlers.onData(chunk)
       // Switch to in-place reads only once the handler offers a buffer, because most connections never carry a large frame.
       if (hadRoom || room() === undefined) return
       hadRoom = true
@@ -65,6 +68,17 @@ export class NodeConnection implements Connection {
       if (!this.#ending) this.#end()
       this.#finish()
     })
+    if (!this.#paused) this.#socket.resume()
+  }
+
+  /** Puts the chunk back into the socket's stream until the burst has ended. */
+  #yieldToAccepts(chunk: Uint8Array): void {
+    this.#socket.pause()
+    this.#socket.unshift(chunk)
+    acceptBursts.afterBurst(this.#resumeUnlessPaused)
+  }
+
+  readonly #resumeUnlessPaused = (): void => {
     if (!this.#paused) this.#socket.resume()
   }
 

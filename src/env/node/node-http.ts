@@ -11,11 +11,10 @@ import {
   type HttpRequest,
   type HttpResponse,
 } from '../http.ts'
-import { hostPort } from '../../base/hosts.ts'
 import type { NetAddress, NetListener } from '../network.ts'
 import { otherSideOf } from './handshakes.ts'
 import { RequestBodies } from './http-bodies.ts'
-import { toNetError } from './node-sockets.ts'
+import { listening } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
 const LIMITS = {
@@ -52,22 +51,13 @@ export class NodeHttp implements Http {
     const speakBoth = tls && (await import('./node-https.ts')).speakBoth
     const onHttp = (socket: Socket): void => shortenIdleTimeout(socket, crowd)
     const both = tls && speakBoth?.(server, address, { tls, onHttp })
-    return new Promise((resolve, reject) => {
-      server.on('error', (error) => {
-        reject(toNetError(error, `listen on ${hostPort(address)}`))
-      })
-      server.listen({ host: address.host, port: address.port }, () => {
-        const bound = server.address()
-        const port = bound !== null && typeof bound === 'object' ? bound.port : address.port
-        const close = (): Promise<void> => {
-          const closed = closeServer(server)
-          both?.endAll()
-          return closed
-        }
-        const renew = both === undefined ? {} : { renew: both.renew }
-        resolve({ address: { host: address.host, port }, close, ...renew })
-      })
-    })
+    const bound = await listening(server, address)
+    const close = (): Promise<void> => {
+      const closed = closeServer(server)
+      both?.endAll()
+      return closed
+    }
+    return { address: bound.address, close, ...(both && { renew: both.renew }) }
   }
 }
 

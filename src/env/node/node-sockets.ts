@@ -3,13 +3,19 @@
 import type { Server, Socket } from 'node:net'
 import { hostPort } from '../../base/hosts.ts'
 import { NetError, type Connection, type NetAddress, type NetListener } from '../network.ts'
+import { acceptBursts } from './accept-bursts.ts'
 
 export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 } as const
-const BACKLOG = 1024
+/**
+ * The listen backlog. The kernel lowers it to its own limit (`net.core.somaxconn`). A client that finds the backlog full retries only
+ * after a second or more.
+ */
+const BACKLOG = 65_535
 
 /** Resolves once the server is bound to its port. Fails with `NetError`. */
 export function listening(server: Server, address: NetAddress): Promise<NetListener> {
   return new Promise((resolve, reject) => {
+    acceptBursts.watch(server)
     server.on('error', (error) => reject(toNetError(error, `listen on ${hostPort(address)}`)))
     server.listen({ host: address.host, port: address.port, backlog: BACKLOG }, () => {
       const bound = server.address()

@@ -1,0 +1,63 @@
+// Lets a busy process accept connections promptly.
+//
+// libuv accepts one connection per listener and event loop turn, and a turn that serves a thousand clients takes tens of milliseconds.
+// Node has no way to accept more, so the turns are made short instead: while connections keep arriving, established clients' input
+// waits. The event loop belongs to the process, so all listeners share one `AcceptBursts`.
+
+import type { Server } from 'node:net'
+
+/** The longest burst. An equally long period without a burst follows, so a flood of connections gets at most half of the time. */
+export const BURST_MS_MAX = 100
+
+class AcceptBursts {
+  #hasAcceptedThisTurn = false
+  /** The number of consecutive turns, including this one, that have accepted a connection. */
+  #turns = 0
+  #burstSinceMs: number | undefined
+  #nextBurstMs = -Infinity
+  #waiting = new Set<() => void>()
+
+  /** True while input that can wait should wait for `afterBurst`. */
+  get isActive(): boolean {
+    return this.#burstSinceMs !== undefined
+  }
+
+  watch(server: Server): void {
+    server.on('connection', this.#onAccepted)
+    // A connection beyond `maxConnections` also takes a turn.
+    server.on('drop', this.#onAccepted)
+  }
+
+  /** Calls `resume` once, when the active burst ends. */
+  afterBurst(resume: () => void): void {
+    this.#waiting.add(resume)
+  }
+
+  readonly #onAccepted = (): void => {
+    if (this.#turns === 0 && !this.#hasAcceptedThisTurn) setImmediate(this.#onTurnEnded)
+    this.#hasAcceptedThisTurn = true
+  }
+
+  readonly #onTurnEnded = (): void => {
+    const nowMs = performance.now()
+    this.#turns = this.#hasAcceptedThisTurn ? this.#turns + 1 : 0
+    this.#hasAcceptedThisTurn = false
+    if (this.#turns > 0) setImmediate(this.#onTurnEnded)
+    if (this.#burstSinceMs === undefined) {
+      // A lone connection delays nobody. Only a second one in the next turn suggests that more are queued.
+      if (this.#turns > 1 && nowMs >= this.#nextBurstMs) this.#burstSinceMs = nowMs
+    } else if (this.#turns === 0 || nowMs - this.#burstSinceMs >= BURST_MS_MAX) {
+      this.#endBurst(nowMs + Math.min(nowMs - this.#burstSinceMs, BURST_MS_MAX))
+    }
+  }
+
+  #endBurst(nextBurstMs: number): void {
+    const waiting = this.#waiting
+    this.#waiting = new Set()
+    this.#burstSinceMs = undefined
+    this.#nextBurstMs = nextBurstMs
+    for (const resume of waiting) resume()
+  }
+}
+
+export const acceptBursts = new AcceptBursts()
