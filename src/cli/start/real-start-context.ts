@@ -3,7 +3,7 @@
 import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/runtime.ts'
-import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
+import { afterAccepting, tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { onInputEnd, onSignal } from '../../env/node/signals.ts'
 import { createYesNoPrompt } from '../terminal/ask.ts'
@@ -13,14 +13,24 @@ import { toChronikOptions } from '../options/start.ts'
 
 /** How long after startup to flush the compile cache and tune the garbage collector. Doing so earlier would slow startup. */
 const TUNING_DELAY_MS = 3_000
+/** A node that this many clients connect to is tuned at once, because V8 never revises what it has decided to pretenure by then. */
+const TUNING_CONNECTIONS = 50
 
 export function scheduleV8Tuning({ timers, log }: Env): Timer {
   const warning = disabledOptimizationsWarning()
   if (warning !== undefined) log.warn(warning)
-  return timers.after(TUNING_DELAY_MS, () => {
+  const cancel = (): void => {
+    timer.cancel()
+    stopCounting()
+  }
+  const tune = (): void => {
+    cancel()
     flushCompileCache()
     tuneGarbageCollector()
-  })
+  }
+  const timer = timers.after(TUNING_DELAY_MS, tune)
+  const stopCounting = afterAccepting(TUNING_CONNECTIONS, tune)
+  return { cancel }
 }
 
 export function realStartCliContext(): StartCliContext {
