@@ -1,5 +1,7 @@
 // The server process of `bench/append.ts`: it runs nodes, and counts their work between two commands.
 
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import { GCProfiler, getHeapStatistics } from 'node:v8'
 import { FrameBuilder } from '../../src/peers/transport/frame-builder.ts'
@@ -102,6 +104,9 @@ tuneGarbageCollector()
 countCalls(SendQueue.prototype, 'push', () => 'frames between nodes')
 countCalls(FrameBuilder.prototype, 'seal', () => 'frames between nodes')
 countCalls(Socket.prototype, '_writeGeneric', () => 'socket writes')
+// Small writes bypass the socket's stream.
+countCalls(fs, 'writeSync', () => 'socket writes')
+syncBuiltinESMExports()
 countCalls(DiskPool.prototype, 'run', (args) => `thread pool trips: ${String(args[1])}`)
 countCalls(NodeTimers.prototype, 'after', () => 'timers')
 countCalls(NodeTimers.prototype, 'soon', () => 'immediates')

@@ -63,7 +63,7 @@ const kafkaOnly: readonly KafkaOnlyConfig[] = [
       'socket.listen.backlog.size',
       'replica.socket.receive.buffer.bytes',
     ],
-    why: 'the operating system sizes the socket buffers',
+    why: 'the operating system sizes the socket buffers and limits the listen backlog',
   },
   {
     names: [

@@ -1,5 +1,6 @@
 // One TCP connection of the real network.
 
+import { writeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
@@ -15,17 +16,20 @@ const SMALL_BYTES_MAX = 4 << 10
 const LINGER_MS = 1_000
 
 export class NodeConnection implements Connection {
+  /** The connections that have `#chunks`. */
+  static #unsent: NodeConnection[] = []
   readonly remote: NetAddress
   readonly local: NetAddress
   readonly peerCertificate: Uint8Array | undefined
   readonly hasSharedKey: boolean
   readonly #socket: Socket
+  readonly #descriptor: number | undefined
   #handlers: ConnectionHandlers | undefined
   /** The chunks written in this event loop turn and not yet passed to the socket. */
-  #chunks: Uint8Array[] = []
+  #chunks: Uint8Array[] | undefined
   #chunksBytes = 0
   /** The `onTaken` callbacks for `#chunks`. */
-  #awaiting: (() => void)[] = []
+  #awaiting: (() => void)[] | undefined
   #wantsDrain = false
   #paused = false
   /** True once `close` or `destroy` was called or the peer closed. No more data is delivered or accepted. */
@@ -35,6 +39,7 @@ export class NodeConnection implements Connection {
 
   constructor(socket: Socket, proven: Partial<Pick<Connection, 'peerCertificate' | 'hasSharedKey'>> = {}) {
     this.#socket = socket
+    this.#descriptor = plaintextDescriptorOf(socket)
     this.peerCertificate = proven.peerCertificate
     this.hasSharedKey = proven.hasSharedKey === true
     this.remote = { host: plainHost(socket.remoteAddress), port: socket.remotePort ?? 0 }
@@ -53,17 +58,12 @@ export class NodeConnection implements Connection {
       setImmediate(() => this.#finish())
       return
     }
-    const room = () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN))
-    let hadRoom = false
-    this.#socket.on('data', (chunk: Uint8Array) => {
+    const onData = (chunk: Uint8Array): void => {
       if (this.#ending) return
-      if (acceptBursts.isActive && handlers.yieldsToAccepts === true) return this.#yieldToAccepts(chunk)
-      handlers.onData(chunk)
-      // Switch to in-place reads only once the handler offers a buffer, because most connections never carry a large frame.
-      if (hadRoom || room() === undefined) return
-      hadRoom = true
-      readInPlace(this.#socket, room)
-    })
+      if (acceptBursts.isActive && handlers.yieldsToAccepts === true) this.#yieldToAccepts(chunk)
+      else handlers.onData(chunk)
+    }
+    readInPlace(this.#socket, onData, () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN)))
     this.#socket.on('end', () => {
       if (!this.#ending) this.#end()
       this.#finish()
@@ -90,22 +90,40 @@ export class NodeConnection implements Connection {
     if (this.#ending || this.#socket.destroyed) return true
     for (const chunk of chunks) {
       if (chunk.byteLength === 0) continue
-      if (this.#chunks.length === 0) process.nextTick(this.#send)
-      this.#chunks.push(chunk)
       this.#chunksBytes += chunk.byteLength
+      if (this.#chunks !== undefined) {
+        this.#chunks.push(chunk)
+        continue
+      }
+      // Start with an array literal, because a push onto `[]` makes V8 allocate 17 slots.
+      this.#chunks = [chunk]
+      if (NodeConnection.#unsent.push(this) === 1) process.nextTick(NodeConnection.#sendAll)
     }
-    if (onTaken !== undefined) this.#awaiting.push(onTaken)
+    if (onTaken !== undefined) (this.#awaiting ??= []).push(onTaken)
     if (this.pendingBytes <= HIGH_MARK_BYTES) return true
     this.#wantsDrain = true
     return false
   }
 
+  static #sendAll(this: void): void {
+    const connections = NodeConnection.#unsent
+    NodeConnection.#unsent = []
+    for (const connection of connections) connection.#send()
+  }
+
   /** Sends all writes of one turn in one system call, because one commit usually releases several responses together. */
-  readonly #send = (): void => {
+  #send(): void {
     const chunks = withSmallJoined(this.#takeChunks())
-    const last = chunks.pop()
+    let last = chunks.pop()
     if (last === undefined || this.#socket.destroyed) return
-    const onWritten = this.#awaiting.length === 0 ? this.#onWritten : this.#writeCallbackFor(this.#awaiting)
+    const awaiting = this.#awaiting
+    this.#awaiting = undefined
+    if (chunks.length === 0 && awaiting === undefined && !this.#wantsDrain) {
+      const written = this.#tryWrite(last)
+      if (written === last.byteLength) return
+      last = last.subarray(written)
+    }
+    const onWritten = awaiting === undefined ? this.#onWritten : this.#writeCallbackFor(awaiting)
     if (chunks.length === 0) return void this.#socket.write(last, onWritten)
     this.#socket.cork()
     for (const chunk of chunks) this.#socket.write(chunk)
@@ -113,9 +131,23 @@ export class NodeConnection implements Connection {
     this.#socket.uncork()
   }
 
+  /**
+   * Writes a small chunk past the socket's stream, to save the stream's objects and callbacks. Returns the number of
+   * bytes written. The socket must not be destroyed, because its descriptor may then belong to another file.
+   */
+  #tryWrite(chunk: Uint8Array): number {
+    if (this.#descriptor === undefined || chunk.byteLength >= SMALL_BYTES_MAX) return 0
+    if (this.#socket.writableLength > 0 || this.#socket.writableEnded) return 0
+    try {
+      return writeSync(this.#descriptor, chunk, 0, chunk.byteLength)
+    } catch {
+      // The stream repeats the write. It waits if the socket's buffer is full, and reports any other error.
+      return 0
+    }
+  }
+
   /** Returns the write callback for the last chunk, which calls all `awaiting` callbacks. Earlier chunks are written by then. */
   #writeCallbackFor(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
-    this.#awaiting = []
     return (error) => {
       if (error === null || error === undefined) for (const onTaken of awaiting) onTaken()
       this.#onWritten()
@@ -123,8 +155,8 @@ export class NodeConnection implements Connection {
   }
 
   #takeChunks(): Uint8Array[] {
-    const chunks = this.#chunks
-    this.#chunks = []
+    const chunks = this.#chunks ?? []
+    this.#chunks = undefined
     this.#chunksBytes = 0
     return chunks
   }
@@ -183,6 +215,13 @@ export class NodeConnection implements Connection {
     const unread: Uint8Array | null = hasUnread ? this.#socket.read() : null
     this.#handlers.onClose(this.#error, unread ?? undefined)
   }
+}
+
+/** The socket's non-blocking file descriptor. Undefined for TLS, where it belongs to the TCP connection beneath, and on Windows. */
+function plaintextDescriptorOf(socket: Socket): number | undefined {
+  if ('encrypted' in socket) return undefined
+  const handle: { readonly fd?: unknown } | null = Reflect.get(socket, '_handle')
+  return typeof handle?.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined
 }
 
 /** Concatenates adjacent small chunks. */

@@ -33,3 +33,31 @@ test('an IPv4 client has a plain IPv4 address, even on a dual-stack listener', a
   await listener.close()
   return undefined
 })
+
+test('small writes keep their order when the socket buffer fills, and small chunks may be kept', async (t) => {
+  const network = new NodeNetwork()
+  const accepted = Promise.withResolvers<Connection>()
+  const listener = await network.listen({ host: '127.0.0.1', port: 0 }, accepted.resolve)
+  t.after(() => listener.close())
+  const sender = await network.connect(listener.address)
+  sender.start({ onData: () => {}, onClose: () => {} })
+  const receiver = await accepted.promise
+  const received: Uint8Array[] = []
+  const closed = new Promise((onClose) => receiver.start({ onData: (chunk) => void received.push(chunk), onClose }))
+  const sent: Uint8Array[] = []
+  const send = (bytes: number): Promise<void> => {
+    sent.push(new Uint8Array(bytes).fill(sent.length))
+    sender.write(sent.slice(-1))
+    return new Promise((resolve) => setImmediate(resolve))
+  }
+
+  for (let i = 0; i < 100; i++) await send(300)
+  receiver.pause()
+  while (sender.pendingBytes < 20_000) await send(3_999)
+  receiver.resume()
+  for (let i = 0; i < 100; i++) await send(300)
+  sender.close()
+
+  assert.equal(await closed, undefined)
+  assert.ok(Buffer.concat(received).equals(Buffer.concat(sent)))
+})

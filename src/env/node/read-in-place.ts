@@ -1,9 +1,9 @@
-// Makes a socket read directly into buffers that the caller supplies. By default Node allocates a new buffer for every 64 KiB (16 KiB
-// with TLS), so assembling a large frame requires a copy.
+// Makes a socket read into buffers of our choice. By default Node allocates a new buffer for every read of up to 64 KiB (16 KiB with
+// TLS). For a small request, that buffer and its way through the stream cost more than decoding it. For a large frame, it means a copy.
 //
 // Node's `onread` option does this, but only for outgoing connections. This module therefore sets the internal fields behind that
-// option on an established socket, on tested Node versions only. Data still flows through the socket's stream, so ordering, pausing
-// and closing work as usual.
+// option on an established socket, on tested Node versions only. Data bypasses the socket's stream only while that is flowing and
+// empty, so ordering, pausing and closing work as usual.
 
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
@@ -11,40 +11,69 @@ import { nodeSupports } from './runtime.ts'
 
 /** The smallest buffer worth reading into. Below this, the extra system call costs more than the copy that it saves. */
 export const ROOM_BYTES_MIN = 32 << 10
-const SPARE_BYTES = 64 << 10
+/** Small chunks share a buffer. It is smaller than Node's own pool, because a chunk that is kept retains all of it. */
+const SLAB_BYTES = 8 << 10
+const SLAB_CHUNK_BYTES_MAX = 2 << 10
+
+class Slabs {
+  #slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
+  #used = 0
+
+  copyOf(source: Buffer, bytes: number): Uint8Array {
+    if (this.#used + bytes > SLAB_BYTES) {
+      this.#slab = Buffer.allocUnsafeSlow(SLAB_BYTES)
+      this.#used = 0
+    }
+    source.copy(this.#slab, this.#used, 0, bytes)
+    return this.#slab.subarray(this.#used, (this.#used += bytes))
+  }
+}
+
+const slabs = new Slabs()
+/** All sockets read into this buffer unless they have a better one. Its content is copied out before anything else runs. */
+const spare = Buffer.allocUnsafeSlow(64 << 10)
+
+// In `onread` mode, the socket's versions of these methods ignore how much data is buffered.
+// oxlint-disable-next-line unbound-method -- they become methods of a socket, which is a Duplex
+const { pause, resume, read } = Duplex.prototype
 
 /**
- * Makes the socket read into the buffers that `room` returns. `room` is called after each delivered chunk, unless more chunks are
- * queued. On an unsupported Node version the socket is unchanged.
+ * Delivers the socket's data to `onData`, and makes the socket read into the buffers that `room` returns. `room` is called after each
+ * delivered chunk, unless more chunks are queued. On an unsupported Node version it is never called.
  */
-export function readInPlace(socket: Socket, room: () => Uint8Array | undefined): void {
+export function readInPlace(
+  socket: Socket,
+  onData: (chunk: Uint8Array) => void,
+  room: () => Uint8Array | undefined,
+): void {
+  socket.on('data', onData)
   const inside = insideOf(socket)
   if (inside === undefined) return
-  const spare = Buffer.allocUnsafeSlow(SPARE_BYTES)
+  let hadRoom = false
   const onRead = (bytes: number, target: Uint8Array): boolean => {
-    const read = target.subarray(0, bytes)
-    return socket.push(target === spare ? copyOf(read) : read)
+    const isQueued = socket.readableFlowing !== true || socket.readableLength > 0
+    const chunk = target === spare ? copyOfSpare(bytes, isQueued) : target.subarray(0, bytes)
+    if (isQueued) return socket.push(chunk)
+    onData(chunk)
+    // Ask for buffers only once the handler has offered one, because most connections never carry a large frame.
+    if (!hadRoom && socket.readableLength === 0 && room() !== undefined) {
+      hadRoom = true
+      readIntoRoom(socket, inside, room)
+    }
+    return true
   }
+  Object.assign(socket, { [inside.onRead]: onRead, pause, resume, read })
+  inside.readInto(spare)
+}
+
+function readIntoRoom(socket: Socket, inside: SocketInside, room: () => Uint8Array | undefined): void {
   let isSure = true
-  const stream = Duplex.prototype
-  Object.assign(socket, {
-    [inside.onRead]: onRead,
-    [inside.nextTarget]: () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare,
-    // Use the plain stream methods, because in `onread` mode the socket's versions ignore how much data is buffered.
-    pause: stream.pause.bind(socket),
-    resume: stream.resume.bind(socket),
-    read: stream.read.bind(socket),
-  })
-  const readIntoSpare = (): void => {
-    Reflect.set(socket, inside.target, spare)
-    inside.readInto(spare)
-  }
-  readIntoSpare()
+  Reflect.set(socket, inside.nextTarget, () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare)
   // After an uncaught exception, Node reuses the previous buffer and would overwrite delivered bytes. An embedding program may
   // survive the exception, so switch to the spare buffer for good.
   onceUncaught(socket, () => {
     isSure = false
-    readIntoSpare()
+    inside.readInto(spare)
   })
 }
 
@@ -63,8 +92,6 @@ function onceUncaught(socket: Socket, listener: () => void): void {
 }
 
 interface SocketInside {
-  /** The socket property that references the buffer for as long as the OS may write to it. */
-  readonly target: symbol
   readonly onRead: symbol
   readonly nextTarget: symbol
   readonly readInto: (target: Uint8Array) => void
@@ -78,12 +105,20 @@ function insideOf(socket: Socket): SocketInside | undefined {
   )
   if (target === undefined || onRead === undefined || nextTarget === undefined) return undefined
   const handle: { useUserBuffer?: SocketInside['readInto'] } | null = Reflect.get(socket, '_handle')
-  const readInto = handle?.useUserBuffer?.bind(handle)
-  return readInto && { target, onRead, nextTarget, readInto }
+  const useBuffer = handle?.useUserBuffer?.bind(handle)
+  if (useBuffer === undefined) return undefined
+  const readInto = (buffer: Uint8Array): void => {
+    // This property references the buffer for as long as the OS may write to it.
+    Reflect.set(socket, target, buffer)
+    useBuffer(buffer)
+  }
+  return { onRead, nextTarget, readInto }
 }
 
-function copyOf(bytes: Uint8Array): Uint8Array {
-  const copy = Buffer.allocUnsafeSlow(bytes.length)
-  copy.set(bytes)
+function copyOfSpare(bytes: number, isQueued: boolean): Uint8Array {
+  // A queued chunk gets a buffer of its own, because the stream may hold thousands of tiny ones, each of which would retain a slab.
+  if (bytes <= SLAB_CHUNK_BYTES_MAX && !isQueued) return slabs.copyOf(spare, bytes)
+  const copy = Buffer.allocUnsafeSlow(bytes)
+  spare.copy(copy, 0, 0, bytes)
   return copy
 }
