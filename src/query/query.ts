@@ -4,6 +4,9 @@ import type { Cluster } from '../client/cluster.ts'
 import type { ConfinedProcesses } from '../env/confined-process.ts'
 import type { FramedSchemaId } from '../schemas/records/framing.ts'
 import type { SchemaWithReferences } from '../schemas/schema.ts'
+import type { Cell, CellKind } from './result.ts'
+
+export { type Cell, type CellKind, QueryError, type QueryErrorCode } from './result.ts'
 
 /** What a query reads from, and as whom. An error that one of these functions throws fails the query, and is passed on unchanged. */
 export interface QueryContext {
@@ -66,12 +69,6 @@ export interface QueryRequest {
   readonly signal?: AbortSignal | undefined
 }
 
-/**
- * How to read a cell's text. `number`: all digits, or `NaN`, `Infinity` or `-Infinity`. `boolean`: `true` or `false`. `timestamp`:
- * ISO 8601 in UTC. `binary`: base64. `json`: JSON with exact numbers, for JSON, lists, structs and maps. `text`: everything else.
- */
-export type CellKind = 'number' | 'boolean' | 'timestamp' | 'binary' | 'json' | 'text'
-
 export interface ResultColumn {
   readonly name: string
   /** DuckDB's name of the type, such as `DECIMAL(10,2)`. */
@@ -79,8 +76,6 @@ export interface ResultColumn {
   readonly kind: CellKind
 }
 
-/** Every value is text, so that 64-bit integers and decimals stay exact. SQL's NULL is null. */
-export type Cell = string | null
 export type Row = readonly Cell[]
 
 export interface QueryListener {
@@ -140,35 +135,4 @@ export interface QuerySummary {
   /** Messages for the user about the columns, such as a field that the sample lacked. */
   readonly warnings: readonly string[]
   readonly elapsedMs: number
-}
-
-export type QueryErrorCode =
-  /** A syntax error, an unknown column or function, or a statement that is not one query. */
-  | 'invalid-query'
-  | 'unknown-topic'
-  | 'forbidden'
-  /** The query failed on the data, as when a value does not fit its column's type. */
-  | 'query-failed'
-  /** A partition could not be read. */
-  | 'unavailable'
-  /** Records of the range were deleted, or the topic was replaced, during the scan. */
-  | 'data-changed'
-  | 'time-limit'
-  | 'memory-limit'
-  | 'result-limit'
-  /** The machine or container has less memory available than `processMemoryBytes`. */
-  | 'no-memory'
-  | 'cancelled'
-  /** DuckDB is not installed. */
-  | 'engine-missing'
-  | 'engine-failed'
-
-/** The message is meant for the user, and may span several lines. */
-export class QueryError extends Error {
-  override readonly name = 'QueryError'
-  readonly code: QueryErrorCode
-  constructor(code: QueryErrorCode, message: string, options?: ErrorOptions) {
-    super(message, options)
-    this.code = code
-  }
 }

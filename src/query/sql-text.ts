@@ -1,7 +1,7 @@
 // Writes names and values as SQL, and result cells as JSON.
 
 import { isJsonNumberText } from '../schemas/exact-json.ts'
-import type { Cell, CellKind } from './query.ts'
+import type { Cell, CellKind } from './result.ts'
 
 export function quoteIdentifier(name: string): string {
   return `"${name.replaceAll('"', '""')}"`
@@ -16,4 +16,16 @@ export function cellAsJson(kind: CellKind, cell: Cell): string {
   if (cell === null) return 'null'
   const isBare = kind === 'json' || kind === 'boolean' || (kind === 'number' && isJsonNumberText(cell))
   return isBare ? cell : JSON.stringify(cell)
+}
+
+/** Returns the columns' names as keys of a JSON object, in which a repeated name gets a suffix. */
+export function distinctNames(columns: readonly { readonly name: string }[]): string[] {
+  const taken = new Set(columns.map(({ name }) => name))
+  return columns.map(({ name }, i) => {
+    if (columns.findIndex((other) => other.name === name) === i) return name
+    let suffix = 1
+    while (taken.has(`${name}_${suffix}`)) suffix++
+    taken.add(`${name}_${suffix}`)
+    return `${name}_${suffix}`
+  })
 }
