@@ -14,12 +14,16 @@ export const benchMetricDefinitions = {
   recordsPerSecond: { title: 'produce throughput', unit: 'records/s', better: 'more', digits: 0 },
   diskPercent: { title: 'produce throughput relative to the raw disk', unit: '%', better: 'more', digits: 0 },
   readMegabytesPerSecond: { title: 'consume throughput', unit: 'MB/s', better: 'more', digits: 1 },
+  readMegabytesPerCpuSecond: { title: 'read efficiency', unit: 'MB per CPU second', better: 'more', digits: 0 },
   deliveredPerSecond: { title: 'delivery throughput', unit: 'records/s', better: 'more', digits: 0 },
   givenUp: { title: 'abandoned (if any, the latencies are lower bounds)', unit: 'records', better: 'less', digits: 0 },
   meanMs: { title: 'mean latency', unit: 'ms', better: 'less', digits: 2 },
   p50Ms: ms('p50 latency'),
   p99Ms: ms('p99 latency'),
   p999Ms: ms('p99.9 latency'),
+  maxMs: ms('longest latency'),
+  firstResponseP50Ms: ms('median wait for the first response'),
+  firstResponseMaxMs: ms('longest wait for the first response'),
   steadyP50Ms: ms('p50 latency at a steady rate'),
   steadyP99Ms: ms('p99 latency at a steady rate'),
   higherRateP50Ms: ms('p50 latency at the higher rate'),
@@ -52,6 +56,7 @@ export const benchMetricDefinitions = {
   peakMegabytes: { title: 'peak resident memory of all brokers', unit: 'MB', better: 'less', digits: 0 },
   serverCpuSeconds: { title: 'CPU time of all brokers', unit: 's', better: 'less', digits: 1 },
   serverCpuUsPerRecord: { title: 'broker CPU time', unit: 'µs/record', better: 'less', digits: 2 },
+  serverCpuUsPerDelivery: { title: 'broker CPU time', unit: 'µs/delivery', better: 'less', digits: 1 },
 } satisfies Record<string, BenchMetricDefinition>
 
 export type BenchMetricName = keyof typeof benchMetricDefinitions
@@ -64,6 +69,13 @@ export function isBenchMetricName(name: string): name is BenchMetricName {
 export function formatBenchMetric(name: BenchMetricName, value: number): string {
   const { digits, unit } = benchMetricDefinitions[name]
   return `${value.toFixed(digits)} ${unit}`
+}
+
+/** Returns each value with its title and unit. */
+export function formatBenchMetrics(values: BenchMetricValues): string[] {
+  return Object.entries(values).flatMap(([name, value]) =>
+    isBenchMetricName(name) ? `${benchMetricDefinitions[name].title} ${formatBenchMetric(name, value)}` : [],
+  )
 }
 
 /** Returns NaN for an empty list. */

@@ -6,7 +6,7 @@ import path from 'node:path'
 import {
   type BenchMetricName,
   benchMetricDefinitions,
-  formatBenchMetric,
+  formatBenchMetrics,
   isBenchMetricName,
   median,
   improvementRatio,
@@ -110,9 +110,6 @@ function limitsText(rounds: readonly BenchRound[]): string {
 }
 
 export function formatRound({ system, figures, limits, busyCores }: BenchRound): string {
-  const known = Object.entries(figures).flatMap(([name, value]) =>
-    isBenchMetricName(name) ? `${benchMetricDefinitions[name].title} ${formatBenchMetric(name, value)}` : [],
-  )
   const disk = `disk ${limits.diskMegabytesPerSecond.toFixed(0)} MB/s`
-  return `  ${system.padEnd(11)} ${[...known, disk, `${busyCores.toFixed(1)} cores busy`].join('; ')}`
+  return `  ${system.padEnd(11)} ${[...formatBenchMetrics(figures), disk, `${busyCores.toFixed(1)} cores busy`].join('; ')}`
 }

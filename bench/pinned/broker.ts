@@ -1,0 +1,203 @@
+// One broker on its own core, which keeps running through all workloads, and the passes that are run against it.
+
+import path from 'node:path'
+import { performance } from 'node:perf_hooks'
+import { Program } from '../../harness/program.ts'
+import { buildRelease } from '../../harness/released/checkout.ts'
+import { LATEST_RELEASE } from '../../harness/released/releases.ts'
+import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
+import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
+import { sleep } from '../../src/chaos/processes/process.ts'
+import { createTopic, deleteTopic } from '../../src/client/admin/topics.ts'
+import type { Cluster } from '../../src/client/cluster.ts'
+import { nodeEnv } from '../../src/env/node/node-env.ts'
+import type { BenchMetricValues } from '../figures.ts'
+import { sampleProcess } from '../machine.ts'
+import { KafkaProcesses } from '../systems/kafka-processes.ts'
+import { compilerCpuSeconds, type Cores, pinThisProcess } from './cores.ts'
+import { Load, type LoadTarget, percentile } from './generator/load.ts'
+import { probePartitions } from './generator/producer.ts'
+import type { Measurement, PinnedWorkload } from './workloads/workload.ts'
+
+export const PINNED_SYSTEMS = ['chronik', 'release', 'kafka'] as const
+export type PinnedSystem = (typeof PINNED_SYSTEMS)[number]
+
+/** Kafka keeps the files of a deleted topic for a minute by default. These configs free the disk at once, and change nothing else. */
+const KAFKA_SETTINGS = ['log.segment.delete.delay.ms=200', 'log.initial.task.delay.ms=200']
+const LEAD_IN_MS = 500
+const NODE_ID = 1
+
+export interface PinnedBrokerOptions {
+  readonly system: PinnedSystem
+  readonly directory: string
+  readonly portBase: number
+  readonly cores: Cores
+  /** Flags for Chronik's Node.js. */
+  readonly nodeOptions: readonly string[]
+}
+
+export interface PassOptions {
+  readonly seconds: number
+  readonly isWarmUp: boolean
+  /** Where `perf record` writes its samples of the measured interval. */
+  readonly perfFile?: string | undefined
+}
+
+/** How busy each side was during the measurement. Shares are fractions of one core. */
+export interface PassConditions {
+  readonly brokerShare: number
+  /** The part of `brokerShare` that a JVM spent compiling. */
+  readonly compilerShare: number
+  /** The time for which the generator's event loop was not idle. */
+  readonly generatorShare: number
+  /** The p99 of how late the generator started its scheduled operations; 0 without a schedule. */
+  readonly generatorLateMs: number
+  /** The work that the broker completed per CPU second, which rises during the warm-up. */
+  readonly workPerCpuSecond: number
+}
+
+export interface PassResult {
+  readonly figures: BenchMetricValues
+  readonly conditions: PassConditions
+}
+
+export class PinnedBroker {
+  readonly system: PinnedSystem
+  readonly #options: PinnedBrokerOptions
+  readonly #processes: ClusterProcesses | KafkaProcesses
+  #target: LoadTarget | undefined
+  #topics = 0
+
+  constructor(options: PinnedBrokerOptions) {
+    const { system, portBase } = options
+    const place = { directory: path.join(options.directory, system), nodes: 1, portBase }
+    this.system = system
+    this.#options = options
+    this.#processes =
+      system === 'kafka'
+        ? new KafkaProcesses({ ...place, settings: KAFKA_SETTINGS })
+        : new ClusterProcesses({
+            ...place,
+            ...(system === 'release' ? { checkout: buildRelease(LATEST_RELEASE) } : {}),
+          })
+  }
+
+  /** Starts the broker on its core, so that it sizes its thread pools for one core. Leaves this process on the generator's core. */
+  async start(): Promise<void> {
+    const { cores, nodeOptions } = this.#options
+    const inherited = process.env['NODE_OPTIONS'] ?? ''
+    process.env['NODE_OPTIONS'] = [inherited, ...nodeOptions].join(' ').trim()
+    pinThisProcess(cores.broker)
+    try {
+      await this.#processes.open()
+    } finally {
+      pinThisProcess(cores.generator)
+      process.env['NODE_OPTIONS'] = inherited
+    }
+  }
+
+  /** Chronik shuts down cleanly, because Node.js writes a CPU profile on exit. */
+  async stop(): Promise<void> {
+    if (this.#processes instanceof ClusterProcesses) await this.#processes.stop(NODE_ID)
+    await this.#processes.close()
+  }
+
+  get #pid(): number {
+    const pid = this.#processes.pidOf(NODE_ID)
+    if (pid === undefined) throw new Error(`${this.system} has exited\n${this.logTail()}`)
+    return pid
+  }
+
+  cpuSeconds(): number {
+    return sampleProcess(this.#pid).cpuSeconds
+  }
+
+  logTail(): string {
+    return this.#processes.tail(NODE_ID)
+  }
+
+  async runPass(workload: PinnedWorkload, options: PassOptions): Promise<PassResult> {
+    const load = new Load(this.#target ?? (await this.#createTopic(workload)))
+    let conditions: PassConditions | undefined
+    const figures = await load.run(async () =>
+      workload.run({
+        load,
+        endOffsets: await probePartitions(load),
+        isWarmUp: options.isWarmUp,
+        measure: async (act) => {
+          const measured = await this.#measure(load, options, act)
+          conditions = measured.conditions
+          return measured.measurement
+        },
+      }),
+    )
+    if (conditions === undefined) throw new Error(`${workload.name} measured nothing`)
+    if (workload.keepsTopic !== true) await this.deleteTopic()
+    return { figures, conditions }
+  }
+
+  async #measure(
+    load: Load,
+    { seconds, perfFile }: PassOptions,
+    act: (() => Promise<unknown>) | undefined,
+  ): Promise<{ readonly measurement: Measurement; readonly conditions: PassConditions }> {
+    const perf =
+      perfFile === undefined
+        ? undefined
+        : new Program('perf', ['record', '-g', '-o', perfFile, '-p', String(this.#pid)])
+    if (act === undefined) await sleep(LEAD_IN_MS)
+    const compilerBefore = compilerCpuSeconds(this.#pid)
+    const before = { cpu: this.cpuSeconds(), completed: load.completed, loop: performance.eventLoopUtilization() }
+    const fromMs = performance.now()
+    await (act?.() ?? sleep(seconds * 1000))
+    const toMs = performance.now()
+    const elapsed = (toMs - fromMs) / 1000
+    const completed = load.completed - before.completed
+    const cpuSeconds = this.cpuSeconds() - before.cpu
+    const generatorShare = performance.eventLoopUtilization(before.loop).utilization
+    await load.drain()
+    const compilerSeconds = compilerCpuSeconds(this.#pid) - compilerBefore
+    if (perf?.hasEnded === true) throw perf.failure('ended early')
+    await perf?.stop('SIGINT')
+    if (completed === 0) throw new Error(`${this.system} completed nothing in ${elapsed.toFixed(1)} s`)
+    const lateness = load.lateness.dueBetween(fromMs, toMs)
+    return {
+      measurement: { seconds: elapsed, completed, cpuSeconds, latenciesMs: load.latencies.dueBetween(fromMs, toMs) },
+      conditions: {
+        brokerShare: cpuSeconds / elapsed,
+        compilerShare: compilerSeconds / elapsed,
+        generatorShare,
+        generatorLateMs: lateness.length === 0 ? 0 : percentile(lateness, 0.99),
+        workPerCpuSecond: completed / cpuSeconds,
+      },
+    }
+  }
+
+  async #createTopic(workload: PinnedWorkload): Promise<LoadTarget> {
+    const { partitions } = workload
+    const topic = `${workload.name}-${this.#topics++}`
+    const { topicId } = await this.#withCluster((cluster) =>
+      createTopic(cluster, { name: topic, partitions, replicationFactor: 1 }),
+    )
+    this.#target = { port: this.#processes.kafkaPort(NODE_ID), topic, topicId, partitions }
+    if (workload.fill !== undefined) {
+      const load = new Load(this.#target)
+      await load.run(async () => {
+        await probePartitions(load)
+        await workload.fill?.(load)
+      })
+    }
+    return this.#target
+  }
+
+  /** Deletes the current workload's topic, if there is one. */
+  async deleteTopic(): Promise<void> {
+    const topic = this.#target?.topic
+    this.#target = undefined
+    if (topic !== undefined) await this.#withCluster((cluster) => deleteTopic(cluster, topic))
+  }
+
+  #withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T> {
+    return withClusterAt(nodeEnv(), this.#processes.bootstrap(), use, { requestTimeoutMs: 120_000 })
+  }
+}

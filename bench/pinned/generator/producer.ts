@@ -1,0 +1,96 @@
+// Encodes Produce requests with `acks=all`, checks their responses, and sends them as fast as the broker responds.
+
+import { waitFor } from '../../../harness/wait.ts'
+import { throwIfError } from '../../../src/client/client-error.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { decodeResponse, encodeRequest } from '../../../src/protocol/requests.ts'
+import type { GeneratorConnection } from './connection.ts'
+import { eventBatch } from './events.ts'
+import type { Load, LoadTarget } from './load.ts'
+
+const VERSION = 13
+const TIMEOUT_MS = 30_000
+const WRITABLE_MS_MAX = 120_000
+/** The errors of a partition that is still being created. */
+const NOT_YET: readonly number[] = [
+  ErrorCode.UNKNOWN_TOPIC_ID,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.LEADER_NOT_AVAILABLE,
+]
+
+export interface PartitionBatch {
+  readonly index: number
+  readonly records: Uint8Array
+}
+
+export function encodeProduce(
+  { topicId }: LoadTarget,
+  correlationId: number,
+  batches: readonly PartitionBatch[],
+): Buffer {
+  const body = { acks: -1, timeoutMs: TIMEOUT_MS, topicData: [{ topicId, partitionData: batches }] }
+  return Buffer.concat(encodeRequest(produce, VERSION, { correlationId, clientId: 'bench' }, body))
+}
+
+function partitionResponsesOf(frame: Uint8Array, expected: number) {
+  const responses = decodeResponse(produce, VERSION, frame).body.responses[0]?.partitionResponses ?? []
+  if (responses.length !== expected) throw new Error(`${expected} batches got ${responses.length} responses`)
+  return responses
+}
+
+/** Throws unless the response acknowledges that many batches. */
+export function checkAcknowledged(frame: Uint8Array, batches: number): void {
+  for (const { errorCode } of partitionResponsesOf(frame, batches)) throwIfError(errorCode, 'produce')
+}
+
+/** Writes one record to each partition, as soon as all accept writes. Returns their log end offsets. */
+export function probePartitions(load: Load): Promise<number[]> {
+  const { target } = load
+  const records = eventBatch(0, 1)
+  const request = encodeProduce(
+    target,
+    0,
+    Array.from({ length: target.partitions }, (_, index) => ({ index, records })),
+  )
+  const connection = load.connect()
+  return waitFor(`the partitions of ${target.topic} to accept writes`, WRITABLE_MS_MAX, async () => {
+    const frame = await new Promise<Uint8Array>((resolve) =>
+      connection.send(request, (bytes) => resolve(Buffer.from(bytes))),
+    )
+    const responses = partitionResponsesOf(frame, target.partitions)
+    if (responses.some(({ errorCode }) => NOT_YET.includes(errorCode))) return undefined
+    checkAcknowledged(frame, target.partitions)
+    return responses.toSorted((a, b) => a.index - b.index).map(({ baseOffset }) => baseOffset + 1)
+  })
+}
+
+export interface ClosedLoopOptions {
+  /** Requests of one batch each, which are sent in turn. */
+  readonly requests: readonly Buffer[]
+  readonly inFlight: number
+  /** The number of requests after which to stop. Default: no limit. */
+  readonly count?: number
+  acknowledged(sentMs: number): void
+}
+
+/** Keeps `inFlight` requests in flight while the load runs. */
+export function produceInClosedLoop(load: Load, connection: GeneratorConnection, options: ClosedLoopOptions): void {
+  const { requests, inFlight, count = Infinity } = options
+  let sent = 0
+  const send = (): void => {
+    if (!load.isRunning || sent === count) return
+    const request = requests[sent++ % requests.length]!
+    const sentMs = performance.now()
+    load.countProduced(request.length)
+    load.outstanding++
+    connection.send(request, (frame) => {
+      checkAcknowledged(frame, 1)
+      load.outstanding--
+      options.acknowledged(sentMs)
+      send()
+    })
+  }
+  for (let i = 0; i < inFlight; i++) send()
+}

@@ -1,0 +1,42 @@
+// The interface of a pinned workload.
+
+import type { BenchMetricName, BenchMetricValues } from '../../figures.ts'
+import type { Load } from '../generator/load.ts'
+
+/** What happened during the measured part of a pass. */
+export interface Measurement {
+  readonly seconds: number
+  /** The increase of `Load.completed`. */
+  readonly completed: number
+  /** The broker's user and system time, over all its threads. */
+  readonly cpuSeconds: number
+  /** Sorted. */
+  readonly latenciesMs: Float64Array
+}
+
+/** A warm-up pass or a measured round. */
+export interface Pass {
+  readonly load: Load
+  /** The log end offset of each partition before the pass. */
+  readonly endOffsets: readonly number[]
+  /** A workload with a low fixed rate raises it during the warm-up, because JIT compilers count calls. */
+  readonly isWarmUp: boolean
+  /** Measures for the duration of the pass after a short lead-in, or else while `act` runs. Then it drains the load. */
+  measure(act?: () => Promise<unknown>): Promise<Measurement>
+}
+
+export interface PinnedWorkload {
+  /** The name that selects the workload on the command line. */
+  readonly name: string
+  readonly title: string
+  readonly partitions: number
+  /** The default duration of a round. */
+  readonly seconds: number
+  /** The metrics of the summary table. */
+  readonly headlines: readonly BenchMetricName[]
+  /** Set if all passes share one topic. Otherwise each pass creates and deletes its own. */
+  readonly keepsTopic?: true
+  /** Writes to a new topic before its first pass. */
+  fill?(load: Load): Promise<void>
+  run(pass: Pass): Promise<BenchMetricValues>
+}
