@@ -7,7 +7,7 @@ import { type JsonKind, jsonKindOf, parseRecordJson, type RecordCodec, InvalidRe
 import type { SchemaWithReferences } from '../schema.ts'
 import { createAjv, draftOf } from './drafts.ts'
 import { readArrayKeyword, readObjectKeyword, parseJsonPointer } from './keywords.ts'
-import { type JsonSchemaGraph, loadJsonSchema } from './load.ts'
+import { alternativesOf, loadJsonSchema } from './load.ts'
 
 const KINDS: readonly JsonKind[] = ['null', 'boolean', 'number', 'string', 'array', 'object']
 
@@ -35,17 +35,6 @@ export function jsonSchemaCodec(source: SchemaWithReferences): RecordCodec {
       return kinds.length === 0 ? undefined : kinds
     },
   }
-}
-
-/** Returns the given schemas and every subschema reachable from them through `$ref`, `allOf`, `anyOf` and `oneOf`. */
-function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactJsonObject[] {
-  const all = new Set(schemas)
-  for (const schema of all) {
-    if (!(schema instanceof ExactJsonObject)) continue
-    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => readArrayKeyword(schema, keyword))
-    for (const next of [...(refs.get(schema)?.targets ?? []), ...members]) all.add(next)
-  }
-  return [...all].filter((schema) => schema instanceof ExactJsonObject)
 }
 
 function compile({ text, references }: SchemaWithReferences, root: ExactJson): ValidateFunction {

@@ -4,7 +4,7 @@ import { withReferenceNameInErrors, InvalidSchemaError, quoteExcerpt } from '../
 import { type ExactJson, ExactJsonObject, parseExactJson } from '../exact-json.ts'
 import type { SchemaWithReferences } from '../schema.ts'
 import { draftOf, draftOfUri, type JsonSchemaDraft } from './drafts.ts'
-import { jsonChild, parseJsonPointer, REF_KEYWORDS, subschemasOf } from './keywords.ts'
+import { jsonChild, parseJsonPointer, readArrayKeyword, REF_KEYWORDS, subschemasOf } from './keywords.ts'
 
 export interface ResolvedRef {
   readonly targets: readonly ExactJson[]
@@ -144,4 +144,15 @@ export function flattenRefsAndAllOf(
     if (Array.isArray(members)) for (const member of members) all.add(member)
   }
   return conjuncts
+}
+
+/** Returns the given schemas and every subschema reachable from them through `$ref`, `allOf`, `anyOf` and `oneOf`. */
+export function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]): ExactJsonObject[] {
+  const all = new Set(schemas)
+  for (const schema of all) {
+    if (!(schema instanceof ExactJsonObject)) continue
+    const members = ['allOf', 'anyOf', 'oneOf'].flatMap((keyword) => readArrayKeyword(schema, keyword))
+    for (const next of [...(refs.get(schema)?.targets ?? []), ...members]) all.add(next)
+  }
+  return [...all].filter((schema) => schema instanceof ExactJsonObject)
 }

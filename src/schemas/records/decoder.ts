@@ -6,15 +6,9 @@ import type { Clock } from '../../env/env.ts'
 import type { SchemaWithReferences } from '../schema.ts'
 import { schemaTextLength } from '../worker.ts'
 import type { RecordCodecs } from './codecs.ts'
-import { type FramedSchemaId, payloadAfterSchemaId, readSchemaId, SCHEMA_ID_HEADERS } from './framing.ts'
+import { type FramedSchemaId, frameOf, type RecordPart, schemaIdText, type UndecodedRecord } from './framing.ts'
 
-export type RecordPart = 'key' | 'value'
-
-export interface UndecodedRecord {
-  readonly key: Uint8Array | null
-  readonly value: Uint8Array | null
-  readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
-}
+export { isSchemaIdHeader, type RecordPart, schemaIdText, type UndecodedRecord } from './framing.ts'
 
 /** A key or value decoded with its schema. It has either `json` or `error`. */
 export interface DecodedKeyOrValue<Schema extends SchemaWithReferences = SchemaWithReferences> {
@@ -59,13 +53,6 @@ const MISSING_SCHEMA_MS = 10_000
 const JOB_BYTES_MAX = 1024 * 1024
 /** A `decode` call stops after producing this many characters of JSON. */
 const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
-
-const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
-
-export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean => HEADER_NAMES[part].equals(name)
-
-export const schemaIdText = (schemaId: FramedSchemaId): string =>
-  'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
 
 export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithReferences> {
   readonly #options: RecordDecoderOptions<Schema>
@@ -167,19 +154,6 @@ export class RecordDecoder<Schema extends SchemaWithReferences = SchemaWithRefer
 /** Whether the key or value appears to carry a schema id. */
 export const hasSchemaIdFraming = (record: UndecodedRecord, part: RecordPart): boolean =>
   frameOf(record, part) !== undefined
-
-function frameOf(
-  record: UndecodedRecord,
-  part: RecordPart,
-): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
-  const bytes = record[part]
-  if (bytes === null) return undefined
-  const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
-  const schemaId = readSchemaId(bytes, header)
-  // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema id 0.
-  if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
-  return { schemaId, payload: payloadAfterSchemaId(bytes, header) }
-}
 
 function jobAt(payloads: readonly Uint8Array[], start: number): readonly Uint8Array[] {
   let end = start

@@ -10,11 +10,27 @@ const GUID_FRAME_BYTES = 17
 
 export type FramedSchemaId = { readonly id: number } | { readonly guid: string }
 
+export type RecordPart = 'key' | 'value'
+
+export interface UndecodedRecord {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  readonly headers: readonly { readonly key: Uint8Array; readonly value: Uint8Array | null }[]
+}
+
+const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
+
+export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean =>
+  name.length === HEADER_NAMES[part].length && HEADER_NAMES[part].equals(name)
+
+export const schemaIdText = (schemaId: FramedSchemaId): string =>
+  'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
+
 /** Returns the schema id of a key or value, if any. `header` is the value of its last schema id header, which takes precedence. */
 export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): FramedSchemaId | undefined {
   const frame = header ?? bytes
   if (frame[0] === MAGIC_ID && frame.length >= ID_FRAME_BYTES) {
-    return { id: new DataView(frame.buffer, frame.byteOffset).getInt32(1) }
+    return { id: (frame[1]! << 24) | (frame[2]! << 16) | (frame[3]! << 8) | frame[4]! }
   }
   if (frame[0] !== MAGIC_GUID || frame.length < GUID_FRAME_BYTES) return undefined
   const hex = Buffer.from(frame.subarray(1, GUID_FRAME_BYTES)).toString('hex')
@@ -30,6 +46,20 @@ export function payloadAfterSchemaId(bytes: Uint8Array, header?: Uint8Array | nu
   const rest = frame.subarray(frame[0] === MAGIC_GUID ? GUID_FRAME_BYTES : ID_FRAME_BYTES)
   if (frame === bytes) return rest
   return rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
+}
+
+/** Returns the schema id and payload of a record's key or value, if it appears to have an id. */
+export function frameOf(
+  record: UndecodedRecord,
+  part: RecordPart,
+): { readonly schemaId: FramedSchemaId; readonly payload: Uint8Array } | undefined {
+  const bytes = record[part]
+  if (bytes === null) return undefined
+  const header = record.headers.findLast(({ key }) => isSchemaIdHeader(key, part))?.value
+  const schemaId = readSchemaId(bytes, header)
+  // Require a positive id. Otherwise a small big-endian long, which starts with zero bytes, would look like schema id 0.
+  if (schemaId === undefined || ('id' in schemaId && schemaId.id <= 0)) return undefined
+  return { schemaId, payload: payloadAfterSchemaId(bytes, header) }
 }
 
 /** Prepends the magic byte and schema id to an encoded payload. */

@@ -1,0 +1,39 @@
+// Infers the fields of sampled JSON values.
+
+import type { Shape } from '../shape.ts'
+import {
+  CLOSE_BRACE,
+  CLOSE_BRACKET,
+  isJson,
+  JsonCursor,
+  LETTER_N,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  QUOTE,
+  startsNumber,
+} from './cursor.ts'
+
+/** Adds the fields of a JSON object to the shape. Any other input adds nothing. */
+export function inferJsonFields(bytes: Uint8Array, root: Shape): void {
+  const cursor = new JsonCursor().start(bytes)
+  if (cursor.peek() === OPEN_BRACE && isJson(bytes)) infer(cursor, root)
+}
+
+function infer(cursor: JsonCursor, shape: Shape | undefined): void {
+  const first = cursor.peek()
+  if (shape === undefined || first === LETTER_N) return cursor.skipValue()
+  if (first === OPEN_BRACE) {
+    for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
+      infer(cursor, shape.field(cursor.key()))
+    }
+    shape.addStruct()
+  } else if (first === OPEN_BRACKET) {
+    const element = shape.element('LIST')
+    for (let more = cursor.enter(CLOSE_BRACKET); more; more = cursor.next(CLOSE_BRACKET)) infer(cursor, element)
+  } else {
+    const start = cursor.at
+    cursor.skipValue()
+    if (startsNumber(first)) shape.addNumber(cursor.textFrom(start))
+    else shape.addScalar({ kind: first === QUOTE ? 'VARCHAR' : 'BOOLEAN' })
+  }
+}

@@ -1,0 +1,153 @@
+// Compiles readers that copy JSON values into column buffers, and check that each value fits its column.
+
+import { type ColumnBuffer, type FieldBuffers, MisfitError } from '../buffer.ts'
+import { isIntegerKind } from '../types.ts'
+import { remedyFor, trySetNumber, trySetParsed } from './convert.ts'
+import {
+  CLOSE_BRACE,
+  CLOSE_BRACKET,
+  JsonCursor,
+  LETTER_F,
+  LETTER_N,
+  LETTER_T,
+  OPEN_BRACE,
+  OPEN_BRACKET,
+  QUOTE,
+  startsNumber,
+} from './cursor.ts'
+import { setSearchableText } from './text.ts'
+
+/** Reads the value at the cursor into a row that is NULL. */
+type Read = (cursor: JsonCursor, row: number) => void
+
+interface Member {
+  readonly quotedName: Uint8Array
+  readonly buffer: ColumnBuffer | null
+  readonly read: Read | undefined
+  /** The member that followed this one in the previous object. Producers rarely change the order, so it is tried first. */
+  next: Member | undefined
+}
+
+const POWERS_OF_TEN: readonly number[] = Array.from({ length: 16 }, (_, i) => Number(`1e${i}`))
+
+/** Returns a reader of the object at the cursor. */
+export function jsonObjectReader(fields: FieldBuffers, isFromSchema = false): Read {
+  const members = new Map<string, Member>()
+  for (const [name, buffer] of fields.byName) {
+    const read = buffer === null ? undefined : readerOf(buffer, isFromSchema)
+    members.set(name, { quotedName: Buffer.from(JSON.stringify(name)), buffer, read, next: undefined })
+  }
+  const start: Member = { quotedName: Buffer.alloc(0), buffer: null, read: undefined, next: undefined }
+  return (cursor, row) => {
+    let previous = start
+    for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
+      let member = previous.next
+      if (member === undefined || !cursor.acceptKey(member.quotedName)) {
+        const name = cursor.key()
+        member = members.get(name)
+        if (member === undefined) fields.onUnknown(name)
+        else previous.next = member
+      }
+      if (member?.read === undefined) cursor.skipValue()
+      else {
+        // The last value of a repeated key wins.
+        member.buffer!.setNull(row)
+        member.read(cursor, row)
+      }
+      previous = member ?? previous
+    }
+  }
+}
+
+/**
+ * Returns a function that stores the JSON that a codec printed. Avro and Protobuf take this path when a field's type differs from
+ * its column's. Their JSON has strings for decimals, dates and some numbers.
+ */
+export function codecJsonWriter(buffer: ColumnBuffer): (row: number, json: string) => void {
+  const cursor = new JsonCursor()
+  const read = readerOf(buffer, true)
+  return (row, json) => read(cursor.start(Buffer.from(json)), row)
+}
+
+function readerOf(buffer: ColumnBuffer, isFromSchema: boolean): Read {
+  const { type } = buffer
+  const other: Read = (cursor, row) => readOther(cursor, buffer, row, isFromSchema)
+  if (type.kind === 'STRUCT') {
+    const read = jsonObjectReader(buffer.fields(), isFromSchema)
+    return (cursor, row) => {
+      if (cursor.peek() !== OPEN_BRACE) return other(cursor, row)
+      buffer.valid[row] = 1
+      read(cursor, row)
+    }
+  }
+  if (type.kind === 'LIST' || type.kind === 'MAP') {
+    const read = readerOf(buffer.children.at(-1)!, isFromSchema)
+    const isList = type.kind === 'LIST'
+    const [open, close] = isList ? [OPEN_BRACKET, CLOSE_BRACKET] : [OPEN_BRACE, CLOSE_BRACE]
+    return (cursor, row) => {
+      if (cursor.peek() !== open) return other(cursor, row)
+      buffer.open(row)
+      for (let more = cursor.enter(close); more; more = cursor.next(close)) {
+        read(cursor, isList ? buffer.addElement(row) : buffer.addEntry(row, cursor.key()))
+      }
+    }
+  }
+  return scalarReader(buffer, other)
+}
+
+function scalarReader(buffer: ColumnBuffer, other: Read): Read {
+  const { type } = buffer
+  if (type.kind === 'VARCHAR' || type.kind === 'BLOB') {
+    return (cursor, row) => {
+      if (cursor.peek() !== QUOTE) return other(cursor, row)
+      const start = cursor.at
+      if (cursor.skipString()) buffer.setText(row, cursor.unescape(start))
+      else buffer.setBytes(row, cursor.bytes, start + 1, cursor.at - 1)
+    }
+  }
+  if (type.kind === 'BOOLEAN') {
+    return (cursor, row) => {
+      const first = cursor.peek()
+      if (first !== LETTER_T && first !== LETTER_F) return other(cursor, row)
+      cursor.skipValue()
+      buffer.trySetInteger(row, first === LETTER_T ? 1 : 0)
+    }
+  }
+  if (type.kind !== 'DOUBLE' && type.kind !== 'DECIMAL' && !isIntegerKind(type.kind)) return other
+  const isDouble = type.kind === 'DOUBLE'
+  const scale = type.kind === 'DECIMAL' ? type.scale : 0
+  return (cursor, row) => {
+    if (!startsNumber(cursor.peek())) return other(cursor, row)
+    const start = cursor.at
+    cursor.number()
+    const { digits, places } = cursor
+    if (!Number.isNaN(digits)) {
+      // Both operands are exact, so the quotient is the double nearest to the number.
+      if (isDouble) return buffer.setFloat(row, digits / POWERS_OF_TEN[places]!)
+      const factor = places <= scale ? POWERS_OF_TEN[scale - places] : undefined
+      if (factor !== undefined && buffer.trySetScaled(row, digits, factor)) return
+    }
+    cursor.at = start
+    other(cursor, row)
+  }
+}
+
+/** Reads any value that has no fast path: converts it, or throws MisfitError. */
+function readOther(cursor: JsonCursor, buffer: ColumnBuffer, row: number, isFromSchema: boolean): void {
+  const first = cursor.peek()
+  const start = cursor.at
+  cursor.skipValue()
+  if (first === LETTER_N) return
+  const { type, place } = buffer
+  if (type.kind === 'JSON' || (type.kind === 'VARCHAR' && place.isDeclared)) {
+    return setSearchableText(buffer, row, cursor.bytes.subarray(start, cursor.at))
+  }
+  const json = cursor.textFrom(start)
+  if (startsNumber(first) && trySetNumber(buffer, row, json)) return
+  const isTemporal = type.kind === 'DATE' || type.kind.startsWith('TIME')
+  if (first === QUOTE && (isFromSchema || place.isDeclared || isTemporal)) {
+    const text = cursor.unescape(start)
+    if (trySetParsed(buffer, row, text)) return
+  }
+  throw new MisfitError(buffer, json, remedyFor(type, json))
+}

@@ -1,0 +1,82 @@
+// Collects what schemas and sampled records say about a field, and derives the one column type that holds all of it.
+
+import { NumberRange } from './numbers.ts'
+import { type Column, COLUMN_LIMITS, type ColumnType, type ScalarColumnType, withDistinctNames } from './types.ts'
+
+/**
+ * The methods that return a nested shape return undefined once a limit is reached. The caller then does not descend, which bounds the
+ * work on any schema.
+ */
+export class Shape {
+  /** True if the value has more top-level fields than a table may have columns. */
+  hasOmittedFields = false
+  readonly #depth: number
+  /** Shared by all shapes of a topic. */
+  readonly #nested: { count: number }
+  readonly #numbers = new NumberRange()
+  /** The kinds seen, apart from numbers. */
+  readonly #kinds = new Set<Exclude<ColumnType['kind'], 'DECIMAL'>>()
+  readonly #fields = new Map<string, Shape>()
+  #element: Shape | undefined
+
+  /** Without a parent, the shape is that of a record's whole value. */
+  constructor(parent?: Shape) {
+    this.#depth = parent === undefined ? 0 : parent.#depth + 1
+    this.#nested = parent === undefined ? { count: 0 } : parent.#nested
+  }
+
+  addScalar(type: ScalarColumnType): void {
+    if (!this.#numbers.addType(type) && type.kind !== 'DECIMAL') this.#kinds.add(type.kind)
+  }
+
+  addNumber(text: string): void {
+    this.#numbers.addNumber(text)
+  }
+
+  addStruct(): void {
+    this.#kinds.add('STRUCT')
+  }
+
+  /** Returns the shape of one of the struct's fields. */
+  field(name: string): Shape | undefined {
+    this.addStruct()
+    let field = this.#fields.get(name)
+    if (field !== undefined) return field
+    if (this.#depth > 0) field = this.#child(this.#fields.size < COLUMN_LIMITS.structFieldsMax)
+    else if (this.#fields.size < COLUMN_LIMITS.columnsMax) field = new Shape(this)
+    else this.hasOmittedFields = true
+    if (field !== undefined) this.#fields.set(name, field)
+    return field
+  }
+
+  /** Returns the shape of a list's elements or a map's values. */
+  element(kind: 'LIST' | 'MAP'): Shape | undefined {
+    this.#kinds.add(kind)
+    return (this.#element ??= this.#child(true))
+  }
+
+  columns(): Column[] {
+    const fields = [...this.#fields].map(([name, shape]) => ({ name, source: name, type: shape.type() }))
+    return withDistinctNames(fields, this.#depth === 0)
+  }
+
+  /** A field of mixed types is JSON. So is one of which nothing is known, because JSON holds whatever follows. */
+  type(): ColumnType {
+    const number = this.#numbers.type()
+    const [kind, other] = this.#kinds
+    if (kind === undefined) return number ?? { kind: 'JSON' }
+    if (other !== undefined || number !== undefined) return { kind: 'JSON' }
+    if (kind === 'STRUCT') return this.#fields.size > 0 ? { kind, fields: this.columns() } : { kind: 'JSON' }
+    if (kind === 'LIST' || kind === 'MAP') return { kind, element: this.#element?.type() ?? { kind: 'JSON' } }
+    return { kind }
+  }
+
+  #child(hasRoom: boolean): Shape | undefined {
+    if (hasRoom && this.#depth < COLUMN_LIMITS.depthMax && this.#nested.count < COLUMN_LIMITS.nestedTypesMax) {
+      this.#nested.count++
+      return new Shape(this)
+    }
+    this.#kinds.add('JSON')
+    return undefined
+  }
+}

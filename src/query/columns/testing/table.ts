@@ -1,0 +1,102 @@
+// Runs SQL over records in this process, through a real DuckDB table function, for tests of the columns.
+
+import { DuckDBInstance, DuckDBTableFunction } from '@duckdb/node-api'
+import type { Offset } from '../../../base/brand.ts'
+import type { LogRecord } from '../../../records/read.ts'
+import type { SchemaWithReferences } from '../../../schemas/schema.ts'
+import { duckDbTypeOf, writeChunk } from '../duckdb.ts'
+import { type TopicScan, TopicTable } from '../topic-table.ts'
+import { typeText } from '../types.ts'
+
+export type TestRecord = string | Uint8Array | null | Partial<LogRecord>
+
+export interface TestTableOptions {
+  /** The subject's versions. The first has the id 1. */
+  readonly schemas?: readonly SchemaWithReferences[]
+  /** How many of `schemas` are versions of the subject. Default: all. */
+  readonly versions?: number
+  /** How many records are sampled. Default: all. */
+  readonly sample?: number
+  readonly columns?: Readonly<Record<string, string>>
+}
+
+/** The records as the table `t`. */
+export class TestTable {
+  readonly table: TopicTable
+  readonly records: readonly LogRecord[]
+  lookUps = 0
+  /** The number of undecodable records in the last query. */
+  undecodable = 0
+
+  constructor(records: readonly TestRecord[], options: TestTableOptions = {}) {
+    const { schemas = [], columns = {} } = options
+    this.records = records.map(logRecordOf)
+    this.table = new TopicTable({
+      topic: 't',
+      versions: schemas.slice(0, options.versions),
+      sample: this.records.slice(0, options.sample),
+      overrides: Object.entries(columns).map(([name, type]) => ({ name, type })),
+      schemaById: (schemaId) => {
+        this.lookUps++
+        return ('id' in schemaId ? schemas[schemaId.id - 1] : undefined) ?? 'no such schema'
+      },
+    })
+  }
+
+  /** The types of the value's fields, by column name. */
+  types(): Record<string, string> {
+    return Object.fromEntries(this.table.columns.slice(0, -9).map(({ name, type }) => [name, typeText(type)]))
+  }
+
+  /** Returns each row's cells as DuckDB's text. */
+  async rows(select: string): Promise<(string | null)[][]> {
+    const instance = await DuckDBInstance.create(':memory:', { threads: '1', autoinstall_known_extensions: 'false' })
+    const connection = await instance.connect()
+    const failures: unknown[] = []
+    this.undecodable = 0
+    try {
+      connection.registerTableFunction(this.#tableFunction(failures))
+      await connection.run("SET TimeZone = 'UTC'; CREATE VIEW t AS FROM records()")
+      const result = await connection.runAndReadAll(`SELECT COLUMNS(*)::VARCHAR FROM (${select})`)
+      if (failures.length > 0) throw failures[0]
+      return result.getRows() as (string | null)[][]
+    } finally {
+      connection.closeSync()
+      instance.closeSync()
+    }
+  }
+
+  /** Returns the values of one expression. */
+  async column(expression: string): Promise<(string | null)[]> {
+    return (await this.rows(`SELECT ${expression} FROM t`)).map(([cell]) => cell ?? null)
+  }
+
+  #tableFunction(failures: unknown[]): DuckDBTableFunction {
+    return DuckDBTableFunction.create({
+      name: 'records',
+      supportsProjectionPushdown: true,
+      bindFunction: (info) => {
+        for (const { name, type } of this.table.columns) info.addResultColumn(name, duckDbTypeOf(type))
+      },
+      initFunction: (info) => info.setInitData({ scan: this.table.scan(info.getColumnIndexes()), next: 0 }),
+      mainFunction: (info, chunk) => {
+        const state = info.initData as { scan: TopicScan; next: number }
+        try {
+          while (!state.scan.isFull && state.next < this.records.length) {
+            if (state.scan.append(3, this.records[state.next++]!) !== undefined) this.undecodable++
+          }
+          writeChunk(state.scan, chunk)
+        } catch (error) {
+          failures.push(error)
+          chunk.rowCount = 0
+        }
+      },
+    })
+  }
+}
+
+function logRecordOf(record: TestRecord, offset: number): LogRecord {
+  const base = { offset: offset as Offset, timestampMs: 0, key: null, value: null, headers: [] }
+  if (typeof record === 'string') return { ...base, value: Buffer.from(record) }
+  return record instanceof Uint8Array ? { ...base, value: record } : { ...base, ...record }
+}

@@ -1,0 +1,93 @@
+// The types of a topic's columns, named as in DuckDB, and the limits on their number and depth.
+
+export const COLUMN_LIMITS = {
+  /** The maximum number of top-level fields that become columns. */
+  columnsMax: 1000,
+  /** A nested object with more fields is JSON. Such an object is usually a map. */
+  structFieldsMax: 200,
+  /** The maximum number of types inside all structs, lists and maps of a topic. Further containers are JSON. */
+  nestedTypesMax: 2000,
+  /** Containers at this depth are JSON. */
+  depthMax: 16,
+  /** The maximum number of schemas that the keys, or the values, of one topic may name. */
+  schemasMax: 1000,
+  schemaCharactersMax: 32 * 1024 * 1024,
+  /** After this many schema ids that the registry does not know, no further ids are looked up. */
+  unknownSchemasMax: 1000,
+  /** The maximum size of the lists and maps of one row, as columns. */
+  rowBytesMax: 64 * 1024 * 1024,
+} as const
+
+export const DECIMAL_DIGITS_MAX = 38
+
+export const SCALAR_KINDS = [
+  'BOOLEAN',
+  'INTEGER',
+  'BIGINT',
+  'UBIGINT',
+  'HUGEINT',
+  'FLOAT',
+  'DOUBLE',
+  'VARCHAR',
+  'BLOB',
+  'JSON',
+  'DATE',
+  'TIME',
+  'TIMESTAMP',
+  'TIMESTAMPTZ',
+  'TIMESTAMP_NS',
+] as const
+export type ScalarColumnKind = (typeof SCALAR_KINDS)[number]
+
+export interface DecimalType {
+  readonly kind: 'DECIMAL'
+  readonly precision: number
+  readonly scale: number
+}
+
+export type ScalarColumnType = { readonly kind: ScalarColumnKind } | DecimalType
+
+/** The keys of a MAP are VARCHAR. */
+export type ColumnType =
+  | ScalarColumnType
+  | { readonly kind: 'LIST' | 'MAP'; readonly element: ColumnType }
+  | { readonly kind: 'STRUCT'; readonly fields: readonly Column[] }
+
+/** A column, or a field of a struct. */
+export interface Column {
+  readonly name: string
+  /** The field's name in the records. It differs from `name` if SQL could not tell it from another column. */
+  readonly source: string
+  readonly type: ColumnType
+  /** True if the user chose the type. Values are then converted to it where possible. */
+  readonly isDeclared?: boolean
+}
+
+export const isIntegerKind = (kind: ColumnType['kind']): boolean =>
+  kind === 'INTEGER' || kind === 'BIGINT' || kind === 'UBIGINT' || kind === 'HUGEINT'
+
+/** Returns the type as SQL, for messages. Field names are not quoted. */
+export function typeText(type: ColumnType): string {
+  if (type.kind === 'DECIMAL') return `DECIMAL(${type.precision},${type.scale})`
+  if (type.kind === 'LIST') return `${typeText(type.element)}[]`
+  if (type.kind === 'MAP') return `MAP(VARCHAR, ${typeText(type.element)})`
+  if (type.kind !== 'STRUCT') return type.kind
+  return `STRUCT(${type.fields.map((field) => `${field.name} ${typeText(field.type)}`).join(', ')})`
+}
+
+/** Gives each field a name that SQL can tell from its siblings and from the `_kafka_` columns, by adding a suffix where needed. */
+export function withDistinctNames(fields: readonly Column[], isTopLevel: boolean): Column[] {
+  const wanted = new Set(fields.map(({ name }) => name.toLowerCase()))
+  const taken = new Set<string>()
+  return fields.map((field) => {
+    const base = field.source.toWellFormed().replaceAll('\0', '\uFFFD')
+    let name = base
+    if (base === '' || taken.has(base.toLowerCase()) || (isTopLevel && /^_kafka_/i.test(base))) {
+      let suffix = 0
+      do name = `${base}_${++suffix}`
+      while (taken.has(name.toLowerCase()) || wanted.has(name.toLowerCase()))
+    }
+    taken.add(name.toLowerCase())
+    return { ...field, name }
+  })
+}
