@@ -12,6 +12,9 @@ import { SLOT_HEADER_BYTES } from './journal-frame.ts'
 const FILL_BYTES = 1024 * 1024
 const SUFFIX = '.journal'
 
+/** Called between the writes that zero-fill a new file. The next write waits for the returned promise. */
+export type FillPace = (unfilledBytes: number) => Promise<void> | undefined
+
 export interface JournalSlot {
   readonly name: string
   readonly file: DiskFile
@@ -121,9 +124,12 @@ export class JournalSlots {
     if (this.#spare.length === 0) return 0
     const active = this.#active
     let room = active === undefined ? 0 : active.capacity - active.position
-    const byRoom = this.#spare.map((slot) => slot.capacity - SLOT_HEADER_BYTES).toSorted((a, b) => a - b)
-    for (const bytes of byRoom.slice(0, -1)) room += bytes
-    return room
+    let reserve = 0
+    for (const { capacity } of this.#spare) {
+      room += capacity - SLOT_HEADER_BYTES
+      reserve = Math.max(reserve, capacity - SLOT_HEADER_BYTES)
+    }
+    return room - reserve
   }
 
   /** Returns the slot for a frame that is known to fit, starting the next slot if necessary. */
@@ -160,13 +166,13 @@ export class JournalSlots {
   }
 
   /** Adds a zero-filled spare slot that takes frames of at least `bytes`. Fails with ENOSPC. */
-  grow(bytes = 0): Promise<void> {
+  grow(bytes: number, pace: FillPace): Promise<void> {
     const capacity = Math.max(this.#fileBytes, Math.ceil((SLOT_HEADER_BYTES + bytes) / 4096) * 4096)
-    this.#growing ??= this.addSpare(capacity).finally(() => (this.#growing = undefined))
+    this.#growing ??= this.addSpare(capacity, pace).finally(() => (this.#growing = undefined))
     return this.#growing
   }
 
-  async addSpare(capacity: number): Promise<void> {
+  async addSpare(capacity: number, pace?: FillPace): Promise<void> {
     const name = `${String(this.#nextName++).padStart(6, '0')}${SUFFIX}`
     const path = `${this.#directory}/${name}`
     const made = await openTruncated(this.#disk, path)
@@ -175,6 +181,7 @@ export class JournalSlots {
     try {
       const zeros = new Uint8Array(Math.min(FILL_BYTES, capacity))
       for (let at = 0; at < capacity; at += zeros.length) {
+        if (at > 0) await pace?.(capacity - at)
         await file.writeDurably([zeros.subarray(0, Math.min(zeros.length, capacity - at))], at)
       }
       await this.#disk.syncDirectory(this.#directory)

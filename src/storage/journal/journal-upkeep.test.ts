@@ -9,6 +9,7 @@ import { readWholeFile } from '../files.ts'
 import { dumpJournalFile } from '../dump.ts'
 import type { OpenStoreOptions } from '../open-store.ts'
 import type { Store, StoredLog } from '../store.ts'
+import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import {
   appendTestBatch,
   createTestLog,
@@ -339,5 +340,39 @@ test('tails that use too much memory are written back in parallel, and more at o
     for (const log of logs) appendTestBatch(log, 1000)
     await world.pass(1000)
     assert.equal(world.disk.held, atOnce, JSON.stringify(sizes))
+  }
+})
+
+test('a new journal file is zero-filled slowly, and at full speed once appends would have to wait for it', async () => {
+  const fileBytes = 8 << 20
+  const world = new StoreTestMachine()
+  const sizes = { journalFileBytes: fileBytes, journalFirstFileBytes: fileBytes, journalBytesMax: 8 * fileBytes }
+  const store = await world.open({
+    ...sizes,
+    directBytesMin: fileBytes,
+    writebackBytes: fileBytes,
+    dirtyBytesMax: 64 << 20,
+  })
+  const filledMib = async () => ((await world.bytesOf('/data/journal/000003.journal')) ?? 0) >> 20
+  const log = createTestLog(store, 'a', { ...SMALL_LOG_CONFIG, segmentBytes: 1 << 30 })
+  await world.do(log.settled())
+  await world.pass(120)
+  const paced = await filledMib()
+  assert.ok(paced >= 1 && paced <= 4, `${paced} MiB`)
+  appendTestBatch(log, 4 << 20)
+  await world.do(log.settled())
+  await world.pass(100)
+  assert.equal(await filledMib(), 8)
+})
+
+test('the first burst of appends on a new node does not wait for a journal file', async () => {
+  const world = new StoreTestMachine()
+  const store = await world.open({ ...QUIET, journalFileBytes: 1 << 16, journalBytesMax: 1 << 20 })
+  const log = createTestLog(store)
+  await world.pass(1000)
+  world.disk.holds = ({ operation, path }) => operation === 'open' && path.endsWith('.journal')
+  for (let i = 0; i < 8; i++) {
+    appendTestBatch(log, 1000)
+    assert.ok(await world.settles(log.settled()), `append ${i}`)
   }
 })

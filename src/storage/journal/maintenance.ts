@@ -2,6 +2,7 @@
 
 import type { Disk } from '../../env/disk.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { encodeCheckpoint, writeCheckpoint } from './checkpoint.ts'
 import type { CommitGroupLogChanges } from './commit-group.ts'
 import type { JournalCommitter } from './committer.ts'
@@ -16,6 +17,9 @@ import type { StoreOptions } from '../options.ts'
 import type { SegmentRollScheduler } from '../segments/segment-rolls.ts'
 import type { DiskSpaceManager } from '../directory/space.ts'
 import type { WritebackScheduler } from '../cache/writebacks.ts'
+
+/** The pause after each MiB of a new journal file that is not needed yet. */
+const FILL_PAUSE_MS = 50
 
 export class JournalMaintenance {
   readonly #deps: JournalMaintenanceDeps
@@ -38,9 +42,9 @@ export class JournalMaintenance {
 
   /** Called after each group commit. */
   committed(commits: readonly CommitGroupLogChanges[]): void {
-    const { space, slots, rolls, writebacks } = this.#deps
+    const { space, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
-    if (slots.spares < 2) this.ensureSpace(0)
+    if (this.#lacksSpare()) this.ensureSpace(0)
     if (this.#isCheckpointDue()) this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
     writebacks.committed(commits)
@@ -162,7 +166,13 @@ export class JournalMaintenance {
 
   /** Whether the journal is out of space, or soon will be. */
   #isLowOnSpace(): boolean {
-    return this.#deps.slots.spares < 2 || this.#isOutOfSpace()
+    return this.#lacksSpare() || this.#isOutOfSpace()
+  }
+
+  /** The small files of the first startup don't count: appends would use them up long before a new file is zero-filled. */
+  #lacksSpare(): boolean {
+    const { slots, options } = this.#deps
+    return slots.spares < 2 || (slots.freeDataBytes < options.journalFileBytes / 2 && this.#mayGrow())
   }
 
   #retryLater(): void {
@@ -199,7 +209,7 @@ export class JournalMaintenance {
     const { slots, space, options } = this.#deps
     const wantedBytes = this.#wantedBytes
     try {
-      await slots.grow(wantedBytes)
+      await slots.grow(wantedBytes, (unfilledBytes) => this.#paceFill(unfilledBytes))
       space.wrote(Math.max(options.journalFileBytes, wantedBytes))
       return true
     } catch (error) {
@@ -207,6 +217,16 @@ export class JournalMaintenance {
       space.noteFull()
       return false
     }
+  }
+
+  /**
+   * Zero-filling a file at full speed saturates the disk, and delays commits for hundreds of milliseconds. So the fill pauses while it
+   * is ahead of a schedule on which it ends with half a file of journal space left.
+   */
+  #paceFill(unfilledBytes: number): Promise<void> | undefined {
+    const { slots, options, timers } = this.#deps
+    const isAhead = slots.freeDataBytes >= (options.journalFileBytes + unfilledBytes) / 2
+    return isAhead && !this.#closed && !this.#isOutOfSpace() ? sleepFor(timers, FILL_PAUSE_MS) : undefined
   }
 
   /** Empties the older half of the journal's files. */
