@@ -8,7 +8,7 @@ import { Housekeeping } from './housekeeping.ts'
 
 const HOUR_MS = 3_600_000
 
-function rig() {
+function rig({ writesSnapshots = false } = {}) {
   const time = new FakeClock()
   const done: string[] = []
   let compacts: (pause: () => Promise<void>, name: string) => Promise<undefined> = async () => undefined
@@ -24,7 +24,7 @@ function rig() {
       return compacts(pause, name)
     },
     producers: { expire: (ms: number) => void done.push(`expire ${name} ${ms}`) },
-    checkpoint: () => void done.push(`snapshot ${name}`),
+    checkpoint: () => done.push(`snapshot ${name}`) > 0 && writesSnapshots,
   })
   const log = new FakeLogger('error')
   const config = {
@@ -45,6 +45,16 @@ function rig() {
 }
 
 const count = (done: readonly string[], what: string): number => done.filter((one) => one === what).length
+
+test('idle partitions write their snapshots one after another', async () => {
+  const { time, done, housekeeping } = rig({ writesSnapshots: true })
+  const snapshots = () => done.filter((one) => one.startsWith('snapshot')).length
+  await time.advance(30_000)
+  assert.equal(snapshots(), 1)
+  await time.advance(100)
+  assert.equal(snapshots(), 3)
+  housekeeping.close()
+})
 
 test('each task runs at its interval', async () => {
   const { time, done, housekeeping } = rig()
@@ -167,7 +177,7 @@ test('slow or failing retention on one partition does not block the others', asy
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
     producers: { expire() {} },
-    checkpoint() {},
+    checkpoint: () => false,
   })
   const all = [
     partition('stuck', () => new Promise(() => {})),
@@ -203,7 +213,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
     isCompacted: false,
     compact: () => Promise.resolve(undefined),
     producers: { expire: () => {} },
-    checkpoint: () => {},
+    checkpoint: () => false,
   }
   const log = new FakeLogger('error')
   let turns = 0

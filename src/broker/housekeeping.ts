@@ -19,6 +19,8 @@ const DISK_FULL_CHECK_MS = 10_000
 const COMPACTION_CHECK_MS_MIN = 10
 /** Compaction pauses after each chunk that it reads, because it shares the event loop with requests and heartbeats. */
 const COMPACTION_PAUSE_MS = 5
+/** The pause after an idle partition's snapshot. A topic's partitions go idle together, and their fsyncs would delay commits. */
+const SNAPSHOT_PAUSE_MS = 20
 /**
  * How long to wait for one partition before moving on. Advancing a log start offset needs a majority, so full follower disks can
  * stall it.
@@ -205,6 +207,8 @@ export class Housekeeping {
   }
 
   async #saveSnapshots(): Promise<void> {
-    for await (const partition of this.#iteratePartitions()) partition.checkpoint()
+    for await (const partition of this.#iteratePartitions()) {
+      if (partition.checkpoint()) await this.#pause(SNAPSHOT_PAUSE_MS)
+    }
   }
 }

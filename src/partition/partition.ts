@@ -6,6 +6,7 @@ import { Bag, type BagHandle } from '../base/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import type { TopicLink } from '../base/topic-link.ts'
+import { staggerFactor } from '../base/stagger.ts'
 import type { Env } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
@@ -95,14 +96,16 @@ export class Partition {
     const { clock } = options.env
     const logger = options.env.log.child({ topic: options.topic, partition: options.index })
     const shared = { log, clock, logger, rebuilds, formatLevel }
+    const thresholdFactor = staggerFactor(options.index, 1 / 4)
     const producers = new ProducerTracker({
       ...shared,
+      thresholdFactor,
       onLoaded: () => {
         void this.#abortedIndex.load()
         this.#wake()
       },
     })
-    const index = new AbortedTxnIndex({ ...shared, producers, onLoaded: () => this.#wake() })
+    const index = new AbortedTxnIndex({ ...shared, producers, thresholdFactor, onLoaded: () => this.#wake() })
     const stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
     this.producers = producers
     this.#abortedIndex = index
@@ -339,10 +342,11 @@ export class Partition {
     return this.#compactor.run(this.config, pause, () => this.isCompacted)
   }
 
-  /** Call periodically, so that a restart has little to replay even after a kill. */
-  checkpoint(): void {
-    this.producers.snapshotIfIdle()
-    this.#abortedIndex.maintain()
+  /** Call periodically, so that a restart has little to replay even after a kill. Returns true if it began to write a file. */
+  checkpoint(): boolean {
+    const savesSnapshot = this.producers.snapshotIfIdle()
+    const savesIndex = this.#abortedIndex.maintain()
+    return savesSnapshot || savesIndex
   }
 
   /** Wakes `listener` on every progress until it is removed. */

@@ -21,7 +21,7 @@ import { ProducerState } from './producer-state.ts'
 import { readBatchesUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
-/** A snapshot is saved after this many appended bytes, which limits how much a restart has to replay. */
+/** A snapshot is saved after at most this many appended bytes, which limits how much a restart has to replay. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
 const SNAPSHOT_BATCHES = 10_000
 /** The snapshot threshold for an idle partition. */
@@ -41,6 +41,7 @@ export class ProducerTracker {
   readonly #logger: Logger
   readonly #rebuilds: Limiter
   readonly #snapshots: ProducerSnapshots
+  readonly #thresholdFactor: number
   readonly #onLoaded: (() => void) | undefined
   /** Wall-clock minus monotonic time at construction, so that expiry is immune to clock jumps. */
   readonly #wallClockOffsetMs: number
@@ -78,6 +79,8 @@ export class ProducerTracker {
     readonly rebuilds: Limiter
     /** The feature level whose formats the log's directory may hold. */
     readonly formatLevel: () => number
+    /** Scales the snapshot thresholds (`staggerFactor`). Default: 1. */
+    readonly thresholdFactor?: number
     /** Called at the end of each rebuild, but never from within the constructor. */
     readonly onLoaded?: () => void
   }) {
@@ -85,6 +88,7 @@ export class ProducerTracker {
     this.#clock = options.clock
     this.#logger = options.logger
     this.#rebuilds = options.rebuilds
+    this.#thresholdFactor = options.thresholdFactor ?? 1
     this.#snapshots = new ProducerSnapshots(options.log, options.logger, options.formatLevel)
     this.#wallClockOffsetMs = options.clock.nowMs() - options.clock.monotonicMs()
     this.judge = new SequenceValidator({
@@ -139,9 +143,8 @@ export class ProducerTracker {
       this.#next = nextOffsetAt(batches, at)
     }
     this.#bytesSinceSnapshot += batches.length
-    if (this.#bytesSinceSnapshot >= SNAPSHOT_BYTES || this.#batchesSinceSnapshot >= SNAPSHOT_BATCHES) {
-      this.#saveSnapshotLater()
-    }
+    const progress = Math.max(this.#bytesSinceSnapshot / SNAPSHOT_BYTES, this.#batchesSinceSnapshot / SNAPSHOT_BATCHES)
+    if (progress >= this.#thresholdFactor) this.#saveSnapshotLater()
   }
 
   onTruncated(to: Position): void {
@@ -153,15 +156,17 @@ export class ProducerTracker {
 
   /**
    * Call periodically. Snapshots an idle partition that has grown since its last snapshot, so that a restart has little to replay
-   * even after a kill.
+   * even after a kill. Returns true if it does.
    */
-  snapshotIfIdle(): void {
+  snapshotIfIdle(): boolean {
     // Wake callers that wait to save a snapshot before moving the log start. Disk space may be free now, and no append would wake them.
     this.#wake()
     const bytes = this.#bytesSinceSnapshot
     const resting = bytes === this.#bytesWhenChecked
     this.#bytesWhenChecked = bytes
-    if (this.#isLoaded && resting && bytes >= IDLE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
+    const isDue = this.#isLoaded && resting && bytes >= IDLE_SNAPSHOT_BYTES
+    if (isDue) this.#saveSnapshotLater()
+    return isDue
   }
 
   /**

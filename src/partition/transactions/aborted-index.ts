@@ -23,7 +23,7 @@ import { readBatchesUnlessDeleted } from '../producers/snapshot-store.ts'
 import { type TxnIndexCheckpoint, decodeTxnIndexCheckpoint, encodeTxnIndexCheckpoint } from './aborted-checkpoint.ts'
 import { AbortedTxnList, type AbortedTxnListSnapshot } from './aborted-list.ts'
 
-/** A checkpoint is saved after this many appended bytes, which limits how much a restart has to scan. */
+/** A checkpoint is saved after at most this many appended bytes, which limits how much a restart has to scan. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024
 const CHECKPOINT_BATCHES = 20_000
 /** For an idle or closing partition, fewer new bytes than this are not worth a checkpoint. */
@@ -37,6 +37,8 @@ export interface AbortedTxnIndexOptions {
   readonly logger: Logger
   /** Bounds how many partitions of a node scan their logs at once. */
   readonly rebuilds: Limiter
+  /** Scales the checkpoint thresholds (`staggerFactor`). Default: 1. */
+  readonly thresholdFactor?: number
   readonly onLoaded: () => void
 }
 
@@ -150,10 +152,13 @@ export class AbortedTxnIndex {
     this.#save()
   }
 
-  /** Call periodically. Deletes index files below the local log start, and checkpoints an idle partition's index. */
-  maintain(): void {
+  /**
+   * Call periodically. Deletes index files below the local log start, and checkpoints an idle partition's index. Returns true if it
+   * began either.
+   */
+  maintain(): boolean {
     void this.load()
-    if (!this.isLoaded || !this.#isUsed) return
+    if (!this.isLoaded || !this.#isUsed) return false
     const { localStart } = this.#log
     const bytes = this.#bytesSinceSave
     const isIdle = bytes === this.#bytesWhenChecked && bytes >= IDLE_CHECKPOINT_BYTES
@@ -161,6 +166,7 @@ export class AbortedTxnIndex {
     const hasDropped = this.#list.drop(({ lastMarker }) => lastMarker < localStart)
     this.#isSaveDue ||= hasDropped || isIdle
     this.#save()
+    return hasDropped || isIdle
   }
 
   /** Queues a last checkpoint if one is worth it. The log must still be open. */
@@ -268,7 +274,8 @@ export class AbortedTxnIndex {
     this.#next = header.nextOffsetAt(batches, last)
     this.#bytesSinceSave += batches.length
     if (!this.#isUsed) return
-    this.#isSaveDue ||= this.#bytesSinceSave >= CHECKPOINT_BYTES || this.#batchesSinceSave >= CHECKPOINT_BATCHES
+    const progress = Math.max(this.#bytesSinceSave / CHECKPOINT_BYTES, this.#batchesSinceSave / CHECKPOINT_BATCHES)
+    this.#isSaveDue ||= progress >= (this.#options.thresholdFactor ?? 1)
   }
 
   #observeTransactional(batches: Uint8Array, at: number): void {

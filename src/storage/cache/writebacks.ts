@@ -4,6 +4,7 @@
 // Even a short writeback costs as much CPU time as dozens of small appends, and its fsync delays the journal's fsync. So tails stay
 // in the journal for as long as memory allows, and few are written back at a time.
 
+import { staggerFactor } from '../../base/stagger.ts'
 import type { Timer } from '../../env/env.ts'
 import type { CommitGroupLogChanges } from '../journal/commit-group.ts'
 import type { JournalSlots } from '../journal/journal-slots.ts'
@@ -24,8 +25,6 @@ const ROUND_SHARE = 1 / 32
  * disk at once.
  */
 const IDLE_WRITEBACKS_MAX = 64
-/** Used to jitter writeback thresholds, because its multiples modulo 1 spread evenly between 0 and 1. */
-const GOLDEN_RATIO = 0.618034
 
 export interface WritebackSchedulerDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
   readonly options: StoreOptions
@@ -140,13 +139,8 @@ export class WritebackScheduler {
     return this.#running > 0 && space.dirtyBytes > space.backpressureBytes && !space.full
   }
 
-  /**
-   * The log's writeback threshold. It is jittered, because a topic's partitions fill at the same rate and would be written back
-   * together.
-   */
   #tailBytesMax(log: Log): number {
-    const multiple = (log.incarnation - 1) * GOLDEN_RATIO
-    return this.#deps.options.writebackBytes * (1 - (multiple - Math.floor(multiple)) / 4)
+    return this.#deps.options.writebackBytes * staggerFactor(log.incarnation - 1, 1 / 4)
   }
 
   async #write(log: Log): Promise<void> {
