@@ -3,7 +3,7 @@
 import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { RecordCodec } from '../records/codec.ts'
 import type { SchemaWithReferences } from '../schema.ts'
-import { decodeAvro } from './decode.ts'
+import { AvroDecoder } from './decode.ts'
 import { encodeAvro } from './encode.ts'
 import { avroJsonKinds, UnwrappedUnionBranches } from './json-kinds.ts'
 import { parseAvro } from './parse.ts'
@@ -11,6 +11,7 @@ import { parseAvro } from './parse.ts'
 export function avroCodec(source: SchemaWithReferences): RecordCodec {
   const { root } = parseAvro(source, { lenient: true })
   const bare = new UnwrappedUnionBranches()
+  const decoder = new AvroDecoder(bare)
   const alternatives = root.kind === 'union' ? root.branches : [root]
   const fields = Map.groupBy(
     alternatives.flatMap((type) => (type.kind === 'record' ? type.fields : [])),
@@ -21,7 +22,7 @@ export function avroCodec(source: SchemaWithReferences): RecordCodec {
   return {
     decode(payload) {
       const bytes = isRaw ? new BinaryWriter().sint32(payload.length).raw(payload).finish() : payload
-      return { json: decodeAvro(root, bytes, bare) }
+      return { json: decoder.decode(root, bytes) }
     },
     encode(value) {
       const bytes = encodeAvro(root, value, bare)

@@ -24,13 +24,13 @@ const DIGITS: Readonly<Record<string, number>> = { millis: 3, micros: 6, nanos: 
 /** The precision is limited because printing a decimal takes superlinear time. */
 const PRECISION_MAX = 1000n
 
-function logicalName(type: AvroType): string {
+export function avroLogicalName(type: AvroType): string {
   const name = type.kind === 'union' ? undefined : type.properties.get('logicalType')
   return typeof name === 'string' ? name : ''
 }
 
 export function integerLogicalType(type: AvroType): AvroLogicalType<bigint> | undefined {
-  const name = logicalName(type)
+  const name = avroLogicalName(type)
   if (name === '') return undefined
   if (name === 'date' && type.kind === 'int') {
     return { expected: 'a date such as 2024-01-31', print: printIsoDate, parse: parseIsoDate }
@@ -55,15 +55,22 @@ export function integerLogicalType(type: AvroType): AvroLogicalType<bigint> | un
 
 export function bytesLogicalType(type: AvroType): AvroLogicalType<Buffer> | undefined {
   if (type.kind !== 'bytes' && type.kind !== 'fixed') return undefined
-  const name = logicalName(type)
+  const name = avroLogicalName(type)
   const size = type.kind === 'fixed' ? type.size : undefined
   if (name === 'uuid' && size === 16) return UUID
   if (name === 'duration' && size === 12) return DURATION
-  if (name !== 'decimal' || (size ?? 0) > PRECISION_MAX) return undefined
+  const digits = avroDecimalDigits(type)
+  return digits && decimal(digits.precision, digits.scale, size)
+}
+
+/** Returns undefined unless the type is a valid decimal. */
+export function avroDecimalDigits(type: AvroType): { readonly precision: number; readonly scale: number } | undefined {
+  if ((type.kind !== 'bytes' && type.kind !== 'fixed') || avroLogicalName(type) !== 'decimal') return undefined
+  if (type.kind === 'fixed' && type.size > PRECISION_MAX) return undefined
   const precision = jsonIntegerAsBigInt(type.properties.get('precision'), 32) ?? 0n
   const scale = jsonIntegerAsBigInt(type.properties.get('scale'), 32) ?? 0n
   if (precision < 1n || precision > PRECISION_MAX || scale < 0n || scale > precision) return undefined
-  return decimal(Number(precision), Number(scale), size)
+  return { precision: Number(precision), scale: Number(scale) }
 }
 
 const UUID: AvroLogicalType<Buffer> = {

@@ -1,0 +1,120 @@
+// Finds the message type of a Protobuf record from the message indexes with which its payload begins.
+
+import { type DescMessage, fromBinary, type Message } from '@bufbuild/protobuf'
+import { BinaryReader } from '@bufbuild/protobuf/wire'
+import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
+import { InvalidRecordError, RECORD_DEPTH_MAX } from '../records/codec.ts'
+import { packageScopeName } from './file.ts'
+import type { ProtoSchema } from './load.ts'
+import { messagesInIndexOrder, placeholderMessagesOf } from './message-indexes.ts'
+
+export interface RecordMessage {
+  readonly type: DescMessage
+  /** The position in the payload after the message indexes. */
+  readonly bodyStart: number
+  /** Set if the type may be wrong, with the reason. */
+  readonly warning?: string
+}
+
+export const readProtobufMessage = (type: DescMessage, body: Uint8Array): Message =>
+  fromBinary(type, body, { recursionLimit: RECORD_DEPTH_MAX })
+
+export class RecordMessages {
+  readonly #schema: ProtoSchema
+  /** The types that valid indexes select: in the stored text, and as protoc counts if that differs. */
+  readonly #candidates = new Map<string, readonly [DescMessage, DescMessage | undefined]>()
+
+  constructor(schema: ProtoSchema) {
+    this.#schema = schema
+  }
+
+  /**
+   * Returns the message type that a record's message indexes select. Some producers count implicit map and group messages, as protoc
+   * does, so the indexes can be ambiguous. In that case the type that matches the body's fields is chosen. If both or neither match,
+   * the result includes a warning. Throws InvalidRecordError.
+   */
+  of(payload: Uint8Array): RecordMessage {
+    const { indexes, bodyStart } = payload[0] === 0 ? FIRST_MESSAGE : readIndexes(payload)
+    const [type, other] = this.#candidates.get(indexes) ?? this.#resolve(indexes)
+    if (other === undefined) return { type, bodyStart }
+    const body = payload.subarray(bodyStart)
+    const fits = declaresAllFields(type, body)
+    if (fits !== declaresAllFields(other, body)) return { type: fits ? type : other, bodyStart }
+    const warning =
+      `decoded as ${type.typeName}, but it is ${other.typeName} if its producer counts maps and groups in ` +
+      'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-compatibility.md'
+    return { type, bodyStart, warning }
+  }
+
+  #resolve(dotted: string): readonly [DescMessage, DescMessage | undefined] {
+    const schema = this.#schema
+    const indexes = dotted.split('.').map(Number)
+    const type = messageAt(schema, indexes)
+    if (type === undefined) throw new InvalidRecordError(`the schema has no message at index ${dotted}`)
+    const other = resolveMessageIndexes(schema, indexes, (siblings) =>
+      placeholderMessagesOf(schema.file, siblings).size > 0 ? messagesInIndexOrder(schema.file, siblings) : siblings,
+    )
+    const candidates = [type, other === type ? undefined : other] as const
+    this.#candidates.set(dotted, candidates)
+    return candidates
+  }
+}
+
+const FIRST_MESSAGE = { indexes: '0', bodyStart: 1 } as const
+
+/** Returns the indexes joined by dots. */
+function readIndexes(payload: Uint8Array): { readonly indexes: string; readonly bodyStart: number } {
+  const reader = new BinaryReader(payload)
+  try {
+    const count = reader.sint32()
+    if (count < 0 || count > RECORD_DEPTH_MAX) throw new InvalidRecordError('invalid message indexes')
+    const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
+    return { indexes: indexes.join('.'), bodyStart: reader.pos }
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw new InvalidRecordError(error.message)
+  }
+}
+
+function declaresAllFields(type: DescMessage, body: Uint8Array): boolean {
+  try {
+    return readProtobufMessage(type, body).$unknown === undefined
+  } catch (error) {
+    // A parse error just means that this type does not match. If no type matches, the caller reports the error when it decodes the body.
+    if (error instanceof Error) return false
+    throw error
+  }
+}
+
+type Counting = (siblings: readonly DescriptorProto[]) => readonly DescriptorProto[]
+
+/**
+ * Resolves message indexes by counting messages in the stored schema text. If that finds no usable message, retries without map
+ * entries, and then with protoc's numbering.
+ */
+export function messageAt(schema: ProtoSchema, indexes: readonly number[]): DescMessage | undefined {
+  const asStored: Counting = (siblings) => messagesInIndexOrder(schema.file, siblings)
+  return (
+    resolveMessageIndexes(schema, indexes, asStored) ??
+    resolveMessageIndexes(schema, indexes, (siblings) => asStored(siblings).filter((one) => !isMapEntry(one))) ??
+    resolveMessageIndexes(schema, indexes, (siblings) => siblings)
+  )
+}
+
+const isMapEntry = ({ options }: DescriptorProto): boolean => options?.mapEntry === true
+
+function resolveMessageIndexes(
+  { file, registry }: ProtoSchema,
+  indexes: readonly number[],
+  counted: Counting,
+): DescMessage | undefined {
+  let name = packageScopeName(file.proto)
+  let siblings = file.proto.messageType
+  for (const index of indexes) {
+    const message = counted(siblings)[index]
+    if (message === undefined || isMapEntry(message)) return undefined
+    name += `.${message.name}`
+    siblings = message.nestedType
+  }
+  return registry.getMessage(name.slice(1))
+}
