@@ -13,7 +13,7 @@ export interface RecordPosition {
 const VALUE_CHARACTERS_MAX = 60
 const PATH_CHARACTERS_MAX = 300
 
-const positionText = ({ topic, partition, offset }: RecordPosition): string =>
+export const recordPositionText = ({ topic, partition, offset }: RecordPosition): string =>
   `topic ${topic}, partition ${partition}, offset ${offset}`
 
 /** Replaces control characters, which a terminal would interpret, and shortens the text. */
@@ -32,7 +32,7 @@ export function misfitMessage({ buffer, value, remedy }: MisfitError, position: 
   // `--column` has no syntax for maps.
   const type = containers.includes('MAP') || remedy === 'JSON' ? 'JSON' : remedy + '[]'.repeat(containers.length)
   return (
-    `The field ${quoteExcerpt(path)} has the value ${excerpt(value, VALUE_CHARACTERS_MAX)} in ${positionText(position)}, ` +
+    `The field ${quoteExcerpt(path)} has the value ${excerpt(value, VALUE_CHARACTERS_MAX)} in ${recordPositionText(position)}, ` +
     `which does not fit the type ${excerpt(typeText(buffer.type), VALUE_CHARACTERS_MAX)}. ` +
     `Choose another type, such as ${columnOption(path, type)}`
   )
@@ -40,7 +40,7 @@ export function misfitMessage({ buffer, value, remedy }: MisfitError, position: 
 
 export function unknownFieldMessage(path: string, position: RecordPosition): string {
   return (
-    `The field ${quoteExcerpt(path)} occurs in ${positionText(position)}, but is not among the columns. ` +
+    `The field ${quoteExcerpt(path)} occurs in ${recordPositionText(position)}, but is not among the columns. ` +
     `Add it with ${columnOption(path, 'JSON')}`
   )
 }

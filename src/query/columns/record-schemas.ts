@@ -4,21 +4,25 @@ import { InvalidSchemaError, SchemaTooComplexError } from '../../schemas/errors.
 import { type FramedSchemaId, schemaIdText } from '../../schemas/records/framing.ts'
 import type { SchemaType, SchemaWithReferences } from '../../schemas/schema.ts'
 import { QueryError } from '../result.ts'
-import { jsonSchemaFormat } from './json/format.ts'
+import { avroColumns } from './avro/format.ts'
+import { jsonSchemaColumns } from './json/format.ts'
+import { protobufColumns } from './protobuf/format.ts'
 import { COLUMN_LIMITS } from './types.ts'
 import type { ValueFormat } from './value-format.ts'
 
 /** Returns the schema, or the reason why there is none. What it throws fails the query. */
 export type SchemaLookUp = (schemaId: FramedSchemaId, subject: string) => SchemaWithReferences | string
 
-const FORMATS: Readonly<Partial<Record<SchemaType, (schema: SchemaWithReferences) => ValueFormat>>> = {
-  JSON: jsonSchemaFormat,
+const FORMATS: Readonly<Record<SchemaType, (schema: SchemaWithReferences) => ValueFormat>> = {
+  AVRO: avroColumns,
+  PROTOBUF: protobufColumns,
+  JSON: jsonSchemaColumns,
 }
 
 /** Returns the schema's format, or the reason why the schema cannot be used. */
 export function formatOf(schema: SchemaWithReferences): ValueFormat | string {
   try {
-    return FORMATS[schema.type]?.(schema) ?? `${schema.type} is not supported`
+    return FORMATS[schema.type](schema)
   } catch (error) {
     if (!(error instanceof InvalidSchemaError || error instanceof SchemaTooComplexError)) throw error
     return `the schema cannot be used: ${error.message}`

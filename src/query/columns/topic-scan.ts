@@ -10,7 +10,7 @@ import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
 import { setSearchableText } from './json/text.ts'
 import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
-import { misfitMessage, type RecordPosition, unknownFieldMessage } from './messages.ts'
+import { misfitMessage, type RecordPosition, recordPositionText, unknownFieldMessage } from './messages.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
@@ -43,6 +43,8 @@ export class TopicScan {
   readonly #readers = new Map<ValueFormat, RowReader>()
   readonly #cursor = new JsonCursor()
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
+  readonly #warnOfRecord = (reason: string): void =>
+    this.#options.warn(reason, () => `The record in ${recordPositionText(this.#position())} was ${reason}.`)
   #partition = 0
   #offset = 0
 
@@ -174,11 +176,11 @@ export class TopicScan {
 
   #readFramed(row: number, format: ValueFormat, payload: Uint8Array): void {
     let read = this.#readers.get(format)
-    if (read === undefined) this.#readers.set(format, (read = format.reader(this.#fields)))
+    if (read === undefined) this.#readers.set(format, (read = format.reader(this.#fields, this.#warnOfRecord)))
     try {
       read(payload, row)
     } catch (error) {
-      if (error instanceof MisfitError) format.reader(NO_FIELDS)(payload, row)
+      if (error instanceof MisfitError) format.reader(NO_FIELDS, this.#warnOfRecord)(payload, row)
       throw error
     }
   }

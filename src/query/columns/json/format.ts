@@ -19,7 +19,7 @@ const SCALARS: ReadonlyMap<ExactJson | undefined, ScalarColumnKind> = new Map([
   ['string', 'VARCHAR'],
 ])
 
-export function jsonSchemaFormat(source: SchemaWithReferences): ValueFormat {
+export function jsonSchemaColumns(source: SchemaWithReferences): ValueFormat {
   const graph = loadJsonSchema(source, true)
   return {
     isJson: true,

@@ -1,9 +1,9 @@
 // Runs SQL over records in this process, through a real DuckDB table function, for tests of the columns.
 
-import { DuckDBInstance, DuckDBTableFunction } from '@duckdb/node-api'
+import { DuckDBInstance, type DuckDBResultReader, DuckDBTableFunction } from '@duckdb/node-api'
 import type { Offset } from '../../../base/brand.ts'
 import type { LogRecord } from '../../../records/read.ts'
-import type { SchemaWithReferences } from '../../../schemas/schema.ts'
+import type { ReferencedSchema, SchemaType, SchemaWithReferences } from '../../../schemas/schema.ts'
 import { duckDbTypeOf, writeChunk } from '../duckdb.ts'
 import { type TopicScan, TopicTable } from '../topic-table.ts'
 import { typeText } from '../types.ts'
@@ -18,6 +18,14 @@ export interface TestTableOptions {
   /** How many records are sampled. Default: all. */
   readonly sample?: number
   readonly columns?: Readonly<Record<string, string>>
+}
+
+export function testSchema(
+  type: SchemaType,
+  schema: unknown,
+  references: ReferencedSchema[] = [],
+): SchemaWithReferences {
+  return { type, text: typeof schema === 'string' ? schema : JSON.stringify(schema), references }
 }
 
 /** The records as the table `t`. */
@@ -50,6 +58,15 @@ export class TestTable {
 
   /** Returns each row's cells as DuckDB's text. */
   async rows(select: string): Promise<(string | null)[][]> {
+    return (await this.#run(`SELECT COLUMNS(*)::VARCHAR FROM (${select})`)).getRows() as (string | null)[][]
+  }
+
+  /** Returns the rows as JavaScript values. A map is a list of entries. */
+  async objects(select: string): Promise<Record<string, unknown>[]> {
+    return (await this.#run(select)).getRowObjectsJS()
+  }
+
+  async #run(sql: string): Promise<DuckDBResultReader> {
     const instance = await DuckDBInstance.create(':memory:', { threads: '1', autoinstall_known_extensions: 'false' })
     const connection = await instance.connect()
     const failures: unknown[] = []
@@ -57,9 +74,9 @@ export class TestTable {
     try {
       connection.registerTableFunction(this.#tableFunction(failures))
       await connection.run("SET TimeZone = 'UTC'; CREATE VIEW t AS FROM records()")
-      const result = await connection.runAndReadAll(`SELECT COLUMNS(*)::VARCHAR FROM (${select})`)
+      const result = await connection.runAndReadAll(sql)
       if (failures.length > 0) throw failures[0]
-      return result.getRows() as (string | null)[][]
+      return result
     } finally {
       connection.closeSync()
       instance.closeSync()

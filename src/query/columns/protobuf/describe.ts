@@ -1,0 +1,72 @@
+// Maps Protobuf fields to column types.
+
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
+import type { Shape } from '../shape.ts'
+import type { ScalarColumnKind } from '../types.ts'
+
+export const PROTO_TIMESTAMP = 'google.protobuf.Timestamp'
+export const CONFLUENT_DECIMAL = 'confluent.type.Decimal'
+
+const SCALARS: Readonly<Record<ScalarType, ScalarColumnKind>> = {
+  [ScalarType.BOOL]: 'BOOLEAN',
+  [ScalarType.INT32]: 'INTEGER',
+  [ScalarType.SINT32]: 'INTEGER',
+  [ScalarType.SFIXED32]: 'INTEGER',
+  [ScalarType.UINT32]: 'BIGINT',
+  [ScalarType.FIXED32]: 'BIGINT',
+  [ScalarType.INT64]: 'BIGINT',
+  [ScalarType.SINT64]: 'BIGINT',
+  [ScalarType.SFIXED64]: 'BIGINT',
+  [ScalarType.UINT64]: 'UBIGINT',
+  [ScalarType.FIXED64]: 'UBIGINT',
+  [ScalarType.FLOAT]: 'FLOAT',
+  [ScalarType.DOUBLE]: 'DOUBLE',
+  [ScalarType.STRING]: 'VARCHAR',
+  [ScalarType.BYTES]: 'BLOB',
+}
+
+/** The messages that stand for one value. Each decimal has its own scale, so no DECIMAL type holds all of them. */
+const VALUE_MESSAGES: ReadonlyMap<string, ScalarColumnKind> = new Map([
+  [PROTO_TIMESTAMP, 'TIMESTAMPTZ'],
+  [CONFLUENT_DECIMAL, 'VARCHAR'],
+  ['google.protobuf.Duration', 'VARCHAR'],
+  ['google.protobuf.FieldMask', 'VARCHAR'],
+  ['google.protobuf.Any', 'JSON'],
+  ['google.protobuf.Struct', 'JSON'],
+  ['google.protobuf.Value', 'JSON'],
+  ['google.protobuf.ListValue', 'JSON'],
+])
+
+/** Returns the one field of a wrapper such as `google.protobuf.Int64Value`. */
+export function wrappedFieldOf(message: DescMessage): DescField | undefined {
+  return message.file.name === 'google/protobuf/wrappers' ? message.fields[0] : undefined
+}
+
+export const isStructMessage = (message: DescMessage): boolean =>
+  !VALUE_MESSAGES.has(message.typeName) && wrappedFieldOf(message) === undefined
+
+export function describeMessageFields(
+  message: DescMessage,
+  shape: Shape,
+  ancestors: readonly DescMessage[] = [],
+): void {
+  const inner = [...ancestors, message]
+  shape.addStruct()
+  for (const field of message.fields) {
+    let value = shape.field(field.name)
+    if (field.fieldKind === 'list') value = value?.element('LIST')
+    else if (field.fieldKind === 'map') value = value?.element('MAP')
+    if (value !== undefined) describeValue(field, value, inner)
+  }
+}
+
+/** Describes a singular field, or one element of a repeated field or map. */
+function describeValue(field: DescField, shape: Shape, ancestors: readonly DescMessage[]): void {
+  const { message, scalar } = field
+  if (message === undefined) return shape.addScalar({ kind: scalar === undefined ? 'VARCHAR' : SCALARS[scalar] })
+  const wrapped = wrappedFieldOf(message)
+  if (wrapped !== undefined) return describeValue(wrapped, shape, ancestors)
+  const kind = ancestors.includes(message) ? 'JSON' : VALUE_MESSAGES.get(message.typeName)
+  if (kind === undefined) describeMessageFields(message, shape, ancestors)
+  else shape.addScalar({ kind })
+}

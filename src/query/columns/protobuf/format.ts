@@ -1,0 +1,44 @@
+// Columns from a Protobuf schema.
+
+import type { DescMessage } from '@bufbuild/protobuf'
+import { protobufAsJson } from '../../../schemas/protobuf/codec.ts'
+import { loadProtobuf } from '../../../schemas/protobuf/load.ts'
+import { messageAt, RecordMessages } from '../../../schemas/protobuf/record-messages.ts'
+import type { SchemaWithReferences } from '../../../schemas/schema.ts'
+import { NO_FIELDS, type ValueFormat } from '../value-format.ts'
+import { ProtoCursor } from './cursor.ts'
+import { describeMessageFields, isStructMessage } from './describe.ts'
+import { ProtoReaders } from './read.ts'
+import type { ProtoRead } from './scalars.ts'
+
+export function protobufColumns(source: SchemaWithReferences): ValueFormat {
+  const schema = loadProtobuf(source, { lenient: true })
+  const messages = new RecordMessages(schema)
+  const readers = new ProtoReaders(schema)
+  return {
+    isJson: false,
+    messageOf: (payload) => messages.of(payload).type.typeName,
+    describe(root, sampled) {
+      const named = [...sampled].flatMap((name) => schema.registry.getMessage(name) ?? [])
+      for (const type of named.length > 0 ? named : [messageAt(schema, [0])]) {
+        if (type !== undefined && isStructMessage(type)) describeMessageFields(type, root)
+      }
+    },
+    reader(fields, warn) {
+      const cursor = new ProtoCursor()
+      const byType = new Map<DescMessage, ProtoRead>()
+      return (payload, row) => {
+        const { type, bodyStart, warning } = messages.of(payload)
+        if (warning !== undefined) warn(warning)
+        let read = byType.get(type)
+        if (read === undefined)
+          byType.set(type, (read = readers.message(type, isStructMessage(type) ? fields : NO_FIELDS)))
+        read(cursor.start(payload, bodyStart), row)
+      }
+    },
+    setText(buffer, row, payload) {
+      const { type, bodyStart } = messages.of(payload)
+      buffer.setText(row, protobufAsJson(schema, type, payload.subarray(bodyStart)))
+    },
+  }
+}
