@@ -61,7 +61,7 @@ export interface ConfinedProcess<Sent, Received> {
 export interface ConfinedProcesses {
   /** The memory that the machine, or this process's container, can still provide. */
   availableMemoryBytes(): number
-  /** Throws if the temporary directory or the draft file cannot be created. */
+  /** Throws if the temporary directory or the draft file cannot be created, or if the system has no shell to set the limits. */
   start<ToChild, ToParent>(
     program: ConfinedProgram<ToChild, ToParent>,
     confinement: Confinement,

@@ -59,9 +59,11 @@ export interface ColumnOverride {
 export interface QueryRequest {
   readonly sql: string
   readonly columns?: readonly ColumnOverride[] | undefined
+  /** Set it to false if the query needs only the `_kafka_` columns. No sample is then read, and values need not be JSON. */
+  readonly fields?: boolean | undefined
   /** Resolves the columns and the offset ranges, but does not run the query. */
   readonly explain?: boolean | undefined
-  /** Writes the result to this Parquet file instead of calling `onRows`. The file appears only when it is complete. */
+  /** Writes the result to this Parquet file instead of calling `onRows`, whatever its size. The file appears only when it is complete. */
   readonly parquetFile?: string | undefined
   /** Set it to false to scan whole topics whatever the filters say. The rows must be the same. */
   readonly pushdown?: boolean | undefined

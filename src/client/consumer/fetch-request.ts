@@ -3,6 +3,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { NetAddress } from '../../env/network.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
 import {
   ATTRIBUTES_FIELD_POS,
   crcAt,
@@ -29,8 +30,9 @@ export interface FetchedPartition {
 
 type Wanted = TopicPartition & { readonly offset: number }
 
-/** The highest Fetch version used, because later versions identify topics by id instead of by name. */
+/** The highest Fetch version that identifies topics by name, and the first that identifies them by id. */
 const FETCH_VERSION_MAX = 12
+const FETCH_VERSION_BY_ID = 13
 const ANSWER_GRACE_MS = 10_000
 
 /** Fetches and decodes records. Throws KafkaError, RequestError, or BadBatchError for a corrupt batch. */
@@ -69,8 +71,12 @@ export async function fetchBatches(
   options: Omit<ConsumerOptions, 'checkCrcs' | 'onOutOfRange' | 'retryBackoffMs' | 'isolation'> & {
     /** Default: `read_uncommitted`. */
     readonly isolation?: Isolation
+    /** The id of the one topic in `wanted`. A broker that knows topic ids then refuses to serve another topic of the same name. */
+    readonly topicId?: string | undefined
   },
 ): Promise<Map<string, FetchedBatches>> {
+  const { topicId = ZERO_UUID } = options
+  const versionMax = topicId === ZERO_UUID ? FETCH_VERSION_MAX : FETCH_VERSION_BY_ID
   const connection = await cluster.connectionTo(at.node, at.lane)
   const answer = await connection.request(
     fetch,
@@ -81,6 +87,7 @@ export async function fetchBatches(
       maxBytes: options.fetchBytesMax,
       topics: byTopic(wanted).map(([topic, partitions]) => ({
         topic,
+        topicId,
         partitions: partitions.map(({ partition, offset, leaderEpoch }) => ({
           partition,
           fetchOffset: offset,
@@ -90,12 +97,13 @@ export async function fetchBatches(
       })),
       forgottenTopicsData: [],
     }),
-    { versionMax: FETCH_VERSION_MAX, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
+    { versionMax, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
   )
   throwIfError(answer.errorCode, 'fetch')
   const asked = new Set(wanted.map(clientPartitionKey))
   const partitions = new Map<string, FetchedBatches>()
-  for (const { topic, partitions: answers } of answer.responses) {
+  for (const { partitions: answers, ...named } of answer.responses) {
+    const topic = topicId !== ZERO_UUID && named.topicId === topicId ? (wanted[0]?.topic ?? '') : named.topic
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of answers) {
       const key = clientPartitionKey({ topic, partition: partitionIndex })
       const bytes = records ?? new Uint8Array(0)

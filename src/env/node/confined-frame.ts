@@ -1,0 +1,16 @@
+// The format of messages on the pipe of a confined process.
+
+export const CONFINED_PIPE_FD = 3
+
+/** A frame begins with two uint32s: the lengths of its JSON body and of the bytes after it. */
+export const CONFINED_HEADER_BYTES = 8
+
+export function encodeConfinedFrame(body: unknown, attachedBytes: number): Buffer {
+  const json = JSON.stringify(body)
+  const length = Buffer.byteLength(json)
+  const frame = Buffer.allocUnsafe(CONFINED_HEADER_BYTES + length)
+  frame.writeUInt32BE(length, 0)
+  frame.writeUInt32BE(attachedBytes, 4)
+  frame.write(json, CONFINED_HEADER_BYTES)
+  return frame
+}

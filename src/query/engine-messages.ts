@@ -1,0 +1,79 @@
+// The messages between the runner and the engine process. The runner sends the job. From then on only the engine speaks first, and
+// it waits for the reply to each call.
+
+import type { FramedSchemaId } from '../schemas/records/framing.ts'
+import type { SchemaWithReferences } from '../schemas/schema.ts'
+import type { ColumnOverride, QueryErrorCode, ResultColumn, Row, UndecodableRecord } from './query.ts'
+
+export interface EngineJob {
+  readonly sql: string
+  readonly overrides: readonly ColumnOverride[]
+  readonly fields: boolean
+  readonly explain: boolean
+  readonly memoryBytes: number
+  readonly threads: number | undefined
+  readonly scratchDirectory: string | undefined
+  readonly parquetFile: string | undefined
+}
+
+/** Conditions that all rows of interest meet. Every limit is inclusive, and an absent one does not apply. */
+export interface ScanBounds {
+  partitions?: readonly number[]
+  partitionMin?: number
+  partitionMax?: number
+  offsetMin?: number
+  offsetMax?: number
+  timestampMsMin?: number
+}
+
+/** `bytes` bytes of committed data batches, of which the records from offset `from` up to, but not including, `to` count. */
+export interface BatchRun {
+  readonly partition: number
+  readonly from: number
+  readonly to: number
+  readonly bytes: number
+  /** In a sample, how many more records are wanted. */
+  readonly recordsMax?: number | undefined
+}
+
+export interface EngineCalls {
+  /** Authorizes and looks up the statement's topics. The other calls accept only these. */
+  topics: { args: { readonly names: readonly string[] }; reply: null }
+  'list-topics': { args: object; reply: readonly string[] }
+  /** Fixes the topic's offset ranges. */
+  plan: { args: { readonly topic: string; readonly bounds: ScanBounds }; reply: null }
+  versions: { args: { readonly topic: string }; reply: readonly SchemaWithReferences[] }
+  schema: {
+    args: { readonly topic: string; readonly id: FramedSchemaId; readonly subject: string }
+    reply: SchemaWithReferences | string
+  }
+  /** Begins a scan of the topic's ranges or of its sample, and returns the scan's number. */
+  open: { args: { readonly topic: string; readonly sample: boolean }; reply: number }
+  /** The runs' batches follow the reply in the same order. No runs: the scan is complete. */
+  next: { args: { readonly scan: number; readonly counts: EngineCounts }; reply: readonly BatchRun[] }
+}
+
+export type EngineCall = {
+  [Kind in keyof EngineCalls]: { readonly kind: Kind } & EngineCalls[Kind]['args']
+}[keyof EngineCalls]
+
+export interface EngineCounts {
+  scannedRecords: number
+  undecodableRecords: number
+  readonly undecodable: UndecodableRecord[]
+}
+
+/** What the engine has seen so far. Every part of the result carries it, because the runner may stop at any of them. */
+export interface EngineReport {
+  readonly counts: EngineCounts
+  readonly warnings: readonly string[]
+}
+
+export type FromEngine =
+  | EngineCall
+  | { readonly kind: 'columns'; readonly columns: readonly ResultColumn[] }
+  | { readonly kind: 'rows'; readonly rows: readonly Row[]; readonly report: EngineReport }
+  | { readonly kind: 'done'; readonly rowsInFile: number; readonly report: EngineReport }
+  | { readonly kind: 'failed'; readonly code: QueryErrorCode; readonly message: string }
+
+export type ToEngine = EngineJob | EngineCalls[keyof EngineCalls]['reply']

@@ -1,0 +1,35 @@
+// Opens the engine's in-memory DuckDB, and locks it down before it sees the user's SQL.
+
+import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import type { EngineJob } from '../engine-messages.ts'
+import { quoteString } from '../sql-text.ts'
+
+export async function openLockedDatabase(
+  job: Pick<EngineJob, 'memoryBytes' | 'threads' | 'scratchDirectory' | 'parquetFile'>,
+): Promise<DuckDBConnection> {
+  const instance = await DuckDBInstance.create(':memory:', {
+    memory_limit: `${job.memoryBytes}B`,
+    temp_directory: job.scratchDirectory ?? '',
+    autoinstall_known_extensions: 'false',
+    autoload_known_extensions: 'false',
+    allow_community_extensions: 'false',
+    allow_persistent_secrets: 'false',
+    // These threads serve remote files, and their stacks would count against the memory limit.
+    async_threads: '0',
+    ...(job.threads === undefined ? {} : { threads: String(job.threads) }),
+  })
+  const connection = await instance.connect()
+  const statements = [
+    "SET TimeZone = 'UTC'",
+    // These two make DuckDB hand over rows as it finds them, rather than collect full chunks.
+    "SET streaming_buffer_size = '1B'",
+    'SET enable_caching_operators = false',
+    ...(job.parquetFile === undefined ? [] : [`SET allowed_paths = [${quoteString(job.parquetFile)}]`]),
+    'SET enable_external_access = false',
+    'SET lock_configuration = true',
+    // `now()` is the start of the transaction, so a pushed-down bound and the query itself see the same time.
+    'BEGIN',
+  ]
+  await connection.run(statements.join(';'))
+  return connection
+}

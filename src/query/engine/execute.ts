@@ -1,0 +1,91 @@
+// Runs the job in the engine process, from the SQL text to the last row.
+
+import type { DuckDBConnection, DuckDBPreparedStatement } from '@duckdb/node-api'
+import type { ParentPipe } from '../../env/confined-process.ts'
+import type { EngineJob, EngineReport, FromEngine, ToEngine } from '../engine-messages.ts'
+import type { ResultColumn, Row } from '../query.ts'
+import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
+import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
+import { openLockedDatabase } from './database.ts'
+import { explainEngineError } from './errors.ts'
+import { RunnerLink } from './runner-link.ts'
+import { parseStatement } from './statement.ts'
+import { TopicViews } from './topic-views.ts'
+
+/** A message ends with the row that reaches this size, so that parsing it does not stall the runner's event loop. */
+const MESSAGE_CHARACTERS = 256 * 1024
+
+export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
+  const job = pipe.receive().body as EngineJob
+  const link = new RunnerLink(pipe)
+  const views = new TopicViews(link)
+  const report = (): EngineReport => ({ counts: link.counts, warnings: views.warnings() })
+  try {
+    const connection = await openLockedDatabase(job)
+    const statement = await parseStatement(connection, job.sql)
+    link.call({ kind: 'topics', names: statement.topics })
+    await views.create(connection, statement, job)
+    const sql = statement.listsTopics ? listOfNames(link.call({ kind: 'list-topics' }).body) : job.sql
+
+    const prepared = await connection.prepare(sql)
+    const columns = Array.from({ length: prepared.columnCount }, (_, i): ResultColumn => {
+      const type = prepared.columnType(i)
+      return { name: prepared.columnName(i), type: sqlTypeName(type), kind: cellKindOf(type) }
+    })
+    pipe.send({ kind: 'columns', columns })
+    let rowsInFile = 0
+    if (job.parquetFile !== undefined) rowsInFile = await writeParquet(connection, sql, columns, job.parquetFile)
+    else if (!job.explain) await streamRows(prepared, (rows) => pipe.send({ kind: 'rows', rows, report: report() }))
+    if (views.failure !== undefined) throw views.failure.error
+    pipe.send({ kind: 'done', rowsInFile, report: report() })
+  } catch (error) {
+    const { code, message } = explainEngineError(views.failure?.error ?? error, job, views.columnNames())
+    pipe.send({ kind: 'failed', code, message })
+  }
+}
+
+function listOfNames(names: readonly string[]): string {
+  return `SELECT unnest([${names.map(quoteString).join()}]::VARCHAR[]) AS name`
+}
+
+async function streamRows(prepared: DuckDBPreparedStatement, send: (rows: readonly Row[]) => void): Promise<void> {
+  const result = await prepared.stream()
+  const writers = result.columnTypes().map(cellWriterOf)
+  for await (const chunk of result) {
+    const vectors = writers.map((_, i) => chunk.getColumnVector(i))
+    const { rowCount } = chunk
+    let rows: Row[] = []
+    for (let at = 0, characters = 0; at < rowCount; at++) {
+      const row = vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
+      rows.push(row)
+      for (const cell of row) characters += (cell?.length ?? 0) + 4
+      if (characters < MESSAGE_CHARACTERS && at < rowCount - 1) continue
+      send(rows)
+      rows = []
+      characters = 0
+    }
+    // The garbage collector does not see the chunk's native memory, and would free it late.
+    chunk.reset()
+  }
+}
+
+/** Returns the number of rows. `query` takes the statement as a string, so its text cannot alter the COPY around it. */
+async function writeParquet(
+  connection: DuckDBConnection,
+  sql: string,
+  columns: readonly ResultColumn[],
+  file: string,
+): Promise<number> {
+  const names = distinctNames(columns)
+  const selected = columns.map(({ type }, i) => {
+    // DuckDB would store 128-bit integers, such as sums of BIGINT, as DOUBLE.
+    const exact = type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b/g, (word) =>
+      /^\w/.test(word) ? 'DECIMAL(38,0)' : word,
+    )
+    return `#${i + 1}${exact === type ? '' : `::${exact}`} AS ${quoteIdentifier(names[i]!)}`
+  })
+  const source = `SELECT ${selected.join()} FROM query(${quoteString(sql)})`
+  const options = 'FORMAT parquet, COMPRESSION zstd, USE_TMP_FILE false'
+  const result = await connection.runAndReadAll(`COPY (${source}) TO ${quoteString(file)} (${options})`)
+  return Number(result.value(0, 0))
+}

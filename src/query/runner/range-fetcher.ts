@@ -1,0 +1,128 @@
+// Sends the Fetch requests of all scans of one query, two at a time at most, and retries them over leader changes.
+
+import { isTransient, KafkaError, throwIfError } from '../../client/client-error.ts'
+import type { ConnectionPoolKey, NodeInfo } from '../../client/cluster.ts'
+import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
+import { watchLeaders } from '../../client/leader-watch.ts'
+import { clientPartitionKey, groupByLeader } from '../../client/partition-offsets.ts'
+import { Condition } from '../../env/condition.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { QueryContext } from '../query.ts'
+import { QueryError } from '../result.ts'
+import { type FetchedPiece, type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
+import type { QueryTopics } from './query-topics.ts'
+
+const FETCH_BYTES_MAX = 2 * 1024 * 1024
+/** A fetch is sized for the offsets that remain, so that a short range does not read far beyond its end. */
+const BYTES_PER_OFFSET_GUESS = 1024
+const PARTITION_BYTES_MIN = 32 * 1024
+/** The records exist already, so a broker waits only if it is a new leader or reads from tiered storage. */
+const FETCH_WAIT_MS = 500
+const OUTSTANDING_FETCHES_MAX = 6
+
+export class RangeFetcher {
+  fetchedBytes = 0
+  /** The number of fetches, over all scans, that have begun and that the engine has not taken. It bounds the runner's memory. */
+  outstanding = 0
+  readonly #context: QueryContext
+  readonly #topics: QueryTopics
+  readonly #signal: AbortSignal
+  readonly #lanes: readonly ConnectionPoolKey[]
+  readonly #freeLanes: ConnectionPoolKey[]
+  readonly #laneFreed = new Condition()
+
+  constructor(context: QueryContext, topics: QueryTopics, signal: AbortSignal) {
+    this.#context = context
+    this.#topics = topics
+    this.#signal = signal
+    this.#lanes = [context.cluster.openLane(), context.cluster.openLane()]
+    this.#freeLanes = [...this.#lanes]
+  }
+
+  get mayReadAhead(): boolean {
+    return this.outstanding < OUTSTANDING_FETCHES_MAX
+  }
+
+  leaderId(topic: string, partition: number): number | undefined {
+    return this.#context.cluster.leaderOf(topic, partition)?.node.id
+  }
+
+  /** Advances at least one of the cursors, or throws. */
+  async fetch(topic: string, cursors: readonly RangeCursor[]): Promise<FetchedPiece[]> {
+    while (this.#freeLanes.length === 0) await this.#laneFreed.until(() => this.#freeLanes.length > 0)
+    const lane = this.#freeLanes.pop()!
+    try {
+      return await this.#topics.request(`the topic ${topic}`, async () => {
+        try {
+          return await this.#attempt(topic, cursors, lane)
+        } catch (error) {
+          // This also refreshes the leaders for the next attempt.
+          if (isTransient(error) && !this.#signal.aborted) await this.#topics.confirm([topic])
+          throw error
+        }
+      })
+    } finally {
+      this.#freeLanes.push(lane)
+      this.#laneFreed.wake()
+    }
+  }
+
+  close(): void {
+    for (const lane of this.#lanes) this.#context.cluster.closeLane(lane)
+  }
+
+  async #attempt(topic: string, cursors: readonly RangeCursor[], lane: ConnectionPoolKey): Promise<FetchedPiece[]> {
+    const wanted = cursors.map((cursor) => ({ topic, partition: cursor.partition, cursor }))
+    const [group] = await groupByLeader(this.#context.cluster, wanted)
+    const [node, led] = group!
+    const ledCursors = led.map(({ cursor }) => cursor)
+    const response = await this.#request(topic, ledCursors, node, lane)
+
+    const bytes = [...response.values()].reduce((sum, partition) => sum + partition.bytes.length, 0)
+    this.fetchedBytes += bytes
+    await this.#context.onFetched?.(topic, bytes)
+
+    // Every error is thrown before any cursor moves, so that a retry loses nothing.
+    const answers = led.flatMap(({ cursor, ...partition }) => {
+      const answer = response.get(clientPartitionKey(partition))
+      if (answer?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) throw recordsDeleted(topic, cursor)
+      throwIfError(answer?.errorCode ?? 0, `partition ${cursor.partition}`)
+      return answer === undefined ? [] : [{ cursor, answer }]
+    })
+    const pieces = answers.flatMap(({ cursor, answer }) => takeCommittedBatches(topic, cursor, answer) ?? [])
+    if (pieces.length > 0) return pieces
+    const { partition, next } = ledCursors[0]!
+    throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `partition ${partition}`, `no records came for offset ${next}`)
+  }
+
+  async #request(
+    topic: string,
+    cursors: readonly RangeCursor[],
+    node: NodeInfo,
+    lane: ConnectionPoolKey,
+  ): Promise<Map<string, FetchedBatches>> {
+    const { cluster } = this.#context
+    this.#signal.throwIfAborted()
+    const { topicId } = this.#topics.authorized(topic)
+    const wanted = cursors.map(({ partition, next }) => {
+      return { topic, partition, offset: next, leaderEpoch: cluster.leaderOf(topic, partition)?.epoch ?? -1 }
+    })
+    const offsets = Math.max(...cursors.map(({ next, end, budget }) => Math.min(end - next, budget?.records ?? end)))
+    // A frozen leader keeps its connection open. Closing it fails the request, which is then sent to the new leader.
+    const stopWatch = watchLeaders(cluster, node, { waiting: () => wanted, moved: () => cluster.closeLane(lane) })
+    return fetchBatches(cluster, { node, lane }, wanted, {
+      isolation: 'read_committed',
+      topicId,
+      fetchWaitMs: FETCH_WAIT_MS,
+      fetchBytesMin: 1,
+      fetchBytesMax: FETCH_BYTES_MAX,
+      partitionBytesMax: Math.min(Math.max(offsets * BYTES_PER_OFFSET_GUESS, PARTITION_BYTES_MIN), FETCH_BYTES_MAX),
+    }).finally(stopWatch)
+  }
+}
+
+function recordsDeleted(topic: string, { partition, next }: RangeCursor): QueryError {
+  const what = `Offset ${next} of partition ${partition} of ${topic} was deleted before the query had read it.`
+  const advice = 'Run it again, or leave out the oldest records with a condition on _kafka_timestamp.'
+  return new QueryError('data-changed', `${what} ${advice}`)
+}
