@@ -13,11 +13,16 @@ import {
   lastOffsetDeltaAt,
   producerIdAt,
 } from '../records/batch-header.ts'
-import { type Codec, UNCOMPRESSED_BYTES_MAX } from '../records/codecs.ts'
+import {
+  type Codec,
+  inspectDecompressed,
+  STORED_UNCOMPRESSED_BYTES_MAX,
+  UNCOMPRESSED_BYTES_MAX,
+} from '../records/codecs.ts'
 import { recompressBatch, setTimestamps } from '../records/rewrite.ts'
 import { validateOrRepairBatch } from '../records/repair.ts'
 import type { RecordError, ValidationRules, ValidBatch } from '../records/validate.ts'
-import { unreachable } from '../base/assert.ts'
+import { assert, unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
@@ -172,8 +177,11 @@ function withTopicCompression(records: Uint8Array, valid: ValidBatch, config: To
     gzip: config['compression.gzip.level'],
     zstd: config['compression.zstd.level'],
   }
-  const payload = valid.decompressed ?? records.subarray(BATCH_HEADER_BYTES)
-  return recompressBatch(records, payload, { codec, level: levels[codec] })
+  const sent = records.subarray(BATCH_HEADER_BYTES)
+  return inspectDecompressed(valid.codec, sent, STORED_UNCOMPRESSED_BYTES_MAX, (payload) => {
+    assert(payload.kind === 'ok', 'a valid batch decompresses')
+    return recompressBatch(records, payload.bytes, { codec, level: levels[codec] })
+  })
 }
 
 /** Checks the size again, because recompression may have grown the batch. */

@@ -6,8 +6,10 @@ import { test } from 'node:test'
 import { createZstdDecompress, gzipSync, zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
-import { CODECS, codecId, codecOf, compress, decompress, type Codec } from './codecs.ts'
+import { CODECS, codecId, codecOf, compress, decompress, decompressUsing, type Codec } from './codecs.ts'
+import { DecompressionScratch } from './scratch/scratch.ts'
 import { ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
+import { large, xerial } from './testing/codec-samples.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const snappyjs: { compress(input: Uint8Array): Uint8Array; uncompress(input: Uint8Array): Uint8Array } = createRequire(
@@ -36,17 +38,6 @@ const content = fc
     { maxLength: 12 },
   )
   .map((parts) => new Uint8Array(Buffer.concat(parts)))
-
-/** Returns partly random, partly repetitive data that spans several blocks in every codec. */
-function large(): Uint8Array {
-  const bytes = new Uint8Array(300_000)
-  let state = 1
-  for (let i = 0; i < bytes.length; i++) {
-    state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0
-    bytes[i] = i % 70_000 < 20_000 ? state >>> 24 : (i >> 4) % 23
-  }
-  return bytes
-}
 
 test('codec ids are those of the batch attributes', () => {
   assert.deepEqual(CODECS.map(codecId), [0, 1, 2, 3, 4])
@@ -224,16 +215,6 @@ test('xxHash matches its published vectors', () => {
   assert.equal(hash('Nobody inspects the spammish repetition'), 0xe2293b2f)
 })
 
-function xerial(blocks: readonly Uint8Array[]): Uint8Array {
-  const header = Buffer.from('82534e4150505900' + '00000001' + '00000001', 'hex')
-  const parts = blocks.flatMap((block) => {
-    const length = Buffer.alloc(4)
-    length.writeInt32BE(block.length)
-    return [length, block]
-  })
-  return Buffer.concat([header, ...parts])
-}
-
 function xerialChunks(bytes: Uint8Array): Uint8Array[] {
   const view = Buffer.from(bytes)
   assert.equal(view.subarray(0, 16).toString('hex'), '82534e41505059000000000100000001')
@@ -283,7 +264,7 @@ test('a later gzip member or zstd frame may end exactly where the output buffer 
 test('on an unknown version of Node, concatenated streams give the same results without its zlib handle', (t) => {
   const parts = ['first', '', 'x'.repeat(9_000), 'last'].map((text) => Buffer.from(text))
   const whole = Buffer.concat(parts)
-  const outcomes = () =>
+  const outcomes = (scratch = new DecompressionScratch()) =>
     (['gzip', 'zstd'] as const).map((codec) => {
       const bytes = Buffer.concat(parts.map((part) => compress(codec, part)))
       const damaged = Array.from(bytes, (byte, at) => [bytes.subarray(0, at), bytes.with(at, byte ^ 0x10)])
@@ -291,6 +272,8 @@ test('on an unknown version of Node, concatenated streams give the same results 
         ...damaged.flat().map((input) => decompress(codec, input, MAX, 'lenient')),
         ...[0, 5, 9_005, whole.length - 1].map((max) => decompress(codec, bytes, max, 'lenient')),
       ]
+      const single = decompressUsing(scratch, codec, compress(codec, whole), MAX, 'strict')
+      assert.ok(single.kind === 'ok' && whole.equals(single.bytes))
       const last = decompress(codec, bytes, whole.length, 'lenient')
       assert.deepEqual(last, { kind: 'ok', bytes: whole })
       return results.map((result) => (result.kind === 'ok' ? result.bytes : result.kind))

@@ -1,6 +1,7 @@
 // The compression codecs of record batches, with Kafka's ids and names. `compress` and `decompress` are synchronous and pure.
 // Decompression is bounded: a declared size is checked before anything is allocated, and the output never exceeds the caller's limit.
-// gzip and zstd come from Node; snappy and lz4 are implemented here.
+// gzip and zstd come from Node; snappy and lz4 are implemented here. Each decoder has a fast path in scratch/, which reuses
+// its memory. Whatever that path does not accept is decoded again without it, so every fault comes from the portable decoders.
 
 import {
   constants,
@@ -16,6 +17,7 @@ import {
 import { assert, unreachable } from '../base/assert.ts'
 import { CodecFault, corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
 import { lz4Compress, lz4Decompress } from './lz4.ts'
+import { DecompressionScratch } from './scratch/scratch.ts'
 import { snappyCompress, snappyDecompress } from './snappy.ts'
 import { type DecodedStream, ConcatenatedStreamDecoder, type ZlibStreamFormat } from './stream-decoder.ts'
 
@@ -63,6 +65,9 @@ const ZSTD_FRAMES: ZlibStreamFormat = {
   decodeFirst: (input, maxBytes) => inflated(zstdDecompressSync(input, smallChunkOptions(input, maxBytes))),
 }
 
+/** Shared by all callers on this thread. That is safe because it is only borrowed synchronously, and no result depends on its content. */
+const threadScratch = new DecompressionScratch()
+
 export type DecompressResult =
   | { readonly kind: 'ok'; readonly bytes: Uint8Array }
   /** Malformed input; the message says how. */
@@ -77,8 +82,37 @@ export function decompress(
   maxBytes: number,
   strictness: DecompressionStrictness = 'strict',
 ): DecompressResult {
+  return threadScratch.borrow(() => {
+    const result = decompressUsing(threadScratch, codec, bytes, maxBytes, strictness)
+    return result.kind === 'ok' && threadScratch.holds(result.bytes)
+      ? { kind: 'ok', bytes: Buffer.from(result.bytes) }
+      : result
+  })
+}
+
+/**
+ * Decompresses strictly, and calls `inspect` with the result. This saves `decompress`'s allocation and copy, because the bytes may be
+ * in reused memory. So `inspect` must not keep or return them, and must not decompress anything itself.
+ */
+export function inspectDecompressed<T>(
+  codec: Codec,
+  bytes: Uint8Array,
+  maxBytes: number,
+  inspect: (result: DecompressResult) => T,
+): T {
+  return threadScratch.borrow(() => inspect(decompressUsing(threadScratch, codec, bytes, maxBytes, 'strict')))
+}
+
+/** With a `scratch`, the bytes are valid only until its next use. Without one, only the portable decoders run. */
+export function decompressUsing(
+  scratch: DecompressionScratch | undefined,
+  codec: Codec,
+  bytes: Uint8Array,
+  maxBytes: number,
+  strictness: DecompressionStrictness,
+): DecompressResult {
   try {
-    return { kind: 'ok', bytes: decompressed(codec, bytes, maxBytes, strictness) }
+    return { kind: 'ok', bytes: decompressed(scratch, codec, bytes, maxBytes, strictness) }
   } catch (error) {
     return faultOf(error, codec)
   }
@@ -111,6 +145,7 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
 }
 
 function decompressed(
+  scratch: DecompressionScratch | undefined,
   codec: Codec,
   bytes: Uint8Array,
   maxBytes: number,
@@ -121,13 +156,14 @@ function decompressed(
       if (bytes.length > maxBytes) throw new CodecFault('too-large', `more than ${maxBytes} bytes`)
       return bytes
     case 'gzip':
-      return strictness === 'strict' ? wholeGzip(bytes, maxBytes) : leadingGzip(bytes, maxBytes)
+      if (strictness === 'lenient') return leadingGzip(bytes, maxBytes)
+      return scratch?.tryDecode(codec, bytes, maxBytes) ?? wholeGzip(bytes, maxBytes)
     case 'snappy':
-      return snappyDecompress(bytes, maxBytes, strictness)
+      return snappyDecompress(bytes, maxBytes, strictness, scratch)
     case 'lz4':
-      return lz4Decompress(bytes, maxBytes, strictness)
+      return lz4Decompress(bytes, maxBytes, strictness, scratch)
     case 'zstd':
-      return wholeZstd(bytes, maxBytes)
+      return scratch?.tryDecode(codec, bytes, maxBytes) ?? wholeZstd(bytes, maxBytes)
     default:
       return unreachable(codec)
   }

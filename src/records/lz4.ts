@@ -4,6 +4,7 @@
 
 import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashFourBytes, fourBytesEqual } from './copy-match.ts'
+import type { DecompressionScratch } from './scratch/scratch.ts'
 import { xxhash32 } from './xxhash32.ts'
 
 const FRAME_MAGIC = 0x184d2204
@@ -36,17 +37,18 @@ interface Frame {
 
 /**
  * Decompresses one LZ4 frame, or throws CodecFault. Lenient mode ignores the content size, the content checksum and trailing bytes,
- * like Kafka's reader.
+ * like Kafka's reader. With `scratch`, the result may be a view of its memory.
  */
 export function lz4Decompress(
   bytes: Uint8Array,
   maxBytes: number,
   strictness: DecompressionStrictness = 'strict',
+  scratch?: DecompressionScratch,
 ): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
   if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw outputTooLargeFault(maxBytes)
-  let out = new Uint8Array(firstCapacity(frame, bytes.length, maxBytes))
+  let out = scratch?.output ?? new Uint8Array(firstCapacity(frame, bytes.length, maxBytes))
   let written = 0
   let at = frame.at
   for (;;) {
@@ -62,8 +64,11 @@ export function lz4Decompress(
     const blockMax = stored ? length : Math.min(frame.blockBytesMax, length * EXPANSION_MAX)
     out = ensureCapacity(out, written, blockMax, maxBytes)
     const limit = Math.min(written + blockMax, maxBytes)
-    if (!stored) written = decodeBlock(bytes, at, at + length, out, written, limit, maxBytes)
-    else {
+    if (!stored) {
+      written =
+        scratch?.blockDecoders?.decode('lz4', bytes.subarray(at, at + length), out, written, limit) ??
+        decodeBlock(bytes, at, at + length, out, written, limit, maxBytes)
+    } else {
       if (length > limit - written) throw outputTooLargeFault(maxBytes)
       copyLiteral(bytes, at, out, written, length)
       written += length
@@ -161,7 +166,7 @@ function ensureCapacity(
   return grown
 }
 
-/** Decodes `source[at, end)` into `out` from `start`, not beyond `limit`; returns where the output ends. */
+/** Decodes `source[at, end)` into `out` from `start`, not beyond `limit`; returns where the output ends. See also block-decoders.wat. */
 function decodeBlock(
   source: Uint8Array,
   at: number,

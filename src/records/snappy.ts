@@ -6,6 +6,7 @@
 import { corruptDataFault, type DecompressionStrictness, outputTooLargeFault } from './codec-fault.ts'
 import { copyLiteral, copyMatch, hashFourBytes, fourBytesEqual } from './copy-match.ts'
 import { int32At, putInt32 } from './batch-header.ts'
+import type { DecompressionScratch } from './scratch/scratch.ts'
 
 const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00)
 const XERIAL_HEADER_BYTES = 16
@@ -15,30 +16,36 @@ const CHUNK_BYTES = 32 * 1024
 const EXPANSION_MAX = 22
 const HASH_BITS = 13
 
-/** Decompresses xerial-framed or raw Snappy data. Throws CodecFault. */
+/** Decompresses xerial-framed or raw Snappy data. Throws CodecFault. With `scratch`, the result may be a view of its memory. */
 export function snappyDecompress(
   sent: Uint8Array,
   maxBytes: number,
   strictness: DecompressionStrictness = 'strict',
+  scratch?: DecompressionScratch,
 ): Uint8Array {
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
-  if (!isXerial(bytes)) {
-    const raw = rawHeader(bytes, 0, bytes.length)
-    if (raw.length > maxBytes) throw outputTooLargeFault(maxBytes)
-    const out = new Uint8Array(raw.length)
-    decodeRaw(bytes, raw.at, bytes.length, out, 0, raw.length)
-    return out
-  }
-  const out = new Uint8Array(xerialLength(bytes, maxBytes))
+  const isFramed = isXerial(bytes)
+  const length = isFramed ? xerialLength(bytes, maxBytes) : rawHeader(bytes, 0, bytes.length).length
+  if (length > maxBytes) throw outputTooLargeFault(maxBytes)
+  const out = scratch !== undefined && length <= scratch.output.length ? scratch.output : new Uint8Array(length)
   let written = 0
-  for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
-    const end = at + 4 + int32At(bytes, at)
-    const raw = rawHeader(bytes, at + 4, end)
-    decodeRaw(bytes, raw.at, end, out, written, written + raw.length)
-    written += raw.length
-    at = end
+  const decodeBlock = (from: number, end: number): void => {
+    const raw = rawHeader(bytes, from, end)
+    const limit = written + raw.length
+    const decoded = scratch?.blockDecoders?.decode('snappy', bytes.subarray(raw.at, end), out, written, limit)
+    if (decoded === undefined) decodeRaw(bytes, raw.at, end, out, written, limit)
+    written = limit
   }
-  return out
+  if (isFramed) {
+    for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
+      const end = at + 4 + int32At(bytes, at)
+      decodeBlock(at + 4, end)
+      at = end
+    }
+  } else {
+    decodeBlock(0, bytes.length)
+  }
+  return out.subarray(0, written)
 }
 
 /** Compresses in the xerial framing, as Java's producer does. */
@@ -115,7 +122,7 @@ function rawHeader(bytes: Uint8Array, from: number, to: number): { length: numbe
   return { length, at }
 }
 
-/** Decodes the elements in `source[at, end)` into exactly `out[start, limit)`. */
+/** Decodes the elements in `source[at, end)` into exactly `out[start, limit)`. See also block-decoders.wat. */
 function decodeRaw(source: Uint8Array, at: number, end: number, out: Uint8Array, start: number, limit: number): void {
   let to = start
   while (at < end) {

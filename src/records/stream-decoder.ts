@@ -1,28 +1,9 @@
 // Decodes many concatenated compressed streams into one buffer, reusing a single zlib decoder. Node's synchronous functions create a
-// new decoder for every stream, which for tiny streams costs far more than the decoding. Node has no public API for reusing a decoder
-// synchronously, so this calls its internal handle, as npm's `minizlib` does. On untested Node versions it falls back to the public
+// new decoder for every stream, which for tiny streams costs far more than the decoding. On untested Node versions it falls back to those
 // functions.
 
-import type { createInflateRaw, createZstdDecompress } from 'node:zlib'
 import { outputTooLargeFault } from './codec-fault.ts'
-
-type Stream = ReturnType<typeof createInflateRaw | typeof createZstdDecompress>
-
-interface Engine {
-  readonly _handle: {
-    writeSync(
-      flush: number,
-      input: Uint8Array,
-      inputAt: number,
-      inputBytes: number,
-      output: Uint8Array,
-      outputAt: number,
-      outputBytes: number,
-    ): void
-  }
-  /** After each write, holds the number of unused output bytes and the number of unread input bytes. */
-  readonly _writeState: Uint32Array
-}
+import { type ZlibEngine, zlibEngineOf, type ZlibStream } from './zlib-engine.ts'
 
 /** The output of one compressed stream, and the number of input bytes that it consumed. */
 export interface DecodedStream {
@@ -31,7 +12,7 @@ export interface DecodedStream {
 }
 
 export interface ZlibStreamFormat {
-  readonly create: () => Stream
+  readonly create: () => ZlibStream
   /** The codec's flush mode for the end of the input. */
   readonly finish: number
   /** Decodes the first stream through Node's public functions. */
@@ -39,21 +20,11 @@ export interface ZlibStreamFormat {
 }
 
 const FIRST_OUTPUT_BYTES = 4096
-/** The Node versions whose internal `writeSync` signature is known. Calling it with the wrong arguments would abort the process. */
-const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
-
-function engineOf(stream: Stream): Engine | undefined {
-  // oxlint-disable-next-line no-restricted-globals -- the version decides only how fast the same bytes are decoded
-  if (!NODE_MAJORS_WITH_KNOWN_HANDLE.includes(Number.parseInt(process.versions.node))) return undefined
-  const { _handle: handle, _writeState: state } = stream as unknown as Partial<Engine>
-  const isKnown = typeof handle?.writeSync === 'function' && state instanceof Uint32Array && state.length === 2
-  return isKnown ? { _handle: handle, _writeState: state } : undefined
-}
 
 export class ConcatenatedStreamDecoder {
   readonly #format: ZlibStreamFormat
-  readonly #stream: Stream
-  readonly #engine: Engine | undefined
+  readonly #stream: ZlibStream
+  readonly #engine: ZlibEngine | undefined
   readonly #bytesMax: number
   #output: Uint8Array = Buffer.allocUnsafe(FIRST_OUTPUT_BYTES)
   #length = 0
@@ -62,7 +33,7 @@ export class ConcatenatedStreamDecoder {
   constructor(format: ZlibStreamFormat, bytesMax: number) {
     this.#format = format
     this.#stream = format.create()
-    this.#engine = engineOf(this.#stream)
+    this.#engine = zlibEngineOf(this.#stream)
     this.#bytesMax = bytesMax
     // Suppress the stream's `error` event, because `decode` already reports errors by throwing.
     this.#stream.on('error', () => {})

@@ -363,3 +363,13 @@ test('varints and varlongs are exact up to the edges', () => {
   ])
   assert.equal([...recordsOf(batch, 0)][1]?.timestampMs, 0)
 })
+
+test("a batch that is cut short is not completed by the previous batch's decompressed bytes", () => {
+  const payload = [...buildBatch(records(3)).subarray(header.BATCH_HEADER_BYTES)]
+  for (const codec of CODECS) {
+    for (const kept of [0, 1, payload.length >>> 1, payload.length - 1]) {
+      assert.equal(validateProducedBatch(handmade(payload, 3, codec), RULES).kind, 'valid')
+      expectInvalid(handmade(payload.slice(0, kept), 3, codec), 'INVALID_RECORD', /record/)
+    }
+  }
+})

@@ -6,7 +6,7 @@
 import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import * as header from './batch-header.ts'
-import { codecOf, decompress, type Codec } from './codecs.ts'
+import { codecOf, inspectDecompressed, type Codec } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
 import { canAddTimestampExactly, isTimestampBeyondSafeRange, recordTimestamp } from './timestamps.ts'
 
@@ -43,8 +43,6 @@ export type ValidationError = keyof typeof VALIDATION_ERRORS
 export interface ValidBatch {
   readonly kind: 'valid'
   readonly codec: Codec
-  /** The decompressed records, or undefined if the batch is not compressed. */
-  readonly decompressed: Uint8Array | undefined
   readonly recordCount: number
   /** The largest timestamp of its records, -1 where none has one. */
   readonly maxTimestampMs: number
@@ -70,7 +68,7 @@ export const RECORD_ERRORS_MAX = 100
 
 /** Validates `bytes`, the records that a Produce request sent for one partition. */
 export function validateProducedBatch(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
-  return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkRecords(bytes, rules)
+  return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkPayload(bytes, rules)
 }
 
 /** Checks that the input is exactly one complete v2 batch with a valid CRC. */
@@ -164,12 +162,13 @@ function checkMaxTimestamp(bytes: Uint8Array): InvalidBatch | undefined {
 export const UNSAFE_TIMESTAMP_ERROR_TEXT =
   'a timestamp is out of range: values beyond ±2^53 need a later feature level; run "chronik cluster upgrade"'
 
-function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
+function checkPayload(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   const codec = codecOf(header.codecIdAt(bytes, 0)) ?? 'none'
-  let cursor = new RecordCursor(bytes, header.BATCH_HEADER_BYTES, bytes.length)
-  if (codec !== 'none') {
-    const compressed = bytes.subarray(header.BATCH_HEADER_BYTES)
-    const payload = decompress(codec, compressed, rules.uncompressedBytesMax)
+  if (codec === 'none') {
+    return checkRecords(new RecordCursor(bytes, header.BATCH_HEADER_BYTES, bytes.length), bytes, codec, rules)
+  }
+  const compressed = bytes.subarray(header.BATCH_HEADER_BYTES)
+  return inspectDecompressed(codec, compressed, rules.uncompressedBytesMax, (payload) => {
     if (payload.kind === 'corrupt') return invalid('INVALID_RECORD', payload.message)
     if (payload.kind === 'too-large') {
       return invalid(
@@ -177,8 +176,17 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
         `the batch decompresses to more than ${rules.uncompressedBytesMax} bytes: send smaller batches, or raise max.message.bytes`,
       )
     }
-    cursor = new RecordCursor(payload.bytes, 0, payload.bytes.length)
-  }
+    return checkRecords(new RecordCursor(payload.bytes, 0, payload.bytes.length), bytes, codec, rules)
+  })
+}
+
+/** `cursor` is at the first record of the batch `bytes`. It may read reused memory, so the result must not refer to its bytes. */
+function checkRecords(
+  cursor: RecordCursor,
+  bytes: Uint8Array,
+  codec: Codec,
+  rules: ValidationRules,
+): ValidBatch | InvalidBatch {
   const count = header.recordCountAt(bytes, 0)
   const baseTimestampMs = header.baseTimestampAt(bytes, 0)
   const start = cursor.at
@@ -216,7 +224,6 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   return {
     kind: 'valid',
     codec,
-    decompressed: codec === 'none' ? undefined : cursor.bytes,
     recordCount: count,
     maxTimestampMs,
     maxTimestampRight: maxTimestampMs === header.int64At(bytes, header.MAX_TIMESTAMP_FIELD_POS),
