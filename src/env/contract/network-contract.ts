@@ -24,6 +24,7 @@ export function networkContract(name: string, withNetwork: WithNetwork, { usesRo
   }
   listenContract(check)
   streamContract(check)
+  reuseContract(check)
   endContract(check)
   if (!usesRoom) return
   check('most bytes arrive where the receiver wants them', async (subject) => {
@@ -241,6 +242,34 @@ function streamContract(check: Check): void {
     near.connection.destroy()
     await near.until(() => near.closes === 1)
     await listener.close()
+  })
+}
+
+function reuseContract(check: Check): void {
+  check('the writer may overwrite its chunks in onTaken, even if the reader is slow', async (subject) => {
+    const pair = await connectPair(subject)
+    const { connection } = pair.near
+    const whole = testBytes(300_000)
+    let [writes, taken] = [0, 0]
+    const write = async (): Promise<void> => {
+      const copy = whole.slice()
+      writes++
+      connection.write([copy.subarray(0, 70), copy.subarray(70, -5), copy.subarray(-5)], () => {
+        copy.fill(0)
+        taken++
+      })
+      await sleepFor(subject.client.timers, 1)
+    }
+    pair.far.connection.pause()
+    while (connection.pendingBytes < 2 * whole.length) await write()
+    assert.ok(taken < writes)
+    pair.far.connection.resume()
+    await write()
+    await pair.far.until(() => pair.far.received === writes * whole.length)
+    await sleepFor(subject.client.timers, 5)
+    assert.equal(taken, writes)
+    assert.ok(Buffer.concat(Array.from({ length: writes }, () => whole)).equals(pair.far.bytes))
+    await endPair(pair)
   })
 }
 

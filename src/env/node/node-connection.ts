@@ -1,10 +1,11 @@
 // One TCP connection of the real network.
 
-import { writeSync } from 'node:fs'
+import { writeSync, writevSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
 import { acceptBursts } from './accept-bursts.ts'
+import { dropBytes } from './node-file.ts'
 import { plainHost } from './plain-host.ts'
 import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 
@@ -113,33 +114,29 @@ export class NodeConnection implements Connection {
 
   /** Sends all writes of one turn in one system call, because one commit usually releases several responses together. */
   #send(): void {
-    const chunks = withSmallJoined(this.#takeChunks())
-    let last = chunks.pop()
-    if (last === undefined || this.#socket.destroyed) return
+    const all = withSmallJoined(this.#takeChunks())
+    if (all.length === 0 || this.#socket.destroyed) return
     const awaiting = this.#awaiting
     this.#awaiting = undefined
-    if (chunks.length === 0 && awaiting === undefined && !this.#wantsDrain) {
-      const written = this.#tryWrite(last)
-      if (written === last.byteLength) return
-      last = last.subarray(written)
-    }
+    const chunks = dropBytes(all, this.#tryWrite(all))
+    if (chunks.length === 0) return this.#onTaken(awaiting)
     const onWritten = awaiting === undefined ? this.#onWritten : this.#writeCallbackFor(awaiting)
-    if (chunks.length === 0) return void this.#socket.write(last, onWritten)
+    if (chunks.length === 1) return void this.#socket.write(chunks[0]!, onWritten)
     this.#socket.cork()
-    for (const chunk of chunks) this.#socket.write(chunk)
-    this.#socket.write(last, onWritten)
+    for (const chunk of chunks.slice(0, -1)) this.#socket.write(chunk)
+    this.#socket.write(chunks.at(-1)!, onWritten)
     this.#socket.uncork()
   }
 
   /**
-   * Writes a small chunk past the socket's stream, to save the stream's objects and callbacks. Returns the number of
+   * Writes as much as the OS takes at once past the socket's stream, to save the stream's objects and callbacks. Returns the number of
    * bytes written. The socket must not be destroyed, because its descriptor may then belong to another file.
    */
-  #tryWrite(chunk: Uint8Array): number {
-    if (this.#descriptor === undefined || chunk.byteLength >= SMALL_BYTES_MAX) return 0
-    if (this.#socket.writableLength > 0 || this.#socket.writableEnded) return 0
+  #tryWrite(chunks: readonly Uint8Array[]): number {
+    if (this.#descriptor === undefined || this.#socket.writableLength > 0 || this.#socket.writableEnded) return 0
     try {
-      return writeSync(this.#descriptor, chunk, 0, chunk.byteLength)
+      if (chunks.length > 1) return writevSync(this.#descriptor, chunks)
+      return writeSync(this.#descriptor, chunks[0]!, 0, chunks[0]!.byteLength)
     } catch {
       // The stream repeats the write. It waits if the socket's buffer is full, and reports any other error.
       return 0
@@ -148,10 +145,12 @@ export class NodeConnection implements Connection {
 
   /** Returns the write callback for the last chunk, which calls all `awaiting` callbacks. Earlier chunks are written by then. */
   #writeCallbackFor(awaiting: readonly (() => void)[]): (error?: Error | null) => void {
-    return (error) => {
-      if (error === null || error === undefined) for (const onTaken of awaiting) onTaken()
-      this.#onWritten()
-    }
+    return (error) => this.#onTaken(error === null || error === undefined ? awaiting : undefined)
+  }
+
+  #onTaken(awaiting: readonly (() => void)[] | undefined): void {
+    if (awaiting !== undefined) for (const onTaken of awaiting) onTaken()
+    this.#onWritten()
   }
 
   #takeChunks(): Uint8Array[] {
