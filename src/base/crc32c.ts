@@ -16,6 +16,9 @@ const POLYNOMIAL_REVERSED = 0x82f63b78
 /** The constant polynomial 1, in the reversed bit order that the CRC uses. */
 const ONE = 0x8000_0000
 
+/** The register value that four zero bytes turn into the initial value, which is all ones. */
+const BEFORE_INITIAL = 0x641f_6454
+
 const POWER_CACHE_SLOTS = 256
 const powerBytes = new Float64Array(POWER_CACHE_SLOTS).fill(-1)
 const powers = new Int32Array(POWER_CACHE_SLOTS)
@@ -41,6 +44,15 @@ export function crc32cCombine(first: number, second: number, bytes: number): num
   return (multiply(powerOf(bytes), first) ^ second) >>> 0
 }
 
+/**
+ * Returns four bytes, as a big-endian int32, that bring the CRC back to 0 when they follow data whose CRC is `crc`. The CRC of what
+ * comes after them is then the same as if nothing had come before.
+ */
+export function crc32cResetBytes(crc: number): number {
+  const word = ~crc ^ BEFORE_INITIAL
+  return (word << 24) | ((word & 0xff00) << 8) | ((word >>> 8) & 0xff00) | (word >>> 24)
+}
+
 /** Returns x^(8 · bytes). Recent results are cached, because consecutive inputs often have the same size. */
 function powerOf(bytes: number): number {
   const slot = bytes % POWER_CACHE_SLOTS
@@ -54,13 +66,12 @@ function powerOf(bytes: number): number {
   return power
 }
 
-/** The table-driven implementation of `crc32c`, which never uses the native module. */
-export function crc32cTableDriven(bytes: Uint8Array, seed = 0): number {
+/** The table-driven implementation of `crc32c`, which never uses the native module. It covers the bytes from `from` up to `to`. */
+export function crc32cTableDriven(bytes: Uint8Array, seed = 0, from = 0, to = bytes.length): number {
   const t = tables
-  const length = bytes.length
   let crc = ~seed
-  let i = 0
-  for (const last = length - 8; i <= last; i += 8) {
+  let i = from
+  for (const last = to - 8; i <= last; i += 8) {
     crc ^= bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24)
     crc =
       t[1792 + (crc & 255)]! ^
@@ -72,7 +83,7 @@ export function crc32cTableDriven(bytes: Uint8Array, seed = 0): number {
       t[256 + bytes[i + 6]!]! ^
       t[bytes[i + 7]!]!
   }
-  for (; i < length; i++) crc = t[(crc ^ bytes[i]!) & 255]! ^ (crc >>> 8)
+  for (; i < to; i++) crc = t[(crc ^ bytes[i]!) & 255]! ^ (crc >>> 8)
   return ~crc >>> 0
 }
 

@@ -74,6 +74,11 @@ export interface Host {
    * keeps runs deterministic.
    */
   compute<T>(work: () => Promise<T>): Promise<T>
+  /**
+   * True in tests and simulations. A pool then overwrites each buffer that it gets back, so that a use after release fails at once,
+   * and not only when the buffer happens to be reused.
+   */
+  readonly poisonsReleasedMemory: boolean
   /** The resident memory of this process in bytes. */
   memoryBytes(): number
   /** The CPU time that this process has used, over all threads. */

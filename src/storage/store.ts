@@ -201,7 +201,7 @@ export interface StoredLog {
   /**
    * Reads whole batches, from the one that contains `from` up to `below` (exclusive, a batch boundary). Returns at most `maxBytes`,
    * but at least one batch if there is any. A leading filler batch is trimmed to start at `from`. The result is synchronous if the
-   * tail cache has the data.
+   * tail cache has the data, and may be if it was read ahead.
    *
    * Fails with StoreError `offset-out-of-range` below the log start or above the end, `not-local` between the log start and the local
    * start, and `corrupt` if the data fails verification.

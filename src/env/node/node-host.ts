@@ -13,6 +13,7 @@ export const FATAL_EXIT_CODE = 70
 const LOOP_WATCH_MS = 50
 
 export class NodeHost implements Host {
+  readonly poisonsReleasedMemory = false
   readonly #json: boolean
   readonly #meter: ActivityMeter
 

@@ -180,6 +180,7 @@ export class SimHost {
         const timers = new SimTimers(this.#world.scheduler, state)
         return new Promise<void>((resolve) => timers.soon(resolve)).then(() => result)
       },
+      poisonsReleasedMemory: true,
       memoryBytes: () => MEMORY_BYTES,
       cpuSeconds: () => 0,
       descriptors: () => Promise.resolve(undefined),

@@ -51,6 +51,7 @@ export class FakeClock implements Clock, Timers {
     fatal(message: string, cause?: unknown): never {
       throw new Error(message, { cause })
     },
+    poisonsReleasedMemory: true,
     memoryBytes: () => 0,
     cpuSeconds: () => 0,
     descriptors: () => Promise.resolve(undefined),

@@ -8,6 +8,8 @@ import { LogTail } from './log-tail.ts'
 import { tailAppendBytes } from './tail-append.ts'
 import { TailCache } from './tail-cache.ts'
 
+const HOST = { poisonsReleasedMemory: true }
+
 type Step =
   | { readonly kind: 'append'; readonly counts: readonly number[] }
   | { readonly kind: 'clean'; readonly share: number }
@@ -147,7 +149,7 @@ test('reads match appends, referenced bytes stay intact, only clean data is evic
       fc.array(fc.tuple(fc.nat(2), step), { maxLength: 120, size: 'max' }),
       fc.nat(60_000),
       (steps, bound) => {
-        const cache = new TailCache(bound)
+        const cache = new TailCache(HOST, bound)
         const pairs = [new Pair(cache), new Pair(cache), new Pair(cache)]
         for (const [which, each] of steps) {
           const pair = pairs[which]!
@@ -172,7 +174,7 @@ test('reads match appends, referenced bytes stay intact, only clean data is evic
 })
 
 test('small appends share chunks, and cost little more than their bytes once they are clean', () => {
-  const cache = new TailCache(1 << 20)
+  const cache = new TailCache(HOST, 1 << 20)
   const pair = new Pair(cache)
   for (let i = 0; i < 2_000; i++) pair.append([1])
   const bytes = pair.batches.reduce((sum, batch) => sum + batch.bytes, 0)
@@ -185,7 +187,7 @@ test('small appends share chunks, and cost little more than their bytes once the
 })
 
 test('a quiet log reserves no memory for future appends', () => {
-  const cache = new TailCache(0)
+  const cache = new TailCache(HOST, 0)
   const pair = new Pair(cache)
   for (let i = 0; i < 2_000; i++) pair.append([1])
   pair.tail.markClean(asOffset(pair.end))
@@ -196,7 +198,7 @@ test('a quiet log reserves no memory for future appends', () => {
 })
 
 test('memory is reused once it is evicted and its last reader has released it', () => {
-  const pair = new Pair(new TailCache(0))
+  const pair = new Pair(new TailCache(HOST, 0))
   const appendOne = () => pair.append([8_000]).buffer
   const first = appendOne()
   const request = { from: asOffset(0), below: asOffset(pair.end), maxBytes: 1 }
@@ -213,7 +215,7 @@ test('memory is reused once it is evicted and its last reader has released it', 
 })
 
 test('a multi-megabyte append is not copied, and its memory is not reused', () => {
-  const cache = new TailCache(0)
+  const cache = new TailCache(HOST, 0)
   const pair = new Pair(cache)
   const { buffer, length } = pair.append([3 << 20])
   pair.read(0, 1)
@@ -223,7 +225,7 @@ test('a multi-megabyte append is not copied, and its memory is not reused', () =
 })
 
 test('small dirty tails displace clean batches from up to 3/4 of the cache, and large appends displace none', () => {
-  const cache = new TailCache(400_000)
+  const cache = new TailCache(HOST, 400_000)
   const [clean, held] = [new Pair(cache), new Pair(cache)]
   const cleanQuarters = (): number => Math.ceil((cache.bytes - cache.heldBytes) / 100_000)
   for (let i = 0; i < 20; i++) clean.append([30_000])

@@ -1,5 +1,12 @@
 // A pool of reusable record buffers. With a new buffer for each read or append, V8 would run a full garbage collection every few
 // dozen megabytes, which costs more than the reads and appends themselves.
+//
+// A buffer has one owner at a time. Only the owner may release it, and only once no disk or socket operation references it. An owner
+// that is unsure, as after an error or a closed connection, leaves the buffer to the garbage collector.
+
+import type { Host } from '../../env/env.ts'
+
+export type PoolHost = Pick<Host, 'poisonsReleasedMemory'>
 
 export interface PooledBuffer {
   /** Exactly the requested number of bytes. They are not zeroed. */
@@ -9,6 +16,8 @@ export interface PooledBuffer {
 }
 
 const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
+/** As a batch's length field, four of these are negative, so no parser accepts poisoned memory. */
+const POISON = 0xdb
 const BUFFER_BYTES_MIN = 256
 const LARGE_BYTES_MIN = 64 * 1024
 /**
@@ -25,8 +34,10 @@ export class MemoryPool {
   readonly #free = new Map<number, Uint8Array[]>()
   #freeBytes = 0
   readonly #keptBytesMax: number
+  readonly #poisons: boolean
 
-  constructor(keptBytesMax = DEFAULT_KEPT_BYTES_MAX) {
+  constructor(host: PoolHost, keptBytesMax = DEFAULT_KEPT_BYTES_MAX) {
+    this.#poisons = host.poisonsReleasedMemory
     this.#keptBytesMax = keptBytesMax
   }
 
@@ -58,6 +69,7 @@ export class MemoryPool {
 
   /** Returns a buffer from `take` to the pool. It must not be used afterwards. */
   recycle(memory: Uint8Array): void {
+    if (this.#poisons) memory.fill(POISON)
     const ofSize = this.#free.get(memory.length) ?? []
     ofSize.push(memory)
     this.#free.delete(memory.length)

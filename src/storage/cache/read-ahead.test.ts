@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { LEADER_EPOCH_FIELD_POS } from '../../records/batch-header.ts'
 import { ReadAheadCache } from './read-ahead.ts'
 import { SMALL_LOG_CONFIG } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, position, StoreTestMachine } from '../testing/world.ts'
@@ -44,6 +45,42 @@ test('a sequential reader is served from read-ahead, and no byte is read twice',
   assert.equal(diskReads().length, 5)
 })
 
+test('a finished read-ahead is returned synchronously, and its memory is poisoned once it is released', async () => {
+  const { log, batches } = await afterTwoSteps()
+  const read = log.read({ from: asOffset(2), below: asOffset(6), maxBytes: STEP_BYTES })
+  assert.ok(!(read instanceof Promise))
+  assert.deepEqual(read.chunks, [batches[2]])
+  read.release?.()
+  assert.equal(new Set(read.chunks[0]).size, 1)
+})
+
+test('readers at the same offset each keep their own read-ahead', async () => {
+  const { world, log, read, diskReads } = await afterTwoSteps()
+  const readers = 20
+  for (let i = 1; i < readers; i++) await read(0)
+  for (let i = 1; i < readers; i++) await read(1)
+  await world.pass(100)
+  world.disk.calls.length = 0
+  const buffers = new Set<ArrayBufferLike>()
+  for (let i = 0; i < readers; i++) {
+    const result = log.read({ from: asOffset(2), below: asOffset(3), maxBytes: STEP_BYTES })
+    assert.ok(!(result instanceof Promise), `reader ${i}`)
+    buffers.add(result.chunks[0]!.buffer)
+  }
+  assert.equal(buffers.size, readers)
+  assert.equal(diskReads().length, 0)
+})
+
+test('a wrong leader epoch in read-ahead data is reported as damage', async () => {
+  const { world, log, batches, read } = await afterTwoSteps()
+  const file = await world.do(world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'))
+  await world.do(file.write([Uint8Array.of(9)], 3 * batches[0]!.length + LEADER_EPOCH_FIELD_POS))
+  await read(2)
+  await world.pass(100)
+  await assert.rejects(read(3), { code: 'corrupt' })
+  assert.deepEqual(log.damage, { from: 3, to: 4 })
+})
+
 test('small reads trigger no read-ahead', async () => {
   const { diskReads } = await afterTwoSteps(STEP_BYTES + 1)
   assert.equal(diskReads().length, 1)
@@ -65,7 +102,7 @@ function waiting() {
   const request = { from: asOffset(0), below: asOffset(9), maxBytes: MIB }
   const begin = ({ isStale = false, fails = false } = {}) => {
     const hint = { segment: asOffset(0), offset: asOffset(0), position: 0 }
-    const result = { read: { chunks: [], bytes: 0, next: asOffset(5) }, hint }
+    const result = { read: { chunks: [], bytes: 0, next: asOffset(5) }, hint, epochs: [] }
     const read = () => (fails ? Promise.reject(new Error('EIO')) : Promise.resolve(result))
     reads.begin(hint, { request, bytes: MIB, isStale: () => isStale, read })
     return async (other = {}) => (await reads.take(hint, { ...request, ...other })) === result
@@ -93,6 +130,33 @@ test('read-ahead holds at most 16 MB, and only unclaimed data expires', async ()
   const later = [begin(), begin()]
   assert.equal(await takes[1]!(), false)
   for (const take of later) assert.equal(await take(), true)
+})
+
+test('memory that no reader gets is released once, and not before its read has ended', async () => {
+  const { world, reads } = waiting()
+  const request = { from: asOffset(0), below: asOffset(9), maxBytes: MIB }
+  const hint = { segment: asOffset(0), offset: asOffset(0), position: 0 }
+  const endings = {
+    taken: () => reads.take(hint, request),
+    'another size': () => reads.take(hint, { ...request, maxBytes: 1 }),
+    'too long': () => reads.take(hint, { ...request, below: asOffset(4) }),
+    expired: () => world.pass(2_001),
+    closed: () => reads.close(),
+  }
+  for (const [name, end] of Object.entries(endings)) {
+    let releases = 0
+    const read = { chunks: [], bytes: 0, next: asOffset(5), release: () => void releases++ }
+    const disk = Promise.withResolvers<void>()
+    const result = disk.promise.then(() => ({ read, hint, epochs: [] }))
+    reads.begin(hint, { request, bytes: MIB, isStale: () => false, read: () => result })
+    const ending = end()
+    if (name === 'expired') await ending
+    await world.pass(1)
+    assert.equal(releases, 0, name)
+    disk.resolve()
+    await world.pass(3_000)
+    assert.equal(releases, name === 'taken' ? 0 : 1, name)
+  }
 })
 
 test('nothing is read ahead once the store closes', async () => {

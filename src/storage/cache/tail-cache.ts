@@ -8,7 +8,7 @@
 // - Every reader has released it.
 
 import type { Offset } from '../../base/brand.ts'
-import { MemoryPool } from './memory-pool.ts'
+import { MemoryPool, type PoolHost } from './memory-pool.ts'
 
 /** The estimated memory overhead of a chunk: its objects, buffer bookkeeping and array entries. */
 const CHUNK_OVERHEAD_BYTES = 384
@@ -55,8 +55,8 @@ export class TailChunk {
 }
 
 export class TailCache {
-  readonly #smallPool = new MemoryPool(POOLED_BYTES_MAX.small)
-  readonly #largePool = new MemoryPool(POOLED_BYTES_MAX.large)
+  readonly #smallPool: MemoryPool
+  readonly #largePool: MemoryPool
   readonly #bytesMax: number
   /** The eviction queue, oldest first. Chunks already removed are skipped. Entries before `#cleanFrom` are undefined. */
   #clean: (TailChunk | undefined)[] = []
@@ -66,7 +66,9 @@ export class TailCache {
   /** The part of `#heldBytes` that is the memory of large chunks. */
   #heldLargeBytes = 0
 
-  constructor(bytesMax: number) {
+  constructor(host: PoolHost, bytesMax: number) {
+    this.#smallPool = new MemoryPool(host, POOLED_BYTES_MAX.small)
+    this.#largePool = new MemoryPool(host, POOLED_BYTES_MAX.large)
     this.#bytesMax = bytesMax
   }
 

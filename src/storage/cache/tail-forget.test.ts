@@ -8,8 +8,10 @@ import { testBatch } from '../testing/batches.ts'
 import { LogTail } from './log-tail.ts'
 import { TailCache } from './tail-cache.ts'
 
+const HOST = { poisonsReleasedMemory: true }
+
 test('every clean chunk below the offset is forgotten, however many there are', () => {
-  const tail = new LogTail(new TailCache(1 << 30))
+  const tail = new LogTail(new TailCache(HOST, 1 << 30))
   const count = 200
   for (let i = 0; i < count; i++) {
     // Several batches share a chunk, and the offset falls inside a chunk.

@@ -2,30 +2,25 @@
 
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
-import {
-  baseOffsetAt,
-  batchBytesAt,
-  batchPositionsIn,
-  lastOffsetAt,
-  leaderEpochAt,
-} from '../../records/batch-header.ts'
+import { baseOffsetAt, batchBytesAt, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { Log } from './log.ts'
 import type { SegmentState } from '../journal/log-state.ts'
 import type { ReadAheadCache } from '../cache/read-ahead.ts'
-import type { SegmentReadResult, SequentialReadPosition } from '../segments/read-batches.ts'
+import { findWrongEpoch, type SegmentReadResult, type SequentialReadPosition } from '../segments/read-batches.ts'
 import { isSegmentDamageError, type SegmentReader } from '../segments/segment-reader.ts'
 import type { SegmentDamage } from '../recovery/find-damage.ts'
 import { StoreError, type ReadRequest, type SegmentInfo, type LogReadResult } from '../store.ts'
 
-const HINTS_PER_LOG = 8
+/** The number of sequential readers that a log keeps track of. */
+const HINTS_PER_LOG = 32
 const HINTS_MAX = 4096
 
 export class LogReadPath {
   readonly #reader: SegmentReader
   readonly #next: ReadAheadCache
-  /** The file positions at which sequential readers will continue, newest last. Every truncation invalidates them. */
+  /** The file positions at which sequential readers will continue, in order of eviction. Every truncation invalidates them. */
   readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: SequentialReadPosition[] }>()
 
   constructor(reader: SegmentReader, next: ReadAheadCache) {
@@ -55,6 +50,8 @@ export class LogReadPath {
     if (inMemory !== undefined) return fillerFrom(from, inMemory)
     const damage = log.damages.at(from)
     if (damage !== undefined) throw damaged(log, damage)
+    const ahead = this.#takeFinishedReadAhead(log, bounded)
+    if (ahead !== undefined) return fillerFrom(from, ahead)
     return this.#readFile(log, bounded).then((read) => fillerFrom(from, read))
   }
 
@@ -169,15 +166,28 @@ export class LogReadPath {
     this.#next.close()
   }
 
+  /** Serves a sequential reader without waiting, if its read-ahead has finished. Leaves everything unusual to `#readFile`. */
+  #takeFinishedReadAhead(log: Log, request: ReadRequest): LogReadResult | undefined {
+    const segment = segmentAt(log.state.segments, request.from)
+    if (segment === undefined || log.files.swapOf(segment.baseOffset) !== undefined) return undefined
+    const hint = this.#hint(log, segment, request.from)
+    if (hint === undefined || log.damages.ofSegment(segment.baseOffset) !== undefined) return undefined
+    const wanted = partInFiles(log, request)
+    const result = this.#next.takeFinished(hint, wanted)
+    if (result === undefined || findWrongEpoch(result, log.epochs) !== undefined) return undefined
+    this.#markUsed(log, hint)
+    this.#remember(log, result.hint)
+    this.#readAhead(log, segment, wanted, result)
+    return result.read
+  }
+
   async #readFile(log: Log, request: ReadRequest): Promise<LogReadResult> {
     for (;;) {
-      const memoryFrom = log.memoryStart
-      const below = request.below < memoryFrom ? request.below : memoryFrom
       const segment = segmentAt(log.state.segments, request.from)
       if (segment === undefined) {
         throw new StoreError('corrupt', `offset ${request.from} of ${log.id} is in no segment`)
       }
-      const wanted = { from: request.from, below: asOffset(below), maxBytes: request.maxBytes }
+      const wanted = partInFiles(log, request)
       // Wait if the segment's file is being replaced.
       const swap = log.files.swapOf(segment.baseOffset)
       if (swap !== undefined) await swap
@@ -206,13 +216,14 @@ export class LogReadPath {
     const damage = log.damages.ofSegment(segment.baseOffset)
     try {
       const hint = this.#hint(log, segment, request.from)
+      if (hint !== undefined) this.#markUsed(log, hint)
       const how = { hint, damage: damage ?? above }
       const goesOn = hint !== undefined && how.damage === undefined
       const ahead = goesOn ? await this.#next.take(hint, request) : undefined
       if (changed()) return undefined
       const result = ahead ?? (await this.#reader.read(indexedSegmentOf(log, segment), request, how))
       if (changed()) return undefined
-      checkEpochs(log, result.read)
+      checkEpochs(log, result)
       this.#remember(log, result.hint)
       if (goesOn) this.#readAhead(log, segment, request, result)
       return result.read
@@ -232,7 +243,7 @@ export class LogReadPath {
 
   /** Starts reading ahead for a reader whose request `asked` returned `last`. */
   #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: SegmentReadResult): void {
-    const request = { ...asked, from: last.read.next }
+    const request = { from: last.read.next, below: asked.below, maxBytes: asked.maxBytes }
     if (request.from >= request.below || request.from >= segment.endOffset) return
     this.#next.begin(last.hint, {
       request,
@@ -268,6 +279,16 @@ export class LogReadPath {
     const known = this.#hints.get(log)
     if (known === undefined || known.truncations !== log.truncations) return undefined
     return known.hints.findLast((hint) => hint.offset === offset && hint.segment === segment.baseOffset)
+  }
+
+  /**
+   * Makes the hint the first to be evicted, so that a fast reader does not displace the hints of slow ones. It also lets a second
+   * reader at the same offset find its own hint, and with it its own read-ahead.
+   */
+  #markUsed(log: Log, hint: SequentialReadPosition): void {
+    const { hints } = this.#hints.get(log)!
+    for (let i = hints.lastIndexOf(hint); i > 0; i--) hints[i] = hints[i - 1]!
+    hints[0] = hint
   }
 
   #remember(log: Log, hint: SequentialReadPosition): void {
@@ -332,18 +353,16 @@ function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
   return new StoreError('corrupt', `segment ${segment.baseOffset} of ${log.id}: ${String(error)}`)
 }
 
-/**
- * Checks each batch's leader epoch against the epoch table (law R1), because the CRC does not cover that field. The lookup uses the
- * batch's last offset, because an empty batch left by compaction may start below the local start offset and span several epochs.
- */
-function checkEpochs(log: Log, read: LogReadResult): void {
-  for (const chunk of read.chunks) {
-    for (const at of batchPositionsIn(chunk)) {
-      if (leaderEpochAt(chunk, at) === log.epochs.epochAt(lastOffsetAt(chunk, at))) continue
-      const offset = baseOffsetAt(chunk, at)
-      throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)
-    }
-  }
+function checkEpochs(log: Log, result: SegmentReadResult): void {
+  const offset = findWrongEpoch(result, log.epochs)
+  if (offset === undefined) return
+  throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)
+}
+
+/** Limits a request to the offsets that are not in memory. */
+function partInFiles(log: Log, { from, below, maxBytes }: ReadRequest): ReadRequest {
+  const { memoryStart } = log
+  return { from, below: below < memoryStart ? below : memoryStart, maxBytes }
 }
 
 function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentState | undefined {

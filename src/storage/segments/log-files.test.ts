@@ -30,7 +30,7 @@ async function oneSegment(world: StoreTestMachine) {
   await world.do(disk.makeDirectory(path))
   const files = new FileCache(disk, 4)
   const indexes = new IndexStore(disk, files, logger, STORE_DEFAULTS)
-  const reader = new SegmentReader(files, indexes)
+  const reader = new SegmentReader(host, files, indexes)
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
   const state = new JournaledLogState({
     incarnation: 1,
@@ -69,7 +69,7 @@ async function oneSegment(world: StoreTestMachine) {
     },
     path,
     priority: 'records',
-    tail: new LogTail(new TailCache(0)),
+    tail: new LogTail(new TailCache(host, 0)),
     reads: new LogReadPath(reader, new ReadAheadCache(world.env.timers, Infinity)),
     snapshots: (owner, directory) => new SnapshotFiles({ disk, logger, log: owner, directory, ready }),
     txnIndex: new TxnIndexFiles({ disk, logger, ready, host: world.env.host, directory: path, mayExist: false }),

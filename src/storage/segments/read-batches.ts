@@ -1,9 +1,10 @@
 // Reads whole batches from a segment file, with a single disk read if their position is known.
 
-import { crc32c } from '../../base/crc32c.ts'
-import { asOffset, type Offset } from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
+import type { EpochTable } from '../../base/epoch-table.ts'
 import type { DiskFile } from '../../env/disk.ts'
-import { ATTRIBUTES_FIELD_POS, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'
+import { findWrongCrc } from '../../records/batch-crcs.ts'
+import { baseOffsetAt, BATCH_HEADER_BYTES, leaderEpochAt } from '../../records/batch-header.ts'
 import { parseStoredBatchHeader, scanBatches } from './batch-scan.ts'
 import type { IndexedSegment } from '../indexes/index-store.ts'
 import type { MemoryPool } from '../cache/memory-pool.ts'
@@ -23,6 +24,21 @@ export interface SequentialReadPosition {
 export interface SegmentReadResult {
   readonly read: LogReadResult
   readonly hint: SequentialReadPosition
+  /** The leader epochs in the batches' headers, which the caller must verify (`findWrongEpoch`). */
+  readonly epochs: readonly EpochRun[]
+}
+
+/** Consecutive batches with the same leader epoch. `first` and `last` are the last offsets of its first and last batch. */
+interface EpochRun {
+  readonly epoch: LeaderEpoch
+  readonly first: Offset
+  last: Offset
+}
+
+interface Collected {
+  readonly bytes: number
+  readonly next: Offset
+  readonly epochs: readonly EpochRun[]
 }
 
 /** The first batch to read. `bytes` is its size, or 0 if unknown. */
@@ -51,10 +67,12 @@ export async function readBatches(
   for (;;) {
     const { bytes: room, release } = buffers.lend(Math.min(wanted, left))
     const buffer = room.subarray(0, await file.read(room, position))
-    const read = collect(buffer, segment, request, { position, baseOffset })
-    if (read.bytes > 0) {
-      const hint = { segment: segment.base, offset: read.next, position: position + read.bytes }
-      return { read: { ...read, release }, hint }
+    const { bytes, next, epochs } = collect(buffer, segment, request, { position, baseOffset })
+    if (bytes > 0) {
+      const batches = buffer.subarray(0, bytes)
+      checkCrcs(batches)
+      const hint = { segment: segment.base, offset: next, position: position + bytes }
+      return { read: { chunks: [batches], bytes, next, release }, hint, epochs }
     }
     // The first batch is returned whole, however large it is.
     const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }
@@ -62,8 +80,28 @@ export async function readBatches(
     if (size <= buffer.length || size <= wanted) {
       throw noBatch(segment, request)
     }
+    release()
     wanted = size
   }
+}
+
+/**
+ * Returns an offset in a batch whose leader epoch differs from the epoch table (law R1), if there is one. The CRC does not cover that
+ * field. The lookup uses a batch's last offset, because an empty batch left by compaction may start below the local start offset and
+ * span several epochs. An epoch's offsets are contiguous, so the two ends of a run vouch for the batches between them.
+ */
+export function findWrongEpoch({ epochs }: SegmentReadResult, table: EpochTable): Offset | undefined {
+  for (const { epoch, first, last } of epochs) {
+    if (table.epochAt(first) !== epoch) return first
+    if (table.epochAt(last) !== epoch) return last
+  }
+  return undefined
+}
+
+function checkCrcs(batches: Uint8Array): void {
+  const at = findWrongCrc(batches)
+  if (at === undefined) return
+  throw new StoreError('corrupt', `the batch at offset ${baseOffsetAt(batches, at)} has a wrong CRC`)
 }
 
 function noBatch(segment: IndexedSegment, { from }: ReadRequest): StoreError {
@@ -91,13 +129,15 @@ async function findFirst(
   return first
 }
 
-/** Returns the complete, verified batches at the start of `buffer` that the request covers. */
+/** Finds the complete batches at the start of `buffer` that the request covers, and checks their headers. */
 function collect(
   buffer: Uint8Array,
   segment: IndexedSegment,
   request: ReadRequest,
   at: { readonly position: number; readonly baseOffset: Offset },
-): LogReadResult {
+): Collected {
+  const epochs: EpochRun[] = []
+  let run: EpochRun | undefined
   let bytes = 0
   let next = request.from
   let { baseOffset } = at
@@ -110,13 +150,12 @@ function collect(
     const end = bytes + batch.bytes
     if (batch.baseOffset >= request.below || end > buffer.length) break
     if (bytes > 0 && end > request.maxBytes) break
-    if (crc32c(buffer.subarray(bytes + ATTRIBUTES_FIELD_POS, end)) !== crcAt(buffer, bytes)) {
-      throw new StoreError('corrupt', `the batch at offset ${batch.baseOffset} has a wrong CRC`)
-    }
+    const epoch = leaderEpochAt(buffer, bytes)
+    if (run?.epoch === epoch) run.last = batch.lastOffset
+    else epochs.push((run = { epoch, first: batch.lastOffset, last: batch.lastOffset }))
     bytes = end
     next = asOffset(batch.lastOffset + 1)
     baseOffset = next
   }
-  const chunks = bytes === 0 ? [] : [buffer.subarray(0, bytes)]
-  return { chunks, bytes, next }
+  return { bytes, next, epochs }
 }

@@ -8,7 +8,7 @@ import { isDiskError } from '../files.ts'
 import { findDamage, type SegmentDamage, type SegmentToVerify } from '../recovery/find-damage.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import { type SegmentReadResult, readBatches, type SequentialReadPosition } from './read-batches.ts'
-import { MemoryPool } from '../cache/memory-pool.ts'
+import { MemoryPool, type PoolHost } from '../cache/memory-pool.ts'
 import type { SegmentScanStart } from '../indexes/segment-index.ts'
 import { segmentFile } from './segment-files.ts'
 import { StoreError, type ReadRequest } from '../store.ts'
@@ -18,9 +18,10 @@ const START: SegmentScanStart = { position: 0 }
 export class SegmentReader {
   readonly #files: FileCache
   readonly #indexes: IndexStore
-  readonly #buffers = new MemoryPool()
+  readonly #buffers: MemoryPool
 
-  constructor(files: FileCache, indexes: IndexStore) {
+  constructor(host: PoolHost, files: FileCache, indexes: IndexStore) {
+    this.#buffers = new MemoryPool(host)
     this.#files = files
     this.#indexes = indexes
   }

@@ -9,10 +9,9 @@ import { messageOfError } from '../../base/error-text.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
-import { batchPositionsIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
 import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { scanBatches } from '../../storage/segments/batch-scan.ts'
-import { readBatches } from '../../storage/segments/read-batches.ts'
+import { findWrongEpoch, readBatches, type SegmentReadResult } from '../../storage/segments/read-batches.ts'
 import type { MemoryPool } from '../../storage/cache/memory-pool.ts'
 import type { SegmentScanStart } from '../../storage/indexes/segment-index.ts'
 import { type ReadRequest, type SegmentInfo, type LogReadResult, StoreError } from '../../storage/store.ts'
@@ -200,13 +199,14 @@ export class TierReader implements RemoteLog {
     // Stop at the segment's end offset, because after data loss the object may contain further batches that are no longer in the log.
     const below = asOffset(Math.min(request.below, segment.to, state.end.offset))
     try {
-      const { read, hint } = await readBatches(
+      const result = await readBatches(
         object,
         { directory: segment.records, base: segment.from, bytes: segment.bytes, intervalBytes: 0 },
         { from, below, maxBytes: request.maxBytes },
         { start: place.start, buffers: this.#shared.buffers },
       )
-      this.#checkEpochs(read)
+      this.#checkEpochs(result)
+      const { read, hint } = result
       const { position } = hint
       object.markConsumedTo(position)
       const { hasWaited } = object
@@ -328,18 +328,13 @@ export class TierReader implements RemoteLog {
    * Checks each batch's leader epoch against the log's epoch history. This detects uploaded records that the log has since lost and
    * replaced, and corruption of that field, which the CRC does not cover.
    */
-  #checkEpochs({ chunks }: LogReadResult): void {
-    const epochs = this.#log.epochs()
-    for (const chunk of chunks) {
-      for (const at of batchPositionsIn(chunk)) {
-        const offset = lastOffsetAt(chunk, at)
-        if (leaderEpochAt(chunk, at) === epochs.epochAt(offset)) continue
-        throw new StoreError(
-          'corrupt',
-          `the batch at offset ${offset} of ${this.#log.id} has a different leader epoch in the object store than the log expects`,
-        )
-      }
-    }
+  #checkEpochs(result: SegmentReadResult): void {
+    const offset = findWrongEpoch(result, this.#log.epochs())
+    if (offset === undefined) return
+    throw new StoreError(
+      'corrupt',
+      `the batch at offset ${offset} of ${this.#log.id} has a different leader epoch in the object store than the log expects`,
+    )
   }
 
   #notThere(what: string): StoreError {

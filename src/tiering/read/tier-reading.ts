@@ -16,7 +16,7 @@ import { TierReader, type TieredLog, type TierReaderResources } from './tier-rea
 import { CACHED_PART_BYTES } from './tiered-object.ts'
 
 export interface TierReadServiceOptions {
-  readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log' | 'host'>
   readonly store: Pick<ObjectStore, 'get'>
   readonly lists: Pick<ManifestCache, 'open'>
   /**
@@ -67,7 +67,7 @@ export class TierReadService {
       cache,
       lists,
       indexes: new TieredIndexCache(cache),
-      buffers: new MemoryPool(),
+      buffers: new MemoryPool(env.host),
       partBytes: options.partBytes ?? CACHED_PART_BYTES,
     }
   }

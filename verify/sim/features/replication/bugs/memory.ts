@@ -1,6 +1,7 @@
 // Planted bugs in buffer reuse: bytes are overwritten while they are still referenced.
 
 import { asOffset } from '../../../../../src/base/brand.ts'
+import { FetchHandler } from '../../../../../src/broker/handlers/fetch.ts'
 import type { Connection, Network } from '../../../../../src/env/network.ts'
 import { LogTail } from '../../../../../src/storage/cache/log-tail.ts'
 import type { Bug } from '../../../world/bug.ts'
@@ -26,6 +27,16 @@ export const MEMORY_BUGS: readonly Bug[] = [
     what: 'an extent makes all of a log clean, also what waits for its write',
     needs: REUSING,
     plant: () => replaceMethod(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
+  },
+  {
+    name: 'released-before-sent',
+    what: 'the records of a Fetch response return to their pool before the socket has taken them',
+    needs: REUSING,
+    plant: () =>
+      replaceMethod(FetchHandler.prototype, 'onceSent', (_, onceSent, [response]) => {
+        onceSent(response)?.()
+        return undefined
+      }),
   },
 ]
 
