@@ -39,7 +39,6 @@ async function withSystem(system: SystemName, use: (stage: BenchCluster) => Prom
     warmupSeconds: 0,
     seconds: 0,
     backlogMegabytes: 0,
-    slowest: () => NaN,
   })
   try {
     await stage.open()

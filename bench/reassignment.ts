@@ -65,7 +65,6 @@ async function onStage(
     seconds,
     warmupSeconds: 2 * seconds,
     backlogMegabytes: Number(given.megabytes),
-    slowest: () => NaN,
   })
   try {
     await stage.open()

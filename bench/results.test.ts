@@ -38,14 +38,6 @@ test('an interrupted run keeps its results, and refuses to mix them with those o
   assert.throws(() => new BenchResults(directory, { ...circumstances, seconds: 30 }), /circumstances/)
 })
 
-test('the slowest system is the one with the lowest median', () => {
-  const results = new BenchResults(directory, circumstances)
-  for (const [i, value] of [10, 90, 20].entries()) results.add('w1-16k', round(i, 'chronik', value))
-  for (const [i, value] of [30, 40, 5].entries()) results.add('w1-16k', round(i, 'kafka', value))
-  assert.equal(results.slowest('w1-16k', 'megabytesPerSecond'), 20)
-  assert.throws(() => results.slowest('w2', 'megabytesPerSecond'), /measure w2 first/)
-})
-
 test('a ratio above 1 means that Chronik is better, whether higher or lower values win', () => {
   assert.equal(improvementRatio('megabytesPerSecond', 30, 10), 3)
   assert.equal(improvementRatio('p99Ms', 10, 30), 3)

@@ -2,7 +2,7 @@
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { type BenchMetricName, type BenchMetricValues, median } from './figures.ts'
+import type { BenchMetricName, BenchMetricValues } from './figures.ts'
 import type { SystemName } from './systems/systems.ts'
 
 /** The conditions that must be equal for results to be comparable. */
@@ -75,16 +75,8 @@ export class BenchResults {
     const all = [...this.rounds(workload), round]
     writeFileSync(this.#file(workload), `${JSON.stringify(all, null, 1)}\n`)
   }
-
-  /** Returns the lowest median among the systems. */
-  slowest(workload: string, figure: BenchMetricName): number {
-    const bySystem = Map.groupBy(this.rounds(workload), ({ system }) => system)
-    const medians = [...bySystem.values()].map((rounds) => median(benchMetricValuesOf(rounds, figure)))
-    if (medians.length === 0) throw new Error(`measure ${workload} first`)
-    return Math.min(...medians)
-  }
 }
 
-export function benchMetricValuesOf(rounds: readonly BenchRound[], figure: BenchMetricName): number[] {
+export function benchMetricValuesOf(rounds: readonly Pick<BenchRound, 'figures'>[], figure: BenchMetricName): number[] {
   return rounds.flatMap(({ figures }) => figures[figure] ?? [])
 }

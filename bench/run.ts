@@ -1,7 +1,7 @@
-// `npm run bench [workload…]`: compares Chronik with Apache Kafka in the standard workloads, or in the named ones. The systems take
-// turns, each starting fresh on the same machine and disk with the same clients. Disk and loopback throughput are measured in
-// between. An interrupted run resumes where it stopped.
-//   --quick           only Chronik, against the limits of the machine, in under three minutes; detects regressions
+// `npm run bench-clients [workload…]`: compares Chronik with Apache Kafka under real clients, which share the machine with the brokers.
+// It runs the standard workloads, or the named ones. The systems take turns, each starting fresh on the same disk. Disk and loopback
+// throughput are measured in between. An interrupted run resumes where it stopped.
+//   --regression      compares the three-node workloads with Chronik's latest release in short rounds, and stores nothing
 //   --systems LIST    of chronik,kafka (default), kafka-flush (with fsync), each with the suffix -secured (TLS, SASL and ACLs),
 //                     and release (Chronik's latest)
 //   --rounds N (3)  --warmup N (5)  --seconds N (8)  --limit-seconds N (1)  --backlog MB (1000)
@@ -23,17 +23,17 @@ import {
   measureDiskWriteThroughput,
   measureLoopbackThroughput,
 } from './machine.ts'
-import { formatRound, workloadTable, writeReport } from './report.ts'
+import { formatRound, regressionTable, workloadTable, writeReport } from './report.ts'
 import { type MachineThroughputLimits, BenchResults, type BenchRound } from './results.ts'
 import { BenchCluster } from './stage.ts'
 import { isSecured, isSystem, type SystemName } from './systems/systems.ts'
 import type { Workload } from './workloads/workload.ts'
-import { STANDARD_WORKLOADS, workloads } from './workloads/workloads.ts'
+import { REGRESSION_WORKLOADS, STANDARD_WORKLOADS, workloads } from './workloads/workloads.ts'
 
 const { values: given, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
-    quick: { type: 'boolean', default: false },
+    regression: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
     systems: { type: 'string' },
     rounds: { type: 'string' },
@@ -47,11 +47,9 @@ const { values: given, positionals } = parseProgramArguments(import.meta.filenam
   },
 })
 
-const LOOPBACK_SECONDS = 1
-
 const directory = mkdtempSync(path.join(given.directory ?? tmpdir(), 'chronik-bench-'))
-const usual = given.quick
-  ? { systems: 'chronik', rounds: 1, warmup: 2, seconds: 5, limit: 2, backlog: 500 }
+const usual = given.regression
+  ? { systems: 'chronik,release', rounds: 2, warmup: 2, seconds: 3, limit: 0.2, backlog: 1000 }
   : { systems: 'chronik,kafka', rounds: 3, warmup: 5, seconds: 8, limit: 1, backlog: 1000 }
 const limitSeconds = Number(given['limit-seconds'] ?? usual.limit)
 const circumstances = {
@@ -68,7 +66,7 @@ function chosenSystems(): SystemName[] {
   })
 }
 
-/** Returns the named workloads, or else the standard ones. `--quick` selects short single-node workloads. */
+/** Returns the named workloads, or else the standard ones. */
 function chosenWorkloads(): readonly Workload[] {
   const unknown = positionals.find((name) => !workloads.some((one) => one.name === name))
   if (unknown !== undefined) {
@@ -76,17 +74,17 @@ function chosenWorkloads(): readonly Workload[] {
     throw new Error(`${unknown}: there is no such workload; there are ${names}`)
   }
   if (positionals.length > 0) return workloads.filter(({ name }) => positionals.includes(name))
-  return workloads.filter(({ name, quick }) => (given.quick ? quick === true : STANDARD_WORKLOADS.includes(name)))
+  return workloads.filter(({ name }) => (given.regression ? REGRESSION_WORKLOADS : STANDARD_WORKLOADS).includes(name))
 }
 
 async function measureLimits(): Promise<MachineThroughputLimits> {
   return {
     diskMegabytesPerSecond: measureDiskWriteThroughput(directory, limitSeconds),
-    loopbackMegabytesPerSecond: await measureLoopbackThroughput(LOOPBACK_SECONDS),
+    loopbackMegabytesPerSecond: await measureLoopbackThroughput(limitSeconds),
   }
 }
 
-async function measure(workload: Workload, system: SystemName, results: BenchResults) {
+async function measure(workload: Workload, system: SystemName) {
   const { warmupSeconds, seconds, backlogMegabytes } = circumstances
   const stage = new BenchCluster({
     system,
@@ -96,7 +94,6 @@ async function measure(workload: Workload, system: SystemName, results: BenchRes
     warmupSeconds,
     seconds,
     backlogMegabytes,
-    slowest: (name, figure) => results.slowest(name, figure),
   })
   const startedMs = performance.now()
   const busyBefore = systemCpuSeconds()
@@ -133,7 +130,7 @@ async function runWorkload(workload: Workload, results: BenchResults, commit: st
     // Alternate the order, because the first system runs right after the disk test and may be affected by it.
     const order = round % 2 === 1 ? missing : missing.toReversed()
     for (const system of order) {
-      const { figures, busyCores } = await measure(workload, system, results)
+      const { figures, busyCores } = await measure(workload, system)
       const at = new Date().toISOString()
       const about = { round, system, commit, at, limits, busyCores }
       const result: BenchRound = { ...about, figures: withDiskShare(figures, limits) }
@@ -144,7 +141,7 @@ async function runWorkload(workload: Workload, results: BenchResults, commit: st
 }
 
 async function main(): Promise<void> {
-  const out = given.out ?? (given.quick ? path.join(directory, 'results') : 'docs/reference/benchmarks')
+  const out = given.out ?? (given.regression ? path.join(directory, 'results') : 'docs/reference/benchmarks')
   if (given.report) {
     writeReport(BenchResults.open(out), workloads)
     return
@@ -156,10 +153,10 @@ async function main(): Promise<void> {
   console.log(formatMachineStatus())
   for (const workload of chosenWorkloads()) {
     await runWorkload(workload, results, stdout.toString().trim())
-    if (given.quick) continue
     writeReport(results, workloads)
     console.log(`\n${workloadTable(workload, results)}`)
   }
+  if (given.regression) console.log(`\n${regressionTable(chosenWorkloads(), results)}`)
 }
 
 // Leave no processes or files behind when the run is interrupted.

@@ -9,7 +9,7 @@ import type { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
-import type { BenchMetricName, BenchMetricValues } from './figures.ts'
+import type { BenchMetricValues } from './figures.ts'
 import { sampleProcess } from './machine.ts'
 import { type BenchClientConfig, createBenchUser, makeCertificate } from './systems/secured.ts'
 import { isSecured, type BenchSystemProcesses, type SystemName, systems } from './systems/systems.ts'
@@ -23,8 +23,6 @@ export interface BenchClusterOptions {
   readonly seconds: number
   /** The size of the backlog that a workload reads or recovers. */
   readonly backlogMegabytes: number
-  /** Returns the lowest median among the systems in another workload. */
-  slowest(workload: string, figure: BenchMetricName): number
 }
 
 export interface ResourceUsage {

@@ -18,7 +18,8 @@ const tool = (name, path) => join(root, 'node_modules', name, path)
 
 /** The tasks that run a single program, passing it the arguments after `--`. Tasks listed in `builtFirst` trigger a build first. */
 const programs = {
-  bench: 'bench/run.ts',
+  bench: 'bench/pinned/run.ts',
+  'bench-clients': 'bench/run.ts',
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
   compat: 'test/compat/run.ts',
   'complete-lock': 'tools/complete-lock.ts',
@@ -34,7 +35,7 @@ const programs = {
   verify: 'verify/main.ts',
 }
 
-const builtFirst = ['bench', 'compat', 'failures', 'image', 'kill', 'screenshots']
+const builtFirst = ['bench', 'bench-clients', 'compat', 'failures', 'image', 'kill', 'screenshots']
 
 const tasks = {
   ready: () => build(),

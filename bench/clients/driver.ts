@@ -16,8 +16,6 @@ export interface LoadDriverResult {
   readonly failed: number
   /** Records that were acknowledged but not consumed, if the run had consumers. */
   readonly unread: number
-  /** Measured records still unacknowledged when `patience` expired. If there are any, the latencies are lower bounds. */
-  readonly givenUp: number
   readonly error: string
   readonly recordsPerSecond: number
   readonly readPerSecond: number
@@ -42,14 +40,8 @@ export interface LoadDriverOptions {
   readonly seconds: number
   readonly producers?: number
   readonly consumers?: number
-  readonly readers?: 'share' | 'all'
   /** Records per second; unlimited if absent. */
   readonly rate?: number
-  /**
-   * How many seconds after the run to wait for outstanding acknowledgements before giving up. If absent, unacknowledged records count
-   * as failed.
-   */
-  readonly patience?: number
   /** Settings of librdkafka, as producer.X=V and consumer.X=V. */
   readonly settings?: readonly string[]
 }

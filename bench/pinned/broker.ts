@@ -14,7 +14,7 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import type { BenchMetricValues } from '../figures.ts'
 import { sampleProcess } from '../machine.ts'
 import { KafkaProcesses } from '../systems/kafka-processes.ts'
-import { compilerCpuSeconds, type Cores, pinThisProcess } from './cores.ts'
+import { type Cores, findCompilerThreads, pinThisProcess, pinThreads, threadCpuSeconds } from './cores.ts'
 import { Load, type LoadTarget, percentile } from './generator/load.ts'
 import { probePartitions } from './generator/producer.ts'
 import type { Measurement, PinnedWorkload } from './workloads/workload.ts'
@@ -24,7 +24,7 @@ export type PinnedSystem = (typeof PINNED_SYSTEMS)[number]
 
 /** Kafka keeps the files of a deleted topic for a minute by default. These configs free the disk at once, and change nothing else. */
 const KAFKA_SETTINGS = ['log.segment.delete.delay.ms=200', 'log.initial.task.delay.ms=200']
-const LEAD_IN_MS = 500
+const LEAD_IN_MS = 300
 const NODE_ID = 1
 
 export interface PinnedBrokerOptions {
@@ -67,6 +67,7 @@ export class PinnedBroker {
   readonly #processes: ClusterProcesses | KafkaProcesses
   #target: LoadTarget | undefined
   #topics = 0
+  #compilerThreads: readonly string[] = []
 
   constructor(options: PinnedBrokerOptions) {
     const { system, portBase } = options
@@ -94,6 +95,7 @@ export class PinnedBroker {
       pinThisProcess(cores.generator)
       process.env['NODE_OPTIONS'] = inherited
     }
+    this.#compilerThreads = findCompilerThreads(this.#pid)
   }
 
   /** Chronik shuts down cleanly, because Node.js writes a CPU profile on exit. */
@@ -117,7 +119,10 @@ export class PinnedBroker {
   }
 
   async runPass(workload: PinnedWorkload, options: PassOptions): Promise<PassResult> {
-    const load = new Load(this.#target ?? (await this.#createTopic(workload)))
+    // Among a loaded JVM's threads, the compiler gets a small share of the core. On the other core it finishes several times sooner.
+    const { cores } = this.#options
+    pinThreads(this.#compilerThreads, options.isWarmUp ? cores.generator : cores.broker)
+    const load = new Load(await this.ensureTopic(workload))
     let conditions: PassConditions | undefined
     const figures = await load.run(async () =>
       workload.run({
@@ -146,7 +151,7 @@ export class PinnedBroker {
         ? undefined
         : new Program('perf', ['record', '-g', '-o', perfFile, '-p', String(this.#pid)])
     if (act === undefined) await sleep(LEAD_IN_MS)
-    const compilerBefore = compilerCpuSeconds(this.#pid)
+    const compilerBefore = threadCpuSeconds(this.#compilerThreads)
     const before = { cpu: this.cpuSeconds(), completed: load.completed, loop: performance.eventLoopUtilization() }
     const fromMs = performance.now()
     await (act?.() ?? sleep(seconds * 1000))
@@ -154,9 +159,9 @@ export class PinnedBroker {
     const elapsed = (toMs - fromMs) / 1000
     const completed = load.completed - before.completed
     const cpuSeconds = this.cpuSeconds() - before.cpu
+    const compilerSeconds = threadCpuSeconds(this.#compilerThreads) - compilerBefore
     const generatorShare = performance.eventLoopUtilization(before.loop).utilization
     await load.drain()
-    const compilerSeconds = compilerCpuSeconds(this.#pid) - compilerBefore
     if (perf?.hasEnded === true) throw perf.failure('ended early')
     await perf?.stop('SIGINT')
     if (completed === 0) throw new Error(`${this.system} completed nothing in ${elapsed.toFixed(1)} s`)
@@ -173,20 +178,20 @@ export class PinnedBroker {
     }
   }
 
-  async #createTopic(workload: PinnedWorkload): Promise<LoadTarget> {
+  /** Creates and fills the workload's topic, unless it exists. */
+  async ensureTopic(workload: PinnedWorkload): Promise<LoadTarget> {
+    if (this.#target !== undefined) return this.#target
     const { partitions } = workload
     const topic = `${workload.name}-${this.#topics++}`
     const { topicId } = await this.#withCluster((cluster) =>
       createTopic(cluster, { name: topic, partitions, replicationFactor: 1 }),
     )
     this.#target = { port: this.#processes.kafkaPort(NODE_ID), topic, topicId, partitions }
-    if (workload.fill !== undefined) {
-      const load = new Load(this.#target)
-      await load.run(async () => {
-        await probePartitions(load)
-        await workload.fill?.(load)
-      })
-    }
+    const load = new Load(this.#target)
+    await load.run(async () => {
+      await probePartitions(load)
+      await workload.fill?.(load)
+    })
     return this.#target
   }
 

@@ -21,17 +21,24 @@ export function pinThisProcess(core: number): void {
   execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', String(core), String(process.pid)])
 }
 
-/** Returns the CPU seconds of a JVM's JIT compiler threads, and 0 for any other process. */
-export function compilerCpuSeconds(pid: number): number {
-  let nanoseconds = 0
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+/** Returns the ids of a JVM's JIT compiler threads, and none for any other process. On one core they never exit. */
+export function findCompilerThreads(pid: number): string[] {
+  return readdirSync(`/proc/${pid}/task`).filter((thread) => {
     try {
-      const read = (file: string) => readFileSync(`/proc/${pid}/task/${thread}/${file}`, 'utf8')
-      if (/^C[12] Compiler/.test(read('comm'))) nanoseconds += Number.parseInt(read('schedstat'))
+      return /^C[12] Compiler/.test(readFileSync(`/proc/${pid}/task/${thread}/comm`, 'utf8'))
     } catch (error) {
       const hasExited = ['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code ?? '')
-      if (!hasExited) throw error
+      if (hasExited) return false
+      throw error
     }
-  }
-  return nanoseconds / 1e9
+  })
+}
+
+export function pinThreads(threads: readonly string[], core: number): void {
+  for (const thread of threads) execFileSync('taskset', ['--cpu-list', '--pid', String(core), thread])
+}
+
+export function threadCpuSeconds(threads: readonly string[]): number {
+  const nanoseconds = threads.map((thread) => Number.parseInt(readFileSync(`/proc/${thread}/schedstat`, 'utf8')))
+  return nanoseconds.reduce((sum, one) => sum + one, 0) / 1e9
 }

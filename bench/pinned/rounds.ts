@@ -10,7 +10,7 @@ export interface RoundsOptions {
   readonly rounds: number
   /** Overrides the workload's duration of a round. */
   readonly seconds: number | undefined
-  /** No warm-up pass starts after this time. */
+  /** The time for the warm-ups of all brokers together, in their order. Each gets an equal share of what is left. */
   readonly warmUpSecondsMax: number
   readonly perfFile: string | undefined
 }
@@ -23,13 +23,13 @@ export interface SystemRounds {
   readonly rounds: PassResult[]
 }
 
-const WARM_UP_PASS_SECONDS = 2
+const WARM_UP_PASS_SECONDS = 1.5
 /** A broker is warm when a pass is at most this much faster than the best before it, and its JIT compiler is nearly idle. */
 const WARM_GAIN_MAX = 1.05
 const WARM_COMPILER_SHARE_MAX = 0.05
-const QUIET_INTERVAL_MS = 250
+const QUIET_INTERVAL_MS = 200
 const QUIET_SHARE_MAX = 0.1
-const QUIET_MS_MAX = 5000
+const QUIET_MS_MAX = 2000
 const GENERATOR_SHARE_MAX = 0.9
 const GENERATOR_LATE_MS_MAX = 5
 
@@ -51,7 +51,12 @@ export async function measureInRounds(
   options: RoundsOptions,
 ): Promise<SystemRounds[]> {
   const results = new Map<PinnedBroker, SystemRounds>()
-  for (const broker of brokers) results.set(broker, await warmUp(workload, broker, options.warmUpSecondsMax))
+  let secondsLeft = options.warmUpSecondsMax
+  for (const [i, broker] of brokers.entries()) {
+    const warm = await warmUp(workload, broker, secondsLeft / (brokers.length - i))
+    results.set(broker, warm)
+    secondsLeft -= warm.warmUpSeconds
+  }
   const pass = { seconds: options.seconds ?? workload.seconds, isWarmUp: false, perfFile: options.perfFile }
   for (let round = 1; round <= options.rounds; round++) {
     for (const broker of round % 2 === 1 ? brokers : brokers.toReversed()) {
@@ -65,6 +70,7 @@ export async function measureInRounds(
 }
 
 async function warmUp(workload: PinnedWorkload, broker: PinnedBroker, secondsMax: number): Promise<SystemRounds> {
+  await broker.ensureTopic(workload)
   const passes: PassConditions[] = []
   const startMs = performance.now()
   const elapsedSeconds = () => (performance.now() - startMs) / 1000

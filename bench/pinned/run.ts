@@ -1,8 +1,10 @@
 // `npm run bench [workload…]`: measures what one core carries, beside a warm Apache Kafka. Each broker is pinned to one core with all
 // its threads, and a generator of pre-encoded requests runs on another. An unknown workload name lists them all.
+//   --save            stores each workload's result, and rewrites the tables in README.md and docs/reference/benchmarks.md
+//   --report          only rewrites those tables from the stored results
 //   --systems LIST    of chronik,kafka (default) and release (Chronik's latest)
 //   --rounds N (3)    --seconds N   of each round, instead of the workload's own
-//   --warmup N (20)   the most seconds for which to warm a broker up for one workload
+//   --warmup N (60)   the most seconds for which to warm the brokers up for one workload
 //   --cpu-prof D      writes a V8 profile of Chronik's whole run to this directory
 //   --perf FILE       records the last round with `perf record -g`
 //   --directory D     for the data, on the disk to measure    --port P     the first of the 360 ports that the brokers use
@@ -12,27 +14,44 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseProgramArguments } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
+import { ROOT } from '../../harness/paths.ts'
 import { PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
-import { formatMachineStatus, killChildren } from '../machine.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { describeHardware, formatMachineStatus, killChildren } from '../machine.ts'
 import { PINNED_SYSTEMS, PinnedBroker, type PinnedSystem } from './broker.ts'
 import { chooseCores } from './cores.ts'
-import { measureInRounds } from './rounds.ts'
+import { type PinnedResults, publishResults, summaryTable } from './report.ts'
+import { measureInRounds, type SystemRounds } from './rounds.ts'
 import type { PinnedWorkload } from './workloads/workload.ts'
 import { pinnedWorkloads } from './workloads/workloads.ts'
 
 const { values: given, positionals } = parseProgramArguments(import.meta.filename, {
   allowPositionals: true,
   options: {
+    save: { type: 'boolean', default: false },
+    report: { type: 'boolean', default: false },
     systems: { type: 'string', default: 'chronik,kafka' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string' },
-    warmup: { type: 'string', default: '20' },
+    warmup: { type: 'string', default: '60' },
     'cpu-prof': { type: 'string' },
     perf: { type: 'string' },
     directory: { type: 'string' },
     port: { type: 'string', default: '19100' },
   },
 })
+
+/** Keeps a full run under 13 minutes. Every workload can count on `WARM_UP_SECONDS_MIN` of it. */
+const RUN_WARM_UP_SECONDS_MAX = 300
+const WARM_UP_SECONDS_MIN = 22
+
+/** Returns how long the next workload may warm up, given the results so far and the number of workloads after it. */
+function warmUpSecondsMax(results: PinnedResults, workloadsAfter: number): number {
+  const spent = Object.values(results)
+    .flatMap(({ systems }) => systems)
+    .reduce((sum, { warmUpSeconds }) => sum + warmUpSeconds, 0)
+  return Math.min(Number(given.warmup), RUN_WARM_UP_SECONDS_MAX - spent - workloadsAfter * WARM_UP_SECONDS_MIN)
+}
 
 function chosenSystems(): PinnedSystem[] {
   return given.systems.split(',').map((name) => {
@@ -62,10 +81,41 @@ function profilingFlags(): string[] {
   ]
 }
 
+/** The last commit, marked if the measured code differs from it. Saved results alone do not count as a difference. */
+async function describeCommit(): Promise<string> {
+  const git = async (...args: string[]) => (await runOrThrow('git', args, { cwd: ROOT })).stdout.toString().trim()
+  const isDirty = (await git('status', '--porcelain', '--', 'src', 'bin', 'bench')) !== ''
+  return `${await git('rev-parse', '--short', 'HEAD')}${isDirty ? '-dirty' : ''}`
+}
+
+/** Returns undefined if the workload failed, so that the others are still measured. */
+async function tryMeasure(
+  workload: PinnedWorkload,
+  brokers: readonly PinnedBroker[],
+  warmUpSeconds: number,
+): Promise<SystemRounds[] | undefined> {
+  try {
+    return await measureInRounds(workload, brokers, {
+      rounds: Number(given.rounds),
+      seconds: given.seconds === undefined ? undefined : Number(given.seconds),
+      warmUpSecondsMax: warmUpSeconds,
+      perfFile: given.perf,
+    })
+  } catch (error) {
+    for (const broker of brokers) console.error(`${broker.system}'s log ends with:\n${broker.logTail()}`)
+    console.error(`${workload.name} FAILED:`, error)
+    return undefined
+  } finally {
+    for (const broker of brokers) await broker.deleteTopic()
+  }
+}
+
 async function main(directory: string): Promise<void> {
   const workloads = chosenWorkloads()
   const systems = chosenSystems()
+  if (given.save && systems.join() !== 'chronik,kafka') throw new Error('--save needs --systems chronik,kafka')
   const cores = chooseCores()
+  const about = { hardware: describeHardware(), commit: await describeCommit(), at: new Date().toISOString() }
   if (systems.includes('kafka')) await install('java')
   const brokers = systems.map((system, i) => {
     const portBase = Number(given.port) + i * PORTS_PER_CLUSTER
@@ -73,17 +123,19 @@ async function main(directory: string): Promise<void> {
   })
   console.log(formatMachineStatus())
   for (const broker of brokers) await broker.start()
-  for (const workload of workloads) {
-    console.log(`\n${workload.name}: ${workload.title}`)
-    await measureInRounds(workload, brokers, {
-      rounds: Number(given.rounds),
-      seconds: given.seconds === undefined ? undefined : Number(given.seconds),
-      warmUpSecondsMax: Number(given.warmup),
-      perfFile: given.perf,
-    })
-    for (const broker of brokers) await broker.deleteTopic()
+  const results: PinnedResults = {}
+  for (const [i, workload] of workloads.entries()) {
+    console.log(`\n${workload.name}: ${workload.title} (at ${Math.round(process.uptime())} s)`)
+    const measured = await tryMeasure(workload, brokers, warmUpSecondsMax(results, workloads.length - i - 1))
+    if (measured === undefined) continue
+    const result = { ...about, systems: measured }
+    results[workload.name] = result
+    if (given.save) publishResults(ROOT, { [workload.name]: result })
   }
   for (const broker of brokers) await broker.stop()
+  console.log(`\n${summaryTable(results)}\n\nThe run took ${Math.round(process.uptime())} s.`)
+  const failed = workloads.filter(({ name }) => results[name] === undefined)
+  if (failed.length > 0) throw new Error(`failed: ${failed.map(({ name }) => name).join(', ')}`)
 }
 
 const directory = mkdtempSync(path.join(given.directory ?? tmpdir(), 'chronik-bench-'))
@@ -93,4 +145,5 @@ process.once('exit', () => {
   rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
 })
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
-await main(directory)
+if (given.report) publishResults(ROOT, {})
+else await main(directory)

@@ -3,7 +3,7 @@
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { KAFKA_JVM_FLAGS } from '../../harness/kafka/kafka-server.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_2 } from '../../harness/released/releases.ts'
+import { LATEST_RELEASE } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
 import { nodeCertificatePath, securedPort, securedListenerConfigs } from './secured.ts'
 
@@ -66,9 +66,9 @@ export const systems = {
     make: (place) => new ClusterProcesses(place),
   },
   release: {
-    title: `Chronik ${RELEASE_0_2.version}`,
+    title: `Chronik ${LATEST_RELEASE.version}`,
     configuration: ['the previous release, in its default configuration'],
-    make: (place) => new ClusterProcesses({ ...place, checkout: buildRelease(RELEASE_0_2) }),
+    make: (place) => new ClusterProcesses({ ...place, checkout: buildRelease(LATEST_RELEASE) }),
   },
   'kafka-flush': { title: 'Kafka with fsync', ...asKafkaComes(SYNCS_EACH) },
   kafka: { title: 'default Kafka', ...asKafkaComes([]) },

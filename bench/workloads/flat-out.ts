@@ -6,7 +6,7 @@ import type { BenchMetricValues } from '../figures.ts'
 import type { BenchCluster } from '../stage.ts'
 import { type NodeCount, workloadName, type Workload } from './workload.ts'
 
-interface FlatOut extends Pick<Workload, 'name' | 'what' | 'quick' | 'headline'> {
+interface FlatOut extends Pick<Workload, 'name' | 'what' | 'headline'> {
   readonly partitions: number
   readonly recordBytes: number
   /** Producer configs in addition to acks=all. */
@@ -27,7 +27,6 @@ const kinds: readonly FlatOut[] = [
     what: '1 partition, 1 KB records, one unthrottled producer, batches of 16 KB',
     partitions: 1,
     recordBytes: 1000,
-    quick: true,
     settings: ['batch.size=16384', 'linger.ms=5'],
   },
   {
@@ -36,16 +35,7 @@ const kinds: readonly FlatOut[] = [
     what: '1 partition, 1 KB records, one unthrottled producer, batches of 1 MB',
     partitions: 1,
     recordBytes: 1000,
-    quick: true,
     settings: ['batch.size=1000000', 'linger.ms=5', 'buffer.memory=67108864'],
-  },
-  {
-    name: 'w2',
-    headline: 'megabytesPerSecond',
-    what: '16 partitions, 100-byte records, one unthrottled producer',
-    partitions: 16,
-    recordBytes: 100,
-    settings: ['batch.size=16384', 'linger.ms=5'],
   },
   {
     name: 'w5',

@@ -1,4 +1,4 @@
-// W6: reading a backlog from disk, reading a backlog during heavy writes, and many consumers reading the tail.
+// W6: reading a backlog from disk, and from the page cache during heavy writes.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { runLoadDriver } from '../clients/driver.ts'
@@ -8,8 +8,6 @@ import { createBacklog } from './fill.ts'
 import type { Workload } from './workload.ts'
 
 const BUSY_PARTITIONS = 32
-const READERS = 16
-const RECORDS_PER_SECOND = 10_000
 const RECORD_BYTES = 1000
 const READ_MS_MAX = 600_000
 
@@ -53,34 +51,6 @@ export const readWorkloads: readonly Workload[] = [
       )
       const [{ recordsPerSecond }, readMegabytesPerSecond] = await Promise.all([writing, draining])
       return { readMegabytesPerSecond, recordsPerSecond }
-    },
-  },
-  {
-    name: 'w6-hot',
-    what: `1 partition, ${RECORDS_PER_SECOND} records/s of 1 KB, read by ${READERS} consumers; latency from scheduled send to read`,
-    nodes: 1,
-    headline: 'p99Ms',
-    run: async (stage) => {
-      const { warmupSeconds, seconds } = stage.options
-      await stage.open()
-      await stage.createTopic('bench', 1)
-      const { result, costs } = await stage.measured(() =>
-        runLoadDriver({
-          bootstrap: stage.bootstrap,
-          topic: 'bench',
-          partitions: 1,
-          consumers: READERS,
-          readers: 'all',
-          rate: RECORDS_PER_SECOND,
-          recordBytes: RECORD_BYTES,
-          warmupSeconds,
-          seconds,
-          settings: ['producer.acks=all', 'producer.linger.ms=5'],
-        }),
-      )
-      const { p50Ms, p99Ms, p999Ms } = result.endToEnd
-      const readMegabytesPerSecond = (result.readPerSecond * RECORD_BYTES) / 1e6
-      return { p50Ms, p99Ms, p999Ms, readMegabytesPerSecond, ...costs }
     },
   },
 ]

@@ -14,8 +14,6 @@ export interface Workload {
   readonly headline: BenchMetricName
   /** Set if the workload's clients can authenticate, so that it also runs on the secured systems. */
   readonly secured?: true
-  /** Set if `--quick` runs this workload. */
-  readonly quick?: true
   run(stage: BenchCluster): Promise<BenchMetricValues>
 }
 

@@ -7,19 +7,12 @@ import { maxThroughputWorkloads } from './flat-out.ts'
 import { shareGroupWorkload, transactionWorkload } from './java-programs.ts'
 import { keyedWorkloads } from './keyed.ts'
 import { endToEndLatencyWorkload } from './one-by-one.ts'
-import { openLoopWorkloads } from './open-loop.ts'
 import { openTransactionsWorkload } from './open-transactions.ts'
 import { readWorkloads } from './reading.ts'
 import { idleWorkloads } from './resting.ts'
-import { singleRecordWorkload } from './single-records.ts'
 import type { NodeCount, Workload } from './workload.ts'
 
-const onNodes = (nodes: NodeCount): Workload[] => [
-  ...maxThroughputWorkloads(nodes),
-  endToEndLatencyWorkload(nodes),
-  ...openLoopWorkloads(nodes),
-  singleRecordWorkload(nodes),
-]
+const onNodes = (nodes: NodeCount): Workload[] => [...maxThroughputWorkloads(nodes), endToEndLatencyWorkload(nodes)]
 
 export const workloads: readonly Workload[] = [
   ...keyedWorkloads,
@@ -35,18 +28,16 @@ export const workloads: readonly Workload[] = [
   openTransactionsWorkload,
 ]
 
-/** What `npm run bench` measures by default. The other workloads run when they are named. */
+/** What `npm run bench-clients` measures by default. The other workloads run when they are named. */
 export const STANDARD_WORKLOADS: readonly string[] = [
   'keyed-100',
   'keyed-1000',
-  'w1-16k',
-  'w1-1m',
-  'w5',
   'w6-cold',
-  'w7-w1-1m',
-  'w7-w5',
   'w7-w3-one',
   'w8-start',
   'w9-leader',
   'w9-cold',
 ]
+
+/** What `--regression` compares with the latest release. */
+export const REGRESSION_WORKLOADS: readonly string[] = ['keyed-100', 'keyed-1000', 'w7-w1-1m', 'w7-w5', 'w7-w3-one']

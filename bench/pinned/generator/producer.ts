@@ -55,15 +55,26 @@ export function probePartitions(load: Load): Promise<number[]> {
     Array.from({ length: target.partitions }, (_, index) => ({ index, records })),
   )
   const connection = load.connect()
-  return waitFor(`the partitions of ${target.topic} to accept writes`, WRITABLE_MS_MAX, async () => {
+  let refusals = ''
+  const probe = async (): Promise<number[] | undefined> => {
     const frame = await new Promise<Uint8Array>((resolve) =>
       connection.send(request, (bytes) => resolve(Buffer.from(bytes))),
     )
     const responses = partitionResponsesOf(frame, target.partitions)
-    if (responses.some(({ errorCode }) => NOT_YET.includes(errorCode))) return undefined
+    const refused = responses.filter(({ errorCode }) => NOT_YET.includes(errorCode))
+    refusals = `${refused.length} return error ${refused[0]?.errorCode}`
+    if (refused.length > 0) return undefined
     checkAcknowledged(frame, target.partitions)
     return responses.toSorted((a, b) => a.index - b.index).map(({ baseOffset }) => baseOffset + 1)
-  })
+  }
+  // Probe a large topic less often, because each probe takes CPU time from the creation of its partitions.
+  const pollMs = Math.max(50, target.partitions)
+  return waitFor(
+    () => `the partitions of ${target.topic} to accept writes (${refusals})`,
+    WRITABLE_MS_MAX,
+    probe,
+    pollMs,
+  )
 }
 
 export interface ClosedLoopOptions {

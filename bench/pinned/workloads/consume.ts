@@ -20,7 +20,7 @@ export const backlogWorkload: PinnedWorkload = {
   name: 'backlog',
   title: 'backlog from the page cache',
   partitions: BACKLOG_CONSUMERS,
-  seconds: 3,
+  seconds: 2.5,
   headlines: ['readMegabytesPerCpuSecond'],
   keepsTopic: true,
   async fill(load) {

@@ -1,7 +1,8 @@
 // Producers that send as fast as the broker responds: a few with full batches, or many with single records.
 
+import { realClockAndTimers } from '../../../src/chaos/processes/process.ts'
+import { poll } from '../../../src/env/retry.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
-import { waitFor } from '../../../harness/wait.ts'
 import type { GeneratorConnection } from '../generator/connection.ts'
 import { eventBatch, EVENTS_PER_BATCH, fullBatches } from '../generator/events.ts'
 import { type Load, percentile } from '../generator/load.ts'
@@ -14,7 +15,8 @@ const IN_FLIGHT = 5
 const PRODUCERS = 1000
 /** Fewer than Kafka's listen backlog of 50, so that no connection waits for a retransmitted SYN. */
 const CONNECTS_AT_ONCE = 40
-const FIRST_RESPONSE_MS_MAX = 120_000
+/** A connection whose SYN was dropped several times can wait for minutes. The metrics' titles name this limit. */
+const FIRST_RESPONSE_MS_MAX = 10_000
 
 const CODEC_TITLES = {
   none: 'uncompressed',
@@ -38,7 +40,7 @@ export const batchWorkloads = (Object.keys(CODEC_TITLES) as Codec[]).map((codec)
   name: `produce-${codec}`,
   title: `produce, ${CODEC_TITLES[codec]}`,
   partitions: PARTITIONS,
-  seconds: 3,
+  seconds: 2.5,
   headlines: ['recordsPerSecond'],
   async run(pass) {
     await produceFullBatches(pass.load, codec)
@@ -72,7 +74,7 @@ export const manyProducersWorkload: PinnedWorkload = {
   name: 'producers',
   title: '1,000 producers, one record in flight each',
   partitions: PARTITIONS,
-  seconds: 3,
+  seconds: 2.5,
   headlines: ['recordsPerSecond', 'p999Ms'],
   async run(pass) {
     const { load } = pass
@@ -99,26 +101,35 @@ export const connectWorkload: PinnedWorkload = {
   title: '1,000 producers connect at once',
   partitions: PARTITIONS,
   seconds: 0,
-  headlines: ['firstResponseMaxMs'],
+  headlines: ['firstResponseMaxMs', 'unanswered'],
   async run(pass) {
+    if (pass.isWarmUp) return manyProducersWorkload.run(pass)
     const { load } = pass
     const requests = singleRecordRequests(load)
-    const waiting = new Set(requests)
-    const { latenciesMs } = await pass.measure(() => {
+    const waiting = new Set<GeneratorConnection>()
+    const { latenciesMs } = await pass.measure(async () => {
       const dueMs = performance.now()
       for (const request of requests) {
+        const connection = load.connect()
         const acknowledged = (): void => {
           load.completed++
-          if (waiting.delete(request)) load.latencies.add(dueMs)
+          if (waiting.delete(connection)) load.latencies.add(dueMs)
         }
-        produceInClosedLoop(load, load.connect(), { requests: [request], inFlight: 1, acknowledged })
+        waiting.add(connection)
+        produceInClosedLoop(load, connection, { requests: [request], inFlight: 1, acknowledged })
       }
-      return waitFor(
-        () => `the first response of ${waiting.size} producers`,
-        FIRST_RESPONSE_MS_MAX,
-        () => waiting.size === 0,
+      await poll(
+        realClockAndTimers,
+        { delay: 50, timeoutMs: FIRST_RESPONSE_MS_MAX, until: (size) => size === 0 },
+        () => waiting.size,
       )
+      for (const connection of waiting) {
+        connection.close()
+        load.outstanding--
+        load.latencies.add(dueMs)
+      }
     })
-    return { firstResponseMaxMs: percentile(latenciesMs, 1), firstResponseP50Ms: percentile(latenciesMs, 0.5) }
+    const waitMs = (fraction: number) => Math.min(percentile(latenciesMs, fraction), FIRST_RESPONSE_MS_MAX)
+    return { firstResponseMaxMs: waitMs(1), firstResponseP50Ms: waitMs(0.5), unanswered: waiting.size }
   },
 }

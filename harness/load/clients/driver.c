@@ -5,10 +5,8 @@
 // Usage: driver BOOTSTRAP TOPIC [name=value …]
 //   partitions=1 bytes=1000 warmup=3 seconds=10
 //   producers=1   each has the partitions p with p % producers = its number
-//   consumers=0   of the tail; each reads its share of the partitions, or all of them with readers=all
+//   consumers=0   of the tail; each reads its share of the partitions
 //   rate=0        records a second of all producers together; 0: as fast as it goes
-//   patience=0    seconds after the end at which records without an acknowledgement are given up, and count with what they have
-//                 waited until then; 0: such records fail, after a minute
 //   producer.X=V, consumer.X=V   settings of librdkafka
 // Prints one line of JSON; latencies are of records that were due after the warm-up. Exits with 1 when a record failed or was
 // acknowledged and not read.
@@ -40,7 +38,7 @@ typedef struct {
 typedef struct {
   pthread_t thread;
   int number;
-  Histogram latency, givenUp;
+  Histogram latency;
   // Acknowledged or read: ever, and while the measured time ran.
   uint64_t all, inTime;
   uint64_t failed;
@@ -49,9 +47,9 @@ typedef struct {
 } Worker;
 
 static const char *bootstrap, *topicName;
-static int partitions = 1, producers = 1, consumers = 0, readersOfAll = 0;
+static int partitions = 1, producers = 1, consumers = 0;
 static size_t recordBytes = 1000;
-static double warmupSeconds = 3, seconds = 10, rate = 0, patienceSeconds = 0;
+static double warmupSeconds = 3, seconds = 10, rate = 0;
 static char *settings[SETTINGS_MAX];
 static int settingCount = 0;
 static _Atomic int64_t startUs, warmEndUs, endUs, giveUpUs;
@@ -136,12 +134,8 @@ static rd_kafka_t *client(rd_kafka_type_t type, const char *prefix, Worker *work
   return kafka;
 }
 
-static void giveUp(Worker *self, int64_t dueUs) {
-  if (patienceSeconds == 0) {
-    if (self->failed++ == 0) snprintf(self->error, sizeof self->error, "no acknowledgement in time");
-  } else if (isMeasured(dueUs)) {
-    note(&self->givenUp, giveUpUs - dueUs);
-  }
+static void giveUp(Worker *self) {
+  if (self->failed++ == 0) snprintf(self->error, sizeof self->error, "no acknowledgement in time");
 }
 
 static void onDelivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, void *opaque) {
@@ -149,7 +143,7 @@ static void onDelivery(rd_kafka_t *kafka, const rd_kafka_message_t *message, voi
   Worker *self = opaque;
   int64_t now = nowUs(), dueUs = (int64_t)(intptr_t)message->_private;
   if (message->err == RD_KAFKA_RESP_ERR__PURGE_QUEUE || message->err == RD_KAFKA_RESP_ERR__PURGE_INFLIGHT) {
-    giveUp(self, dueUs);
+    giveUp(self);
     return;
   }
   if (message->err) {
@@ -190,7 +184,7 @@ static void *produce(void *opaque) {
     while (rd_kafka_produce(topic, partition, RD_KAFKA_MSG_F_COPY, payload, recordBytes, NULL, 0, (void *)(intptr_t)sendUs) == -1) {
       if (rd_kafka_last_error() != RD_KAFKA_RESP_ERR__QUEUE_FULL) fail(rd_kafka_err2str(rd_kafka_last_error()));
       if (nowUs() >= giveUpUs) {
-        giveUp(self, sendUs);
+        giveUp(self);
         break;
       }
       rd_kafka_poll(kafka, 5);
@@ -213,11 +207,11 @@ static void *produce(void *opaque) {
   return NULL; // the process ends soon: what librdkafka holds goes with it
 }
 
-// By partition, because what was given up may be read all the same, and must not stand in for what is missing elsewhere.
+// Counts by partition, so that a record that failed but was written does not make up for one that is missing elsewhere.
 static uint64_t unreadRecords(void) {
   uint64_t unread = 0;
   for (int p = 0; consumers > 0 && p < partitions; p++) {
-    uint64_t expected = toRead[p] * (uint64_t)(readersOfAll ? consumers : 1), read = readBack[p];
+    uint64_t expected = toRead[p], read = readBack[p];
     if (expected > read) unread += expected - read;
   }
   return unread;
@@ -231,7 +225,7 @@ static void *consume(void *opaque) {
   rd_kafka_poll_set_consumer(kafka);
   rd_kafka_topic_partition_list_t *mine = rd_kafka_topic_partition_list_new(partitions);
   for (int p = 0; p < partitions; p++) {
-    if (!readersOfAll && p % consumers != self->number) continue;
+    if (p % consumers != self->number) continue;
     int64_t low, high;
     rd_kafka_resp_err_t error = rd_kafka_query_watermark_offsets(kafka, topicName, p, &low, &high, 30000);
     if (error) fail(rd_kafka_err2str(error));
@@ -279,9 +273,7 @@ static void takeArguments(int count, char **arguments) {
     else if (IS("seconds")) seconds = atof(equals + 1);
     else if (IS("producers")) producers = atoi(equals + 1);
     else if (IS("consumers")) consumers = atoi(equals + 1);
-    else if (IS("readers")) readersOfAll = !strcmp(equals + 1, "all");
     else if (IS("rate")) rate = atof(equals + 1);
-    else if (IS("patience")) patienceSeconds = atof(equals + 1);
     else if (strchr(arguments[i], '.') && settingCount < SETTINGS_MAX) settings[settingCount++] = arguments[i];
     else fail(arguments[i]);
   }
@@ -294,7 +286,6 @@ static Worker *merge(Worker *workers, int count) {
   for (int w = 1; w < count; w++) {
     Worker *one = &workers[w];
     add(&sum->latency, &one->latency);
-    add(&sum->givenUp, &one->givenUp);
     sum->all += one->all, sum->inTime += one->inTime, sum->failed += one->failed;
     if (one->firstUs && (!sum->firstUs || one->firstUs < sum->firstUs)) sum->firstUs = one->firstUs;
     if (one->gapUs > sum->gapUs) sum->gapUs = one->gapUs;
@@ -325,7 +316,7 @@ int main(int argc, char **argv) {
   startUs = nowUs();
   warmEndUs = startUs + (int64_t)(warmupSeconds * 1e6);
   endUs = warmEndUs + (int64_t)(seconds * 1e6);
-  giveUpUs = endUs + (patienceSeconds > 0 ? (int64_t)(patienceSeconds * 1e6) : ACKNOWLEDGEMENT_WAIT_US);
+  giveUpUs = endUs + ACKNOWLEDGEMENT_WAIT_US;
   for (int i = 0; i < producers; i++) senders[i].number = i, pthread_create(&senders[i].thread, NULL, produce, &senders[i]);
   sleepUs(warmEndUs - nowUs());
   double cpu = cpuSeconds();
@@ -335,12 +326,9 @@ int main(int argc, char **argv) {
   for (int i = 0; i < consumers; i++) pthread_join(readers[i].thread, NULL);
   Worker *sent = merge(senders, producers), *got = merge(readers, consumers);
   uint64_t unread = unreadRecords();
-  add(&sent->latency, &sent->givenUp);
-  add(&got->latency, &sent->givenUp);
   printf("{\"acknowledged\":%llu,\"failed\":%llu,\"unread\":%llu,\"error\":\"%s\",\"recordsPerSecond\":%.1f,\"readPerSecond\":%.1f",
          (unsigned long long)sent->all, (unsigned long long)sent->failed, (unsigned long long)unread,
          sent->error[0] ? sent->error : got->error, sent->inTime / seconds, got->inTime / seconds);
-  printf(",\"givenUp\":%llu", (unsigned long long)sent->givenUp.count);
   printLatency("acknowledgement", &sent->latency);
   printLatency("endToEnd", &got->latency);
   printf(",\"firstAtMs\":%.1f,\"gapMs\":%.1f,\"clientCpuSeconds\":%.2f}\n", sent->firstUs / 1e3, sent->gapUs / 1e3, cpu);

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { test } from 'node:test'
+import { ROOT } from '../../harness/paths.ts'
+import type { PinnedSystem } from './broker.ts'
+import { type PinnedResult, publishResults, summaryTable } from './report.ts'
+import { isWarm, type SystemRounds } from './rounds.ts'
+
+function systemRounds(system: PinnedSystem, rates: readonly number[], generatorShare = 0.2): SystemRounds {
+  const conditions = { brokerShare: 1, compilerShare: 0, generatorShare, generatorLateMs: 0, workPerCpuSecond: 1 }
+  const rounds = rates.map((recordsPerSecond) => ({ figures: { recordsPerSecond }, conditions }))
+  return { system, warmUpSeconds: 5, isWarm: true, rounds }
+}
+
+const resultOf = (...systems: SystemRounds[]): PinnedResult => ({
+  hardware: 'two cores',
+  commit: 'abc',
+  at: '2026-01-01T00:00:00Z',
+  systems,
+})
+
+test('the summary has medians and ranges, marks a loss, and names doubtful figures', () => {
+  const kafka = { ...systemRounds('kafka', [4000, 8000, 5000], 0.95), isWarm: false }
+  const table = summaryTable({ 'produce-lz4': resultOf(systemRounds('chronik', [3000, 1000, 2500]), kafka) })
+  assert.match(table, /\| 2,500 \(1,000–3,000\) \| 5,000 \(4,000–8,000\) \| \*\*0\.50\*\* \|/)
+  assert.match(table, /generator was saturated.*: produce, LZ4 \(default Kafka\)\./)
+  assert.match(table, /time limit in: produce, LZ4 \(default Kafka\)\./)
+})
+
+test('saving a workload replaces its rows in both pages, and keeps the other workloads and the text', (t) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'pinned-'))
+  t.after(() => rmSync(root, { recursive: true }))
+  const pages = ['README.md', 'docs/reference/benchmarks.md']
+  mkdirSync(path.join(root, 'docs/reference/benchmarks'), { recursive: true })
+  for (const page of pages) cpSync(path.join(ROOT, page), path.join(root, page))
+  const result = (rate: number) => resultOf(systemRounds('chronik', [rate]), systemRounds('kafka', [100]))
+  publishResults(root, { 'produce-lz4': result(111), 'produce-gzip': result(222) })
+  publishResults(root, { 'produce-lz4': result(333) })
+  for (const page of pages) {
+    const [before = '', saved = ''] = [ROOT, root].map((directory) => readFileSync(path.join(directory, page), 'utf8'))
+    assert.deepEqual(saved.match(/\d+(?= \| 100 \| \d\.\d\d \|)/g), ['333', '222'])
+    const outsideMarkers = (text: string) => text.replace(/<!-- begin.*<!-- end -->/s, '')
+    assert.equal(outsideMarkers(saved), outsideMarkers(before))
+  }
+})
+
+test('a broker is warm once its rate has stopped rising and its compiler is idle', () => {
+  const passes = (rates: readonly number[], compilerShare = 0) =>
+    rates.map((workPerCpuSecond) => ({ workPerCpuSecond, compilerShare }))
+  assert.equal(isWarm(passes([100])), false)
+  assert.equal(isWarm(passes([100, 120])), false)
+  assert.equal(isWarm(passes([100, 120, 122], 0.4)), false)
+  assert.equal(isWarm(passes([100, 120, 122])), true)
+})

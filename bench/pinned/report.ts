@@ -1,0 +1,119 @@
+// Stores the results of the pinned workloads, and writes their tables between the markers in the README and the benchmarks page.
+
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { comparisonRow, comparisonTable, markdownTable } from '../comparison.ts'
+import { type BenchMetricName, isBenchMetricName, median } from '../figures.ts'
+import { systems as systemDefinitions } from '../systems/systems.ts'
+import type { PassConditions } from './broker.ts'
+import { type SystemRounds, wasGeneratorLimiting } from './rounds.ts'
+import type { PinnedWorkload } from './workloads/workload.ts'
+import { pinnedWorkloads } from './workloads/workloads.ts'
+
+export interface PinnedResult {
+  readonly hardware: string
+  readonly commit: string
+  /** When the run started, in ISO 8601. */
+  readonly at: string
+  readonly systems: readonly SystemRounds[]
+}
+
+/** By workload name. */
+export type PinnedResults = Record<string, PinnedResult>
+
+const RESULTS_FILE = 'docs/reference/benchmarks/pinned.json'
+const BEGIN = '<!-- begin: written by `npm run bench -- --save` -->'
+const END = '<!-- end -->'
+const LEGEND =
+  'Cells give the median and range of the rounds. A ratio above 1 means that Chronik is better, and a **bold** one that it is worse.'
+
+const measuredWorkloads = (results: PinnedResults) =>
+  pinnedWorkloads.flatMap((workload) => {
+    const result = results[workload.name]
+    return result === undefined ? [] : { workload, systems: result.systems }
+  })
+
+function titleOf({ system }: SystemRounds): string {
+  const { title } = systemDefinitions[system]
+  return title.charAt(0).toUpperCase() + title.slice(1)
+}
+
+/** Returns the table, followed by a note on each kind of doubtful figure in it. */
+function resultTable(
+  results: PinnedResults,
+  metricsOf: (workload: PinnedWorkload, systems: readonly SystemRounds[]) => readonly BenchMetricName[],
+): string {
+  const measured = measuredWorkloads(results)
+  const rows = measured.flatMap(({ workload, systems }) => {
+    const rounds = systems.map((system) => system.rounds)
+    return metricsOf(workload, systems).map((metric) => comparisonRow(workload.title, metric, rounds))
+  })
+  const note = (text: string, applies: (system: SystemRounds) => boolean): string[] => {
+    const cases = measured.flatMap(({ workload, systems }) =>
+      systems.filter(applies).map((system) => `${workload.title} (${systemDefinitions[system.system].title})`),
+    )
+    return cases.length === 0 ? [] : [`${text}: ${cases.join('; ')}.`]
+  }
+  return [
+    comparisonTable(measured[0]?.systems.map(titleOf) ?? [], rows),
+    ...note('The generator was saturated or late in at least one round of', ({ rounds }) =>
+      rounds.some(({ conditions }) => wasGeneratorLimiting(conditions)),
+    ),
+    ...note('The warm-up reached its time limit in', ({ isWarm }) => !isWarm),
+  ].join('\n\n')
+}
+
+export const summaryTable = (results: PinnedResults): string => resultTable(results, ({ headlines }) => headlines)
+
+function fullTable(results: PinnedResults): string {
+  return resultTable(results, (_, systems) =>
+    Object.keys(systems[0]?.rounds[0]?.figures ?? {}).filter(isBenchMetricName),
+  )
+}
+
+function conditionsTable(results: PinnedResults): string {
+  const rows = measuredWorkloads(results).flatMap(({ workload, systems }) =>
+    systems.map((system) => {
+      const percent = (share: keyof PassConditions) =>
+        (100 * median(system.rounds.map(({ conditions }) => conditions[share]))).toFixed(0)
+      const shares = [percent('brokerShare'), percent('compilerShare'), percent('generatorShare')]
+      return [`\`${workload.name}\``, titleOf(system), system.warmUpSeconds.toFixed(0), ...shares]
+    }),
+  )
+  return markdownTable(
+    ['Workload', 'System'],
+    ['Warm-up, s', 'Broker busy, %', "Kafka's JIT compiler, %", 'Generator busy, %'],
+    rows,
+  )
+}
+
+function provenance(results: PinnedResults): string {
+  const runs = Object.values(results).map(
+    ({ at, commit, hardware }) => `on ${at.slice(0, 10)} at commit ${commit}, with ${hardware}`,
+  )
+  return `Measured ${[...new Set(runs)].join('; and ')}.`
+}
+
+function replaceBetweenMarkers(file: string, paragraphs: readonly string[]): void {
+  const page = readFileSync(file, 'utf8')
+  const begin = page.indexOf(BEGIN)
+  const end = page.indexOf(END, begin)
+  if (begin < 0 || end < 0) throw new Error(`${file} needs the lines ${BEGIN} and ${END}`)
+  writeFileSync(file, [page.slice(0, begin + BEGIN.length), ...paragraphs, page.slice(end)].join('\n\n'))
+}
+
+/** Stores `added` in the checkout at `root`, in place of earlier results of the same workloads, and rewrites the tables. */
+export function publishResults(root: string, added: PinnedResults): void {
+  const file = path.join(root, RESULTS_FILE)
+  const stored = existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as PinnedResults) : {}
+  const results = { ...stored, ...added }
+  if (Object.keys(results).length === 0) throw new Error('there are no stored results: run with --save first')
+  writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
+  replaceBetweenMarkers(path.join(root, 'README.md'), [LEGEND, summaryTable(results)])
+  replaceBetweenMarkers(path.join(root, 'docs/reference/benchmarks.md'), [
+    `${provenance(results)}\n${LEGEND}`,
+    fullTable(results),
+    "The next table shows how busy each core was, as the median of the rounds. The compiler's share is part of the broker's.",
+    conditionsTable(results),
+  ])
+}
