@@ -9,6 +9,7 @@ type Rounds = readonly Pick<BenchRound, 'figures'>[]
 const formatNumber = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 })
 
 export function formatSpread(values: readonly number[]): string {
+  if (values.length === 0) return ''
   const [least, most] = [Math.min(...values), Math.max(...values)].map(formatNumber)
   const middle = formatNumber(median(values))
   return least === most ? middle : `${middle} (${least}–${most})`
