@@ -8,14 +8,9 @@ import { LinkOwnershipLedger } from '../../link/metadata/ledger.ts'
 import type { LinkScope, LinkMetadataSyncOptions, LinkMetadataSyncResult } from '../../link/metadata/scope.ts'
 import { AdminClient } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
-import {
-  JAVA_TLS_PROPERTIES,
-  TLS_STORE_PROPERTIES,
-  tlsFromProperties,
-  redactPropertyName,
-} from '../connect/client-tls.ts'
 import { importRegistry } from '../schema/import-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
+import { registrySecurityOf } from '../schema/registry-properties.ts'
 import { type LinkCommandOptions, type LinkCliContext, REGISTRY_LOGIN_HINT, readSourceClientConfig } from './options.ts'
 
 type Scope = Pick<LinkScope, 'destination' | 'sourceClusterId'>
@@ -25,43 +20,20 @@ const IMPORT_MODE = 'import mode'
 const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
-const USER_INFO = 'basic.auth.user.info'
-const SECURITY_PROPERTY = /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?(basic|bearer)\.auth)\./
-const SUPPORTED: ReadonlySet<string> = new Set([
-  USER_INFO,
-  'ssl.enabled.protocols',
-  ...TLS_STORE_PROPERTIES,
-  ...JAVA_TLS_PROPERTIES,
-])
-/** Properties that are supported with only this one value. */
-const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
-  ['basic.auth.credentials.source', 'USER_INFO'],
-  ['ssl.endpoint.identification.algorithm', 'HTTPS'],
-])
-
-function checkProperty(path: string, property: string, value: string): void {
-  const name = property.replace(/^schema\.registry\./, '')
-  const only = ONLY_VALUES.get(name)
-  if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only) return
-  const problem = only === undefined ? 'is not supported' : `must be ${only}`
-  throw usageError(
-    `${path}: ${redactPropertyName(property)} ${problem} for the source's registry; see "Schemas" in docs/guides/link.md`,
-  )
-}
 
 /** Opens the source's registry. Its credentials and TLS settings use the property names of Confluent's serializers. */
 export async function openSourceRegistry(world: LinkCliContext, given: LinkCommandOptions): Promise<RegistryClient> {
   const url = new URL(given.fromRegistry!)
   const config = await readSourceClientConfig(world, given)
-  const text = config?.text ?? (() => '')
-  for (const name of config?.names ?? []) checkProperty(given.fromConfig!, name, text(name))
-  const own = (name: string): string => text(`schema.registry.${name}`)
-  const tls = await tlsFromProperties(given.fromConfig ?? '', own, world.readFile)
+  const { userInfo, tls } = await registrySecurityOf(config, world.readFile, {
+    path: given.fromConfig ?? '',
+    refusal: `for the source's registry; see "Schemas" in docs/guides/link.md`,
+  })
   if (url.protocol === 'http:' && Object.keys(tls).length > 0) {
     throw usageError('--from-registry: the schema.registry.ssl properties need an https:// URL')
   }
-  return RegistryClient.at(world, url, {
-    userInfo: own(USER_INFO) || text(USER_INFO) || undefined,
+  return RegistryClient.at(world, [url], {
+    userInfo,
     tls,
     hints: {
       address: "check --from-registry; the URL of a Chronik node's HTTP port ends in /schema-registry",

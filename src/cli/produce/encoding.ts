@@ -10,7 +10,8 @@ import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { InputEncoder, InputFormat } from './record-input.ts'
 import type { InputRecord } from '../record-text.ts'
-import { RecordSchemaResolver, type SubjectSchema } from '../schema/record-schema-resolver.ts'
+import { RecordSchemaResolver } from '../schema/record-schema-resolver.ts'
+import type { SubjectSchema } from '../schema/registry-schemas.ts'
 
 export interface EncodingOptions extends KafkaConnectionOptions, AdminConnectionOptions {
   readonly schema?: string

@@ -34,7 +34,7 @@ async function rig(config: Record<string, string> = {}) {
   const clientOf = (call: (call: HttpCall) => Promise<HttpAnswer>) => {
     const world: Partial<AdminCliContext> = { env, callHttp: (_, given) => call(given) }
     const access = { userInfo: undefined, tls: {}, hints: { address: '', login: '' } }
-    return RegistryClient.at(world as AdminCliContext, new URL('http://localhost'), access)
+    return RegistryClient.at(world as AdminCliContext, [new URL('http://localhost')], access)
   }
   const faults: { intercept?: (call: HttpCall) => HttpAnswer | undefined } = {}
   const target = clientOf(async (call) => {

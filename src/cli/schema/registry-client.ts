@@ -54,6 +54,9 @@ export class RegistryResponseError extends Failure {
 /** Thrown for a response that does not follow Confluent's schema registry API. */
 export class NotARegistry extends Failure {}
 
+/** Thrown if no address of the registry has served the request. */
+export class RegistryUnavailable extends Failure {}
+
 /** How to reach a registry of another cluster or vendor. */
 export interface SourceRegistryOptions {
   readonly from: string
@@ -134,7 +137,7 @@ export class RegistryClient {
       userInfo = `${given.fromUser}:${password}`
     }
     const tls = given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
-    return RegistryClient.at(world, url, {
+    return RegistryClient.at(world, [url], {
       userInfo,
       tls,
       hints: {
@@ -145,22 +148,28 @@ export class RegistryClient {
     })
   }
 
-  /** Creates a client for an external registry at `url`. `userInfo` is `user:password`; `tls` is used only for https. */
+  /**
+   * Creates a client for an external registry, whose `urls` differ only in host and port. `userInfo` is `user:password`; `tls` is used
+   * only for https.
+   */
   static at(
     world: AdminCliContext,
-    url: URL,
+    urls: readonly [URL, ...URL[]],
     {
       userInfo,
       tls,
       hints,
     }: Pick<Endpoint, 'hints'> & { readonly userInfo: string | undefined; readonly tls: ConnectTls },
   ): RegistryClient {
+    const [url] = urls
     const usesTls = url.protocol === 'https:'
     const headers = userInfo === undefined ? {} : { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }
-    const host = url.hostname.replace(/^\[(.*)\]$/, '$1')
     const allow = (): void => undefined
     return new RegistryClient(world, {
-      addresses: [{ host, port: url.port === '' ? (usesTls ? 443 : 80) : Number(url.port) }],
+      addresses: urls.map(({ hostname, port }) => ({
+        host: hostname.replace(/^\[(.*)\]$/, '$1'),
+        port: port === '' ? (usesTls ? 443 : 80) : Number(port),
+      })),
       entry: { ...(usesTls ? { tls } : {}), headers, check: allow, checkSecrets: allow },
       timeoutMs: FOREIGN_TIMEOUT_MS,
       basePath: url.pathname.replace(/\/+$/, ''),
@@ -217,7 +226,7 @@ export class RegistryClient {
         }
       }
       if (!isTransient || !(await loop.again())) {
-        throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
+        throw new RegistryUnavailable(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
       }
     }
   }

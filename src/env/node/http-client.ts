@@ -16,6 +16,8 @@ export interface HttpCall {
   readonly timeoutMs: number
   /** Absent for plain HTTP. */
   readonly tls?: ConnectTls | undefined
+  /** Closes the connection, so that the call fails. */
+  readonly signal?: AbortSignal | undefined
 }
 
 export interface HttpAnswer {
@@ -32,6 +34,7 @@ export async function callHttp(address: NetAddress, call: HttpCall): Promise<Htt
   const { status, body: answered } = await exchange({
     ...address,
     tls: call.tls,
+    signal: call.signal,
     method: call.method,
     path: call.path,
     headers: {

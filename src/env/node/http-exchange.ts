@@ -28,6 +28,7 @@ export interface Exchange {
   readonly names?: HostNames | undefined
   /** The connection pool. If absent, the request gets its own connection. */
   readonly agent?: Agent | undefined
+  readonly signal?: AbortSignal | undefined
 }
 
 /** How long to wait for `100 Continue` before sending a large body anyway. */
@@ -124,10 +125,10 @@ class RequestTimer {
 }
 
 function begin(exchange: Exchange): ClientRequest {
-  const { tls, host, port, method, path, headers, agent, names, timeoutMs } = exchange
+  const { tls, host, port, method, path, headers, agent, names, timeoutMs, signal } = exchange
   // Give the DNS lookup half the request timeout, so that a DNS failure is reported as such rather than as a timeout.
   const lookup = names && { lookup: names.lookupWithin(timeoutMs / 2) }
-  const to = { host, port, method, path, headers, agent: agent ?? false, ...lookup }
+  const to = { host, port, method, path, headers, agent: agent ?? false, signal, ...lookup }
   try {
     // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     return tls === undefined
