@@ -184,11 +184,12 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
       'link-metadata mirror migration',
       'ecosystem',
       'registry',
+      'sql sql-kafka',
       'objects tiering store-versitygw store-seaweedfs store-rclone',
       'prometheus quickstart manual installs',
       'console',
     ].map((suites) => task('compat', suites)),
-    sample: [task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual')],
+    sample: [task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual sql')],
   },
   {
     name: 'failures',

@@ -41,10 +41,13 @@ export function extractChronikArguments(line: string): string[][] {
   })
 }
 
-/** The commands of the page's `console` examples, each with the output that the page shows for it. */
+/** The commands of the page's `console` examples, each with the output that the page shows for it. A backslash continues a line. */
 export function extractConsoleExamples(page: string): { command: string; output: string }[] {
   return [...page.matchAll(/^```console\n([^]*?)^```/gm)].flatMap(([, block = '']) =>
-    [...block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)].map(([, command = '', output = '']) => ({ command, output })),
+    [...block.matchAll(/^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)/gm)].map(([, command = '', output = '']) => ({
+      command,
+      output,
+    })),
   )
 }
 

@@ -29,6 +29,8 @@ import { registrySuite } from './suites/registry.ts'
 import { responseParitySuite } from './suites/responses.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
+import { sqlKafkaSuite } from './suites/sql-kafka.ts'
+import { sqlSuite } from './suites/sql.ts'
 import { objectStoreSuites } from './suites/stores.ts'
 import { tieringSuite } from './suites/tiering.ts'
 import { toolsSuite } from './suites/tools.ts'
@@ -62,6 +64,8 @@ export const suites: readonly Suite[] = [
   migrationSuite,
   ecosystemSuite,
   registrySuite,
+  sqlSuite,
+  sqlKafkaSuite,
   s3ClientSuite,
   tieringSuite,
   ...objectStoreSuites,

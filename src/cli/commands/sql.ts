@@ -1,0 +1,126 @@
+// `chronik sql`: queries topics with SQL.
+
+import { Command, Option } from 'commander'
+import { parseAmountInConfigUnit } from '../../base/config/amount.ts'
+import { Failure, usageError } from '../../base/failure.ts'
+import { collectRepeatedOption, parseNameValueOption } from '../connect/cluster-access.ts'
+import { executeQuery, type QueryJob } from '../sql/execute.ts'
+import { SQL_HISTORY_ENV_VAR } from '../sql/history.ts'
+import { runPrompt } from '../sql/prompt.ts'
+import { realSqlCliContext } from '../sql/real-sql-context.ts'
+import { csvFormat, jsonLinesFormat, type ResultFormat } from '../sql/result-formats.ts'
+import { ResultTable } from '../sql/result-table.ts'
+import { addQueryCommandOptions, type QueryCommandOptions, type SqlCliContext } from '../sql/sql-context.ts'
+import { textOfFile } from '../text-encoding.ts'
+
+const helpEnd = `
+Each topic is a table of its committed records. Its columns are the fields of the value (Avro, Protobuf, JSON Schema or plain JSON),
+and _kafka_partition, _kafka_offset, _kafka_timestamp, _kafka_key, _kafka_value, _kafka_headers and _kafka_error. Put a topic name
+with a dot or a dash in double quotes. The dialect is DuckDB's, and times are in UTC. The query runs on this machine, and also works
+against Apache Kafka. A filter on the partition, the offset or the earliest timestamp reduces what is read.
+
+Without a query, the command reads one from standard input, or opens a prompt at a terminal. The prompt keeps its history in
+~/.local/state/chronik/sql-history, or in $${SQL_HISTORY_ENV_VAR}, which may be empty to keep none.
+
+The exit code is 0 only if the result is complete and every record could be decoded. docs/guides/sql.md has more examples.
+
+Examples:
+  chronik sql "DESCRIBE orders"
+  chronik sql "SELECT * FROM orders WHERE id = 4711"
+  chronik sql "SELECT city, sum(amount) FROM orders WHERE _kafka_timestamp > now() - INTERVAL 1 HOUR GROUP BY city"
+  chronik sql --file report.sql --csv > report.csv
+  chronik sql "SELECT * FROM orders" --output orders.parquet
+  chronik sql "SELECT count(*) FROM orders" --bootstrap kafka:9092 --registry http://schemas:8081`
+
+/** As for a query in a file. */
+const INPUT_BYTES_MAX = 1024 * 1024
+/** DuckDB cannot run every kind of query in less. */
+const MEMORY_BYTES_MIN = 32 * 1024 * 1024
+
+interface SqlOptions extends QueryCommandOptions {
+  readonly file?: string
+  readonly output?: string
+  readonly explain?: boolean
+  readonly column?: readonly string[]
+  readonly memory?: string
+}
+
+export function command(world: () => SqlCliContext = realSqlCliContext): Command {
+  return addQueryCommandOptions(new Command('sql'))
+    .description('Queries topics with SQL.')
+    .argument('[query]', 'one SELECT, DESCRIBE, SUMMARIZE or SHOW TABLES statement, in quotes')
+    .option('-f, --file <path>', 'read the query from this file')
+    .addOption(new Option('-o, --output <file>', 'write the result to this Parquet file').conflicts(['json', 'csv']))
+    .addOption(new Option('--explain', 'print the offset ranges that the query would read').conflicts('output'))
+    .option(
+      '--column <name=type>',
+      'add a column or set its type, such as amount=DOUBLE; may be repeated',
+      collectRepeatedOption,
+    )
+    .option(
+      '--memory <size>',
+      'memory for sorting, grouping and joining, before temporary files are used (default: 256MB)',
+    )
+    .allowExcessArguments()
+    .addHelpText('after', helpEnd)
+    .action(async (query: string | undefined, given: SqlOptions, { args }: Command) => {
+      if (args.length > 1) throw usageError('put the query in quotes, as in chronik sql "SELECT * FROM orders"')
+      const here = world()
+      const jobOf = jobFactoryOf(here, given)
+      if (given.output !== undefined) await checkOutput(here, given.output)
+      const sql = await queryTextOf(here, query, given)
+      if (sql?.trim() === '') throw usageError('the query is empty')
+      if (sql !== undefined) return executeQuery(here, given, jobOf(sql))
+      if (given.output !== undefined) throw usageError('--output needs a query')
+      return runPrompt(here, given, jobOf)
+    })
+}
+
+function jobFactoryOf(world: SqlCliContext, given: SqlOptions): (sql: string) => QueryJob {
+  const { output, explain, memory } = given
+  const request = {
+    explain,
+    parquetFile: output === undefined ? undefined : world.absolute(output),
+    columns: given.column
+      ?.map((text) => parseNameValueOption(text, '--column'))
+      .map(([name, type]) => ({ name, type })),
+    limits: { memoryBytes: memory === undefined ? undefined : parseMemoryBytes(memory), spill: true },
+  }
+  const table: ResultFormat = (columns) => new ResultTable(columns, world.outputColumns())
+  const format = given.json === true ? jsonLinesFormat : given.csv === true ? csvFormat : table
+  return (sql) => ({ request: { ...request, sql }, format, noun: 'row' })
+}
+
+async function checkOutput(world: SqlCliContext, output: string): Promise<void> {
+  const [, textFormat] = /\.(csv|json)l?$/.exec(output.toLowerCase()) ?? []
+  if (textFormat !== undefined) throw usageError(`--output writes Parquet; use --${textFormat} > ${output}`)
+  if (output === '' || output === '-') throw usageError('--output needs the name of a file')
+  const problem = await world.replacementProblem(world.absolute(output))
+  if (problem !== undefined) throw new Failure(`cannot write ${output}: ${problem}`)
+}
+
+function parseMemoryBytes(text: string): number {
+  const bytes = parseAmountInConfigUnit('memory.bytes', text)
+  if (bytes !== undefined && bytes >= MEMORY_BYTES_MIN) return bytes
+  throw usageError(`--memory: ${text} is not a size of at least 32MB; write it like 512MB or 4GB`)
+}
+
+/** Returns undefined if the user is to type queries at the prompt. */
+async function queryTextOf(
+  world: SqlCliContext,
+  query: string | undefined,
+  { file }: SqlOptions,
+): Promise<string | undefined> {
+  if (query !== undefined && file !== undefined) throw usageError('give either a query or --file')
+  if (query !== undefined && query !== '-') return query
+  if (file !== undefined && file !== '-') return textOfFile(await world.readFile(file), file)
+  if (world.inputIsTerminal && (query ?? file) === undefined) return undefined
+  const chunks: Uint8Array[] = []
+  let bytes = 0
+  for await (const chunk of world.input) {
+    bytes += chunk.length
+    if (bytes > INPUT_BYTES_MAX) throw usageError('standard input has more than 1 MiB; it should hold one query')
+    chunks.push(chunk)
+  }
+  return textOfFile(Buffer.concat(chunks), 'standard input')
+}

@@ -1,0 +1,113 @@
+// Runs one query for a command: prints its result, reports what the result lacks, and turns errors into failures.
+
+import { Failure } from '../../base/failure.ts'
+import { QueryError, type QueryErrorCode, type QueryRequest, type QuerySummary } from '../../query/query.ts'
+import { runQuery } from '../../query/run-query.ts'
+import { withCluster } from '../connect/cluster-access.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
+import { QueryDisplay } from './query-display.ts'
+import type { ResultFormat } from './result-formats.ts'
+import { openSchemaSource } from './schema-source.ts'
+import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
+
+export interface QueryJob {
+  readonly request: Omit<QueryRequest, 'signal'>
+  readonly format: ResultFormat
+  /** What the messages call a row of the result. */
+  readonly noun: 'row' | 'hit'
+  /** Stops the query, as a stop signal of the process does. */
+  readonly signal?: AbortSignal
+}
+
+const RANGE_COLUMNS = [
+  { name: 'topic', type: 'VARCHAR', kind: 'text' },
+  ...['partition', 'start', 'end', 'offsets'].map((name) => ({ name, type: 'BIGINT', kind: 'number' as const })),
+] as const
+
+/** Throws `Failure` unless the whole result was printed and every record could be decoded, or the reader has closed the pipe. */
+export async function executeQuery(world: SqlCliContext, given: QueryCommandOptions, job: QueryJob): Promise<void> {
+  const { request, format, noun } = job
+  const stop = new AbortController()
+  const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
+  const schemas = await openSchemaSource(world, given, signal)
+  const display = new QueryDisplay(world, {
+    format: request.explain === true || request.parquetFile !== undefined ? undefined : format,
+    showsProgress: given.quiet !== true,
+    onClosed: () => stop.abort(),
+  })
+  let summary: QuerySummary | undefined
+  let ignoreStopSignals = (): void => undefined
+  try {
+    summary = await withCluster(world, given, (cluster) => {
+      // Until now there was nothing to clean up, so Ctrl-C ended the process at once.
+      ignoreStopSignals = world.onStop(() => stop.abort())
+      return runQuery({ cluster, processes: world.processes, schemas }, { ...request, signal }, display)
+    })
+  } catch (error) {
+    if (world.output.isClosed) return
+    const cut = display.rowCount > 0 ? ` after ${plural(display.rowCount, noun)}; the result is incomplete` : ''
+    // Ctrl-C may also have reached the engine's process, so the error need not say "cancelled".
+    if (signal.aborted) throw new Failure(`stopped${cut}`, { cause: error })
+    const failure = error instanceof QueryError ? failureOfQuery(world, given, error) : error
+    if (cut === '' || !(failure instanceof Failure)) throw failure
+    throw new Failure(`${failure.message}\nThe query failed${cut}.`, { cause: error })
+  } finally {
+    ignoreStopSignals()
+    // End any request to the registry that is still being retried.
+    stop.abort()
+    await display.end(summary !== undefined)
+  }
+  if (request.explain === true) await printRanges(world, format, summary)
+  if (!world.output.isClosed) report(world, given, job, summary)
+}
+
+function failureOfQuery(world: SqlCliContext, given: QueryCommandOptions, error: QueryError): Failure {
+  const hints: Partial<Record<QueryErrorCode, string>> = {
+    'unknown-topic': `${suggestedCommand(world, given, 'topic list')} lists the topics`,
+    'memory-limit': '"chronik sql --memory 2GB" gives a query more',
+  }
+  const hint = hints[error.code]
+  return new Failure(hint === undefined ? error.message : `${error.message} (${hint})`, {
+    exitCode: error.code === 'invalid-query' ? 2 : 1,
+    cause: error,
+  })
+}
+
+async function printRanges(world: SqlCliContext, format: ResultFormat, { ranges }: QuerySummary): Promise<void> {
+  const formatter = format(RANGE_COLUMNS)
+  const rows = ranges.map(({ topic, partition, start, end }) => [topic, partition, start, end, end - start].map(String))
+  await world.output.write(formatter.add(rows) + formatter.flush())
+}
+
+function report(world: SqlCliContext, given: QueryCommandOptions, job: QueryJob, summary: QuerySummary): void {
+  const { warnings, heldBack, undecodable, undecodableRecords } = summary
+  for (const warning of warnings) world.say(`warning: ${warning}`)
+  const [held, ...others] = heldBack
+  if (held !== undefined) {
+    const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
+    world.say(
+      `warning: an open transaction hides the later records in ${held.topic}-${held.partition} from offset ` +
+        `${held.lastStableOffset}${more} (${suggestedCommand(world, given, 'transaction list')} shows it)`,
+    )
+  }
+  for (const { topic, partition, offset, error } of undecodable) {
+    world.say(`warning: cannot decode the record at ${topic}-${partition} offset ${offset}: ${error}`)
+  }
+  if (given.quiet !== true) world.say(summaryText(job, summary))
+  if (undecodableRecords === 0) return
+  const consequence =
+    job.noun === 'hit' ? 'only the raw bytes were searched' : 'the fields are NULL, and _kafka_error has the reason'
+  throw new Failure(`${plural(undecodableRecords, 'record')} could not be decoded; ${consequence}`)
+}
+
+function summaryText({ request, noun }: QueryJob, summary: QuerySummary): string {
+  const { rowCount, ranges, scannedRecords, fetchedBytes, elapsedMs } = summary
+  if (request.explain === true) {
+    const offsets = ranges.reduce((sum, { start, end }) => sum + end - start, 0)
+    return `the query would read up to ${plural(offsets, 'offset')} in ${plural(ranges.length, 'partition')}`
+  }
+  const written = request.parquetFile === undefined ? '' : ` written to ${request.parquetFile}`
+  const scanned = scannedRecords === 0 ? '' : ` from ${plural(scannedRecords, 'record')} (${bytesText(fetchedBytes)})`
+  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s`
+}

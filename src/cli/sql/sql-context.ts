@@ -1,0 +1,38 @@
+// The I/O dependencies of `chronik sql` and `chronik search`, and the options that both have.
+
+import { type Command, Option } from 'commander'
+import type { ConfinedProcesses } from '../../env/confined-process.ts'
+import type { LineEditor, LineEditorOptions } from '../../env/node/line-editor.ts'
+import type { CliContext } from '../cli-context.ts'
+import { addHttpOptions, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
+import { addKafkaConnectionOptions, type KafkaConnectionOptions } from '../connect/cluster-access.ts'
+
+export interface SqlCliContext extends CliContext, Pick<AdminCliContext, 'workingDirectory' | 'callHttp'> {
+  readonly processes: ConfinedProcesses
+  /** The current width of the terminal. Undefined if the output goes to a pipe or a file. */
+  readonly outputColumns: () => number | undefined
+  /** Call it only if the input is a terminal. */
+  readonly openLineEditor: (options: LineEditorOptions) => LineEditor
+  /** Reads a file that `writeSecret` has written. Returns undefined if there is none, and throws DiskError. */
+  readonly readPrivateFile: (path: string) => Promise<string | undefined>
+  /** Returns why the file cannot be created or replaced, or undefined if it can. */
+  readonly replacementProblem: (path: string) => Promise<string | undefined>
+}
+
+export interface QueryCommandOptions extends KafkaConnectionOptions, AdminConnectionOptions {
+  readonly registry?: string
+  readonly json?: boolean
+  readonly csv?: boolean
+  readonly quiet?: boolean
+}
+
+export function addQueryCommandOptions(command: Command): Command {
+  return addHttpOptions(addKafkaConnectionOptions(command))
+    .option(
+      '--registry <url>',
+      "a Confluent-compatible schema registry (default: schema.registry.url of --command-config, or the cluster's own)",
+    )
+    .option('--json', 'print JSON lines')
+    .addOption(new Option('--csv', 'print CSV with a header line').conflicts('json'))
+    .option('-q, --quiet', 'print no status messages, only warnings and errors')
+}
