@@ -16,6 +16,7 @@ import type {
   Confinement,
 } from '../confined-process.ts'
 import { CONFINED_HEADER_BYTES, CONFINED_PIPE_FD, encodeConfinedFrame } from './confined-frame.ts'
+import { unusedMemoryBytes } from './resources.ts'
 
 // The dynamic import makes the bundler keep the child's code in a file of its own.
 const { confinedChildUrl } = await import('./confined-child.ts')
@@ -29,7 +30,7 @@ const OUT_OF_MEMORY = /out of memory|bad_alloc|allocation failed|failed to alloc
 
 export function nodeConfinedProcesses(): ConfinedProcesses {
   return {
-    availableMemoryBytes: () => process.availableMemory(),
+    availableMemoryBytes: unusedMemoryBytes,
     start: (program, confinement) => new NodeConfinedProcess(program, confinement),
   }
 }
