@@ -47,6 +47,11 @@ export interface HttpRequest {
    * one response. The reserve keeps health probes working, so handlers should serve only urgent requests on it.
    */
   readonly crowded?: boolean
+  /**
+   * For a handler that may work for long. Returns a signal that is aborted when the exchange is over: the client has disconnected, or
+   * the response is sent. The connection's idle timeout is suspended until the handler returns, so the handler must limit its own time.
+   */
+  readonly watchExchange?: () => AbortSignal
 }
 
 export interface HttpResponse {

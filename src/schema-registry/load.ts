@@ -5,7 +5,7 @@ import { type RecordCodecs, createRecordCodecs } from '../schemas/records/codecs
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
-import { type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
+import { listLiveVersions, type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
 import { RegistryApi } from './rest/api.ts'
 import { SchemaIdValidator } from './validation/validator.ts'
 
@@ -15,6 +15,7 @@ export interface LoadedRegistry {
   readonly validator: SchemaIdValidator
   readonly codecs: RecordCodecs
   resolve(address: SchemaAddress, requester: Requester): Promise<RegisteredSchema | undefined>
+  versions(subject: string, requester: Requester): Promise<readonly number[]>
 }
 
 export function loadRegistry(options: RegistryOptions, refusedBatches: Counter): LoadedRegistry {
@@ -25,5 +26,6 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     validator: new SchemaIdValidator(registry, options, refusedBatches),
     codecs: createRecordCodecs(options.env),
     resolve: (address, requester) => resolveRegisteredSchema(registry, address, requester),
+    versions: (subject, requester) => listLiveVersions(registry, subject, requester),
   }
 }

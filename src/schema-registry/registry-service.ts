@@ -87,6 +87,11 @@ export class RegistryService {
     return (await this.load()).resolve(address, requester)
   }
 
+  /** The numbers of a subject's live versions; none if there is no such subject. Throws RegistryError. */
+  async versions(subject: string, requester: Requester): Promise<readonly number[]> {
+    return (await this.load()).versions(subject, requester)
+  }
+
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */
   async decode(schema: SchemaWithReferences, payloads: readonly Uint8Array[]): ReturnType<RecordCodecs['decode']> {
     return (await this.load()).codecs.decode(schema, payloads)

@@ -9,7 +9,10 @@ import { referencedSubject } from './state/table.ts'
 import { GLOBAL_SCOPE } from './subjects.ts'
 
 /** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
-export type SchemaAddress = { readonly id: number; readonly subject?: string | undefined } | { readonly guid: string }
+export type SchemaAddress =
+  | { readonly id: number; readonly subject?: string | undefined }
+  | { readonly guid: string }
+  | { readonly subject: string; readonly version: number }
 
 /** A schema, with the subject and version of one registration of it that the caller may read. */
 export interface RegisteredSchema extends SchemaWithReferences {
@@ -37,14 +40,37 @@ export async function resolveRegisteredSchema(
     }
   }
   try {
-    const root = await ('guid' in address
-      ? registry.run({ kind: 'byGuid', guid: address.guid }, requester)
-      : registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, requester))
+    const root = await lookUp(registry, address, requester)
     await visit(root)
     const { schemaType: type, schema: text, subject, version } = root
     return { type, text, references, subject, version }
   } catch (error) {
     if (error instanceof RegistryError && error.status === 404) return undefined
+    throw error
+  }
+}
+
+function lookUp(registry: SchemaRegistry, address: SchemaAddress, requester: Requester): Promise<SubjectVersion> {
+  if ('guid' in address) return registry.run({ kind: 'byGuid', guid: address.guid }, requester)
+  if ('id' in address)
+    return registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, requester)
+  return registry.run(
+    { kind: 'version', subject: address.subject, version: address.version, deleted: false },
+    requester,
+  )
+}
+
+/** Returns the numbers of a subject's live versions in ascending order, or none if there is no such subject. Throws RegistryError. */
+export async function listLiveVersions(
+  registry: SchemaRegistry,
+  subject: string,
+  requester: Requester,
+): Promise<readonly number[]> {
+  try {
+    const all = { offset: 0, limit: Number.MAX_SAFE_INTEGER }
+    return await registry.run({ kind: 'versions', subject, deleted: 'without', ...all }, requester)
+  } catch (error) {
+    if (error instanceof RegistryError && error.status === 404) return []
     throw error
   }
 }

@@ -40,6 +40,7 @@ export type AuditAction =
   | 'schema.delete'
   | 'schema.config'
   | 'schema.mode'
+  | 'sql.query'
 
 /** `unknown`: the request timed out, so the change may have been made. `failed`: it was rejected, in whole or in part. */
 export type AuditOutcome = 'done' | 'unknown' | 'failed'

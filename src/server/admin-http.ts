@@ -15,6 +15,7 @@ import {
 } from '../admin/http-api.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
 import { registryBodyLimits } from '../admin/registry-http.ts'
+import { SqlMetrics } from '../admin/sql/sql-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { parseHostPort } from '../base/hosts.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
@@ -148,7 +149,9 @@ export class AdminHttp {
 
   /** Enables the full admin API. From now on, `readiness` determines whether the node is ready. */
   serve(
-    options: NodeMonitoringOptions & Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
+    options: NodeMonitoringOptions &
+      Omit<LazyAdminKafkaClientOptions, 'watching' | 'reports' | 'registry' | 'sqlMetrics'> &
+      ServedBy,
     readiness: (when?: ReadinessCriteria) => Readiness,
   ): void {
     this.#state.readiness = readiness
@@ -160,6 +163,7 @@ export class AdminHttp {
       passwords: broker.passwords,
       refusalDelayMs: () => controller.brokerConfigs()['connection.failed.authentication.delay.ms'],
     }
+    const sqlMetrics = new SqlMetrics(options.metrics)
     if (!this.#state.isWatched) return
     this.#state.nodes = () => options.admin.view().nodes.flatMap(({ http }) => http ?? [])
     const watching = new NodeMonitoring(options)
@@ -168,7 +172,8 @@ export class AdminHttp {
     this.#state.here = async () => {
       // Load the Kafka client lazily, on the first API request.
       loading ??= import('./kafka-access.ts').then(
-        (module) => new module.LazyAdminKafkaClient({ ...options, watching, reports, registry: broker.registry }),
+        (module) =>
+          new module.LazyAdminKafkaClient({ ...options, watching, reports, registry: broker.registry, sqlMetrics }),
       )
       const kafka = await loading
       return kafka.here
@@ -177,7 +182,7 @@ export class AdminHttp {
       watching.close()
       // Ignore a failed import here: the API request that triggered it has already reported the error.
       const kafka = await loading?.catch(() => undefined)
-      kafka?.close()
+      await kafka?.close()
     }
   }
 

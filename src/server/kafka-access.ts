@@ -5,6 +5,10 @@ import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
 import type { DataLossAdmin } from '../admin/loss-admin.ts'
+import { ApiError } from '../admin/errors.ts'
+import type { SqlRegistry } from '../admin/sql/caller-schemas.ts'
+import type { SqlMetrics } from '../admin/sql/sql-metrics.ts'
+import type { SqlService } from '../admin/sql/sql-service.ts'
 import type { NodeMonitoring } from '../admin/watch/node-monitoring.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer/producer.ts'
@@ -22,7 +26,8 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly watching: NodeMonitoring
   readonly reports: ChaosReports
   readonly losses: DataLossAdmin
-  readonly registry: NonNullable<ApiContext['registry']>
+  readonly registry: NonNullable<ApiContext['registry']> & SqlRegistry
+  readonly sqlMetrics: SqlMetrics
   readonly cleaner?: ApiContext['cleaner']
 }
 
@@ -32,6 +37,8 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   readonly #scans = new Limiter(SCANS_MAX)
   #cluster: Cluster | undefined
   #producer: Producer | undefined
+  #sql: SqlService | undefined
+  #isClosed = false
 
   constructor(options: LazyAdminKafkaClientOptions) {
     this.#options = options
@@ -44,7 +51,22 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     const { watch, feed } = watching
     const scans = this.#scans
     const links = new LinkedTopics(controller, env.clock)
-    return { links, admin, controller, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
+    const sql = () => this.#openSql()
+    return {
+      sql,
+      links,
+      admin,
+      controller,
+      losses,
+      cleaner,
+      timers,
+      kafka: this,
+      watch,
+      feed,
+      reports,
+      scans,
+      registry,
+    }
   }
 
   get cluster(): Cluster {
@@ -66,8 +88,20 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     return this.#client.addressOf(nodeId)
   }
 
-  close(): void {
+  /** Resolves when the processes of all queries have ended. */
+  async close(): Promise<void> {
+    this.#isClosed = true
     this.#producer?.abort()
     this.#cluster?.close()
+    await this.#sql?.close()
+  }
+
+  async #openSql(): Promise<SqlService> {
+    const { env, controller, registry, sqlMetrics: metrics } = this.#options
+    const { openSqlService } = await import('./open-sql.ts')
+    if (this.#isClosed) throw new ApiError('NOT_READY', 'the node is stopping')
+    const openClient = () => this.#client.open('chronik-sql')
+    this.#sql ??= openSqlService({ env, config: controller.brokerConfigs(), metrics, registry, openClient })
+    return this.#sql
   }
 }

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
+import { ApiCaller } from '../../src/admin/testing/call-api.ts'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
 import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
@@ -54,6 +55,7 @@ before(
       'install',
       '--offline',
       '--install-links',
+      '--omit=optional',
       '--no-audit',
       '--no-fund',
       ...[join(folder, tarball), ...dependencies()],
@@ -62,13 +64,16 @@ before(
   { timeout: 120_000 },
 )
 
-/** Returns the local paths of all runtime dependencies, including transitive ones, so that npm downloads nothing. */
+/**
+ * Returns the local paths of the runtime dependencies, including transitive ones, so that npm downloads nothing. DuckDB is left out,
+ * because it is optional and slow to pack.
+ */
 function dependencies(): string[] {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { dev?: boolean }>
   }
   return Object.entries(packages)
-    .filter(([path, { dev }]) => path !== '' && dev !== true)
+    .filter(([path, { dev }]) => path !== '' && dev !== true && !path.includes('@duckdb'))
     .map(([path]) => join(ROOT, path))
     .filter((path) => statSync(path, { throwIfNoEntry: false }))
 }
@@ -201,7 +206,9 @@ describe('the package', () => {
       assert.ok(sources.includes(source), `${source} is not among ${sources.join(' ')}`)
     }
     const others = sources.filter((source) =>
-      /^src\/(chaos|client|cli\/dev|cli\/commands\/(?!start)|env\/node\/node-http)/.test(source),
+      /^src\/(chaos|client|query|admin\/sql\/(?!sql-metrics)|cli\/dev|cli\/commands\/(?!start)|env\/node\/node-http)/.test(
+        source,
+      ),
     )
     assert.deepEqual(others, [])
     const packages = files.flatMap((file) => /node_modules\/(?!chronik\/)(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
@@ -261,6 +268,26 @@ describe('the package', () => {
     assert.ok(node.stdout.includes(join(app, 'data')))
     await node.stop('SIGINT')
     assert.match(node.stderr, /chronik: stopped\n/)
+  })
+
+  test('a query says that DuckDB is missing, and runs once it is installed', { timeout: 60_000 }, async (context) => {
+    const [kafka, http] = ['127.0.0.1:0', { host: '127.0.0.1', port: await freePorts(1) }]
+    const options = ['--kafka', kafka, '--http', `${http.host}:${http.port}`, '--set', 'chronik.sql.enable=true']
+    const args = [join(installed, 'dist', 'cli', 'main.js'), 'start', ...options, '--data-dir', join(folder, 'sql')]
+    const node = await new Program(process.execPath, args, { cwd: app }).ready()
+    const api = new ApiCaller(http)
+    await api.call('createTopic', { body: { name: 'orders' } })
+    await api.call('produce', { params: { name: 'orders' }, body: { value: '{"id":9007199254740993}' } })
+    const asked = { body: { query: 'SELECT id FROM orders' } }
+    const { code, message } = await api.refused('sql', asked)
+    assert.equal(code, 'SQL_ENGINE_MISSING')
+    assert.match(message, /@duckdb\/node-api.*--omit=optional/)
+    // A folder above the application, because npm may have left an empty one in it.
+    mkdirSync(join(folder, 'node_modules'))
+    symlinkSync(join(ROOT, 'node_modules', '@duckdb'), join(folder, 'node_modules', '@duckdb'))
+    context.after(() => rmSync(join(folder, 'node_modules'), { recursive: true }))
+    assert.deepEqual((await api.call('sql', asked)).rows, [['9007199254740993']])
+    await node.stop()
   })
 
   test('a program embeds a node on a free port and stops it', { timeout: 30_000 }, () => {

@@ -11,6 +11,7 @@ const SUBJECTS: readonly ApiDocsSection[] = [
   'Cluster',
   'Topics',
   'Records',
+  'SQL',
   'Consumer groups',
   'Transactions',
   'Configuration',

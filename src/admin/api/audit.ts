@@ -30,7 +30,7 @@ const MESSAGES: Readonly<Record<AuditOutcome, string>> = {
 
 export function auditHttpRequest(log: Logger, requester: Requester, change: AuditedHttpRequest): void {
   const { audit, summary } = change.operation
-  if (audit === undefined || audit === 'none') return
+  if (typeof audit !== 'object') return
   const input: Values = { ...(change.query as Values), ...(change.body as Values) }
   if (input['dryRun'] === true || (audit.onlyIf !== undefined && input[audit.onlyIf] !== true)) {
     return

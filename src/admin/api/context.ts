@@ -11,6 +11,7 @@ import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
 import type { DataLossAdmin } from '../loss-admin.ts'
+import type { SqlService } from '../sql/sql-service.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { Requester } from '../../security/authorizer.ts'
@@ -37,6 +38,8 @@ export interface ApiContext {
   readonly reports: ChaosReports
   /** Limits concurrent requests that scan records or list transactional ids, because each may hold tens of megabytes. */
   readonly scans: Limiter
+  /** Loads the query code on first use. */
+  readonly sql: () => Promise<Pick<SqlService, 'run'>>
 }
 
 /** Runs `scan` once `scans` has a free slot. */
@@ -73,6 +76,7 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
   return {
     losses,
     timers,
+    sql: refuse,
     get admin() {
       return refuse()
     },

@@ -10,6 +10,7 @@ import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
 import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
+import { sqlHandlers } from './handlers/sql.ts'
 import { tierHandlers } from './handlers/tiers.ts'
 import { topicHandlers } from './handlers/topics.ts'
 import { transactionHandlers } from './handlers/transactions.ts'
@@ -25,6 +26,7 @@ export const handlers: Handlers<Operations> = {
   ...topicHandlers,
   ...linkHandlers,
   ...recordHandlers,
+  ...sqlHandlers,
   ...groupHandlers,
   ...transactionHandlers,
   ...configHandlers,

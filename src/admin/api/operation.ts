@@ -15,11 +15,14 @@ import type { ApiErrorCode } from '../errors.ts'
 export type Method = 'GET' | 'POST' | 'PATCH' | 'DELETE'
 export type FieldsSchema = z.ZodMiniObject
 
-/** Every operation except a GET must declare its audit record. `none` is for requests such as producing a record. */
+/**
+ * Every operation except a GET must declare its audit record. `none` is for requests such as producing a record. With `handler`, the
+ * handler writes the record, because its contents are not fields of the request.
+ */
 export type Operation = OperationFacts &
   (
     | { readonly method: 'GET'; readonly audit?: undefined }
-    | { readonly method: Exclude<Method, 'GET'>; readonly audit: OperationAudit | 'none' }
+    | { readonly method: Exclude<Method, 'GET'>; readonly audit: OperationAudit | 'none' | 'handler' }
   )
 
 /**
@@ -82,6 +85,10 @@ export interface CallerIdentity {
     readonly by: HttpAuthMethod
     readonly ways: ('password' | 'token')[]
   }
+  /** False once the caller's session has ended or their password has changed. */
+  readonly holds: boolean
+  /** See `HttpRequest.watchExchange`. Returns undefined if the request has no connection. */
+  watchExchange(): AbortSignal | undefined
   /** Fails with ApiError. */
   logIn(as: { readonly user: string; readonly password: string }): Promise<void>
   logOut(): void
@@ -92,6 +99,7 @@ export type ApiDocsSection =
   | 'Cluster'
   | 'Topics'
   | 'Records'
+  | 'SQL'
   | 'Consumer groups'
   | 'Transactions'
   | 'Configuration'

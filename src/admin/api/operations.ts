@@ -11,6 +11,7 @@ import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
 import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
+import { sqlOperations } from './operations/sql.ts'
 import { topicOperations } from './operations/topics.ts'
 import { tierOperations } from './operations/tiers.ts'
 import { transactionOperations } from './operations/transactions.ts'
@@ -23,6 +24,7 @@ export const operations = {
   ...topicOperations,
   ...linkOperations,
   ...recordOperations,
+  ...sqlOperations,
   ...groupOperations,
   ...transactionOperations,
   ...configOperations,

@@ -7,7 +7,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import type { ClientQuotaName } from '../../security/client-quota.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
-import { sleepFor } from '../../env/retry.ts'
+import { Deadline, sleepFor } from '../../env/retry.ts'
 import type { QuotaKind } from './operation.ts'
 import { QuotaMeter } from './quota-meter.ts'
 
@@ -55,4 +55,13 @@ test('a stream slows down to the request quota', async () => {
   }
   await simulation.settle(read(), { withinMs: 60_000 })
   assert.equal(Math.round((simulation.nowMs - begunMs) / 1000), 30 - BURST_SECONDS)
+})
+
+test('a long scan slows down to the fetch quota, and fails if the wait would outlast its deadline', async () => {
+  const { simulation, env, meter } = limited('consumer_byte_rate', 100_000)
+  const [scan, deadline, { signal }] = [meter('fetch'), new Deadline(env.clock, 30_000), new AbortController()]
+  const begunMs = simulation.nowMs
+  await simulation.settle(scan.throttleFetch(3_000_000, deadline, signal), { withinMs: 60_000 })
+  assert.equal(Math.round((simulation.nowMs - begunMs) / 1000), 30 - BURST_SECONDS)
+  await assert.rejects(scan.throttleFetch(1_100_000, deadline, signal), { code: 'THROTTLING_QUOTA_EXCEEDED' })
 })

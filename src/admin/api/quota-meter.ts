@@ -12,7 +12,7 @@ import type { ClientQuotaName } from '../../security/client-quota.ts'
 import { type Principal, principalText } from '../../security/principal.ts'
 import { HTTP_CLIENT_ID } from '../api-path.ts'
 import { ApiError } from '../errors.ts'
-import { sleepFor } from '../../env/retry.ts'
+import { type Deadline, sleepFor } from '../../env/retry.ts'
 import type { QuotaKind } from './operation.ts'
 
 export interface NodeQuotas {
@@ -83,6 +83,18 @@ export class QuotaMeter {
     return this.#debt(['consumer_byte_rate']) === undefined
   }
 
+  /**
+   * Charges bytes that a long scan has fetched, and resolves when it may go on or `signal` is aborted. Rejects with ApiError if the
+   * throttle time would outlast the deadline.
+   */
+  async throttleFetch(bytes: number, deadline: Deadline, signal: AbortSignal): Promise<void> {
+    this.fetched(bytes)
+    for (let debt = this.#debt(); debt !== undefined && !signal.aborted; debt = this.#debt()) {
+      if (debt.waitMs > deadline.leftMs) throw this.#refusal(debt)
+      await this.#waitFor(debt, signal)
+    }
+  }
+
   /** Charges the mutation quota for the total number of partitions that the request creates or deletes. A later call corrects the total. */
   mutates(partitions: number): void {
     assert(this.#kind === 'mutation', 'an operation on partitions declares the quota "mutation"')
@@ -138,11 +150,11 @@ export class QuotaMeter {
       .find(({ waitMs }) => waitMs > 0)
   }
 
-  #waitFor({ usage, waitMs }: Debt): Promise<void> {
+  #waitFor({ usage, waitMs }: Debt, signal?: AbortSignal): Promise<void> {
     const { env, quotas } = this.#loadedNode
     const delayMs = Math.min(waitMs, DELAY_MS_MAX)
     quotas.countThrottled(usage, delayMs)
-    return sleepFor(env.timers, delayMs)
+    return sleepFor(env.timers, delayMs, signal)
   }
 
   #refusal({ usage, waitMs }: Debt): ApiError {

@@ -58,9 +58,10 @@ function refusalOf(error: unknown): ApiError | undefined {
 }
 
 /** Suggests authenticating when an anonymous caller is denied. */
-function hint({ status }: ApiError, { visit }: Caller): string {
+function hint({ status, code }: ApiError, { visit }: Caller): string {
   const { by, ways } = visit.who
-  return status === 403 && by === 'nothing' && ways.length > 0 ? '; authenticate as a user who is authorized' : ''
+  const isDenial = status === 403 && code !== 'SQL_DISABLED'
+  return isDenial && by === 'nothing' && ways.length > 0 ? '; authenticate as a user who is authorized' : ''
 }
 
 function routesOf(): readonly Route[] {

@@ -26,6 +26,10 @@ export class RequestIdentity implements CallerIdentity {
     return this.#caller.holds()
   }
 
+  watchExchange(): AbortSignal | undefined {
+    return this.#request.watchExchange?.()
+  }
+
   /** Headers to add to the response. */
   get headers(): Readonly<Record<string, string>> {
     return this.#cookie === undefined ? {} : { 'set-cookie': this.#cookie }

@@ -39,5 +39,6 @@ export function testApiContext(
     },
     links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
     scans: new Limiter(1),
+    sql: () => assert.fail('the test asks for a query'),
   })
 }

@@ -32,6 +32,7 @@ import { consumerGroupConfigs } from './consumer-group-configs.ts'
 import { schemaRegistryConfigs } from './schema-registry-configs.ts'
 import { shareGroupConfigs } from './share-group-configs.ts'
 import { sharePartitionConfigs } from './share-partition-configs.ts'
+import { sqlConfigs } from './sql-configs.ts'
 
 const MIB = 1024 * 1024
 const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
@@ -373,6 +374,7 @@ export const brokerConfigs = {
   ...shareGroupConfigs,
   ...sharePartitionConfigs,
   ...schemaRegistryConfigs,
+  ...sqlConfigs,
   ...balanceConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,

@@ -5,7 +5,14 @@ import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
 import { mergeSettings } from '../options/merge-settings.ts'
 import { startOptionsFromSettings } from '../options/start.ts'
-import { type LayoutOptions, devClusterLayout, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
+import {
+  type LayoutOptions,
+  devClusterLayout,
+  nodeEnvironment,
+  startArguments,
+  withChaosReportsDir,
+  withSqlEnabled,
+} from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>
   devClusterLayout({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
@@ -74,4 +81,10 @@ test("the chaos reports directory defaults to a sibling of the cluster's directo
   assert.deepEqual(withChaosReportsDir(said, '/here/chronik-dev', {}), said)
   const environment = { CHRONIK_CHAOS_REPORTS_DIR: '/there' }
   assert.deepEqual(withChaosReportsDir([], '/here/chronik-dev', environment), [])
+})
+
+test('SQL is enabled unless a flag or the environment decides', () => {
+  assert.deepEqual(withSqlEnabled(['a=1'], {}), ['chronik.sql.enable=true', 'a=1'])
+  assert.deepEqual(withSqlEnabled(['chronik.sql.enable=false'], {}), ['chronik.sql.enable=false'])
+  assert.deepEqual(withSqlEnabled([], { CHRONIK_SQL_ENABLE: 'false' }), [])
 })

@@ -4,7 +4,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
 import type { Address } from '../../base/parse-options.ts'
-import { settings } from '../options/options.ts'
+import { envVarNameOfSetting, settings } from '../options/options.ts'
 
 export interface LayoutOptions {
   readonly nodes: number
@@ -89,11 +89,27 @@ export function withChaosReportsDir(
   directory: string,
   environment: Readonly<Record<string, string | undefined>>,
 ): readonly string[] {
-  const variable = settings.find(({ key }) => key === REPORTS)?.environment ?? ''
-  const isSaid = sets.some((set) => set.startsWith(`${REPORTS}=`))
-  if (isSaid || environment[variable] !== undefined) return sets
+  if (isSetByUser(REPORTS, sets, environment)) return sets
   const beside = directory.slice(0, directory.lastIndexOf('/'))
   return [`${REPORTS}=${beside}/chaos-reports`, ...sets]
+}
+
+const SQL = 'chronik.sql.enable'
+
+/** Enables SQL over HTTP on every node, unless the user has decided. */
+export function withSqlEnabled(
+  sets: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): readonly string[] {
+  return isSetByUser(SQL, sets, environment) ? sets : [`${SQL}=true`, ...sets]
+}
+
+function isSetByUser(
+  key: string,
+  sets: readonly string[],
+  environment: Readonly<Record<string, string | undefined>>,
+): boolean {
+  return sets.some((set) => set.startsWith(`${key}=`)) || environment[envVarNameOfSetting(key)] !== undefined
 }
 
 /** Settings that the supervisor decides for each node. */

@@ -11,7 +11,7 @@ import { devBanner, type DevBannerInfo } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
 import type { DevCliContext } from './dev-context.ts'
 import type { DevDirectory } from './directory.ts'
-import { type NodeLayout, nodeEnvironment, startArguments, withChaosReportsDir } from './layout.ts'
+import { type NodeLayout, nodeEnvironment, startArguments, withChaosReportsDir, withSqlEnabled } from './layout.ts'
 import { ensureDevSecurityFiles } from './secured.ts'
 import { NodeLogs } from './node-logs.ts'
 
@@ -70,7 +70,7 @@ async function startCluster(
 ): Promise<RunningCluster> {
   const logs = new NodeLogs(world.say)
   const environment = nodeEnvironment(world.environment)
-  const sets = withChaosReportsDir(given, directory.path, world.environment)
+  const sets = withSqlEnabled(withChaosReportsDir(given, directory.path, world.environment), world.environment)
   const access = secure ? await ensureDevSecurityFiles(directory.path, nodes) : undefined
   const cluster = new DevCluster(
     {

@@ -86,3 +86,23 @@ test('a health probe gets a response even when other clients hold all connection
   for (const socket of kept) socket.destroy()
   while ((await ask()) !== 'room');
 })
+
+test('a watched exchange is over when its response is sent, or when the client disconnects, also if it was pipelined', async () => {
+  const signals: AbortSignal[] = []
+  const allArrived = Promise.withResolvers<void>()
+  listener = await new NodeHttp().listen({ host: '127.0.0.1', port: 0 }, async ({ path, watchExchange }) => {
+    const signal = watchExchange!()
+    if (signals.push(signal) === 3) allArrived.resolve()
+    if (path === '/wait') await once(signal, 'abort')
+    return { status: 200, contentType: 'text/plain', body: '' }
+  })
+  const socket = connect(listener.address.port, '127.0.0.1')
+  socket.write(['/now', '/wait', '/wait'].map((path) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).join(''))
+  await Promise.all([allArrived.promise, once(socket, 'data')])
+  assert.deepEqual(
+    signals.map(({ aborted }) => aborted),
+    [true, false, false],
+  )
+  socket.destroy()
+  await Promise.all(signals.slice(1).map((signal) => once(signal, 'abort')))
+})

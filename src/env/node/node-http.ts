@@ -102,7 +102,40 @@ async function serve(
   const remoteHost = plainHost(request.socket.remoteAddress)
   const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
   const asked = { method, path, query: query.join('?'), headers, body: body.text, remoteHost }
-  await send(response, method, await answer({ ...asked, ...overTls(request), crowded }))
+  const watch = new ExchangeWatch(request.socket, response)
+  const answered = await answer({ ...asked, ...overTls(request), crowded, watchExchange: () => watch.start() })
+  watch.restoreIdleTimeout()
+  await send(response, method, answered)
+}
+
+/** Implements `HttpRequest.watchExchange`. It does nothing until it is started. */
+class ExchangeWatch {
+  readonly #socket: Socket
+  readonly #response: ServerResponse
+  #over: AbortController | undefined
+
+  constructor(socket: Socket, response: ServerResponse) {
+    this.#socket = socket
+    this.#response = response
+  }
+
+  start(): AbortSignal {
+    if (this.#over !== undefined) return this.#over.signal
+    const over = (this.#over = new AbortController())
+    const end = (): void => {
+      this.#socket.off('close', end)
+      over.abort()
+    }
+    // Watch the socket too, because a pipelined response that has not had its turn emits no event.
+    this.#socket.on('close', end).setTimeout(0)
+    this.#response.once('close', end)
+    if (this.#socket.destroyed) end()
+    return over.signal
+  }
+
+  restoreIdleTimeout(): void {
+    if (this.#over !== undefined) this.#socket.setTimeout(IDLE_TIMEOUT_MS)
+  }
 }
 
 function overTls({ socket }: IncomingMessage): Pick<HttpRequest, 'encrypted' | 'certificate'> {

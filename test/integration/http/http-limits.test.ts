@@ -202,3 +202,19 @@ test('the request quota applies to /metrics and to every route except login', as
     assert.equal((await get('/readyz')).status, 200)
   })
 })
+
+test('SQL is off by default, and the error says how to enable it', async () => {
+  assert.equal((await api.call('sqlSettings')).enabled, false)
+  const { status, code, message } = await api.refused('sql', { body: { query: 'SELECT 1' } })
+  assert.deepEqual([status, code], [403, 'SQL_DISABLED'])
+  assert.match(message, /chronik\.sql\.enable=true/)
+})
+
+test('a page of another site cannot send a query', async () => {
+  const post = async (headers: Record<string, string>): Promise<string> => {
+    const url = `http://127.0.0.1:${node.http!.port}${API_PATH}/sql`
+    return (await fetch(url, { method: 'POST', headers, body: '{"query":"SELECT 1"}' })).text()
+  }
+  assert.match(await post({ 'content-type': 'text/plain' }), /UNSUPPORTED_MEDIA_TYPE/)
+  assert.match(await post({ 'content-type': 'application/json', origin: 'http://localhost:3000' }), /cross-site/)
+})
