@@ -1,6 +1,7 @@
-// Assembles the container image's files from a built checkout: `image.mjs amd64|arm64 SYSTEM TARGET`. SYSTEM is a Debian root for
-// that architecture, which provides the C library. TARGET gets `runtime`, which rarely changes between versions, and `program`, which
-// holds the rest. Plain JavaScript without dependencies, because ops/image/Dockerfile runs it.
+// Assembles the container image's files from a built checkout: `image.mjs amd64|arm64 SYSTEM TARGET [SQL]`. SYSTEM is a Debian root for
+// that architecture, which provides the C library. TARGET gets three layers: `runtime`, which rarely changes between versions; `sql`, which
+// is empty unless SQL is `true`; and `program`, which holds the rest. Plain JavaScript without dependencies, because
+// ops/image/Dockerfile runs it.
 
 import { execFileSync } from 'node:child_process'
 import {
@@ -32,6 +33,10 @@ const LIBRARIES = {
   'libstdc++6': ['libstdc++.so.6'],
 }
 
+/** The packages that only SQL needs. */
+const SQL_PACKAGES = ['@duckdb', 'detect-libc']
+const PACKAGES = join('opt', 'chronik', 'node_modules')
+
 const NOBODY = 65_534
 
 const SETTINGS = {
@@ -48,10 +53,10 @@ const OWN_SETTINGS = {
     'http = "0.0.0.0:6092"\n',
 }
 
-function main([architecture, system, target]) {
+function main([architecture, system, target, withSql = 'false']) {
   const cpu = PROCESSORS[architecture]
-  if (cpu === undefined || target === undefined) {
-    throw new Error(`image.mjs ${Object.keys(PROCESSORS).join('|')} SYSTEM TARGET`)
+  if (cpu === undefined || target === undefined || !['true', 'false'].includes(withSql)) {
+    throw new Error(`image.mjs ${Object.keys(PROCESSORS).join('|')} SYSTEM TARGET [true|false]`)
   }
   const runtime = join(target, 'runtime')
   addNode(runtime, cpu)
@@ -67,7 +72,19 @@ function main([architecture, system, target]) {
   const program = join(target, 'program')
   addProgram(program, cpu)
   write(program, OWN_SETTINGS)
+
+  const sql = join(target, 'sql')
+  mkdirSync(sql)
+  if (withSql === 'true') addSql(sql, { program, system })
+  for (const name of SQL_PACKAGES) rmSync(join(program, PACKAGES, name), { recursive: true })
   forgetTimes(target)
+}
+
+/** Adds DuckDB, and the shell that sets the resource limits of a query's process. */
+function addSql(target, { program, system }) {
+  for (const name of SQL_PACKAGES) copy(join(program, PACKAGES, name), join(target, PACKAGES, name))
+  copy(join(system, 'usr', 'bin', 'dash'), join(target, 'bin', 'sh'))
+  addPackageMetadata(target, system, 'dash')
 }
 
 /** Adds the pinned Node. It is already installed if the image is for this machine's architecture. */
@@ -87,26 +104,28 @@ function addNode(target, cpu) {
   copy(join(from, 'LICENSE'), join(target, 'usr', 'share', 'doc', 'node', 'copyright'))
 }
 
-/** Adds the shared libraries, with their licences and the Debian package metadata that image scanners read. */
 function addLibraries(target, system) {
-  const [status, release] = ['var/lib/dpkg/status', 'etc/os-release'].map((name) =>
-    readFileSync(join(system, name), 'utf8'),
-  )
-  write(target, { 'etc/os-release': release })
+  write(target, { 'etc/os-release': readFileSync(join(system, 'etc', 'os-release'), 'utf8') })
   for (const [name, patterns] of Object.entries(LIBRARIES)) {
     for (const pattern of patterns) {
       const [found] = globSync(join(system, 'usr', 'lib', '*-linux-gnu', pattern))
       if (found === undefined) throw new Error(`${system} has no ${pattern}`)
       copy(realpathSync(found), join(target, 'lib', basename(found)))
     }
-    const description = status.split('\n\n').find((text) => text.startsWith(`Package: ${name}\n`))
-    if (description === undefined) throw new Error(`${system} does not say which ${name} it has`)
-    write(target, { [`var/lib/dpkg/status.d/${name}`]: `${description}\n` })
-    const licence = realpathSync(join(system, 'usr', 'share', 'doc', name, 'copyright'))
-    copy(licence, join(target, 'usr', 'share', 'doc', name, 'copyright'))
+    addPackageMetadata(target, system, name)
   }
   // x86-64 binaries expect their dynamic loader in /lib64.
   symlinkSync('lib', join(target, 'lib64'))
+}
+
+/** Adds a Debian package's licence, and the metadata that image scanners read. */
+function addPackageMetadata(target, system, name) {
+  const status = readFileSync(join(system, 'var', 'lib', 'dpkg', 'status'), 'utf8')
+  const description = status.split('\n\n').find((text) => text.startsWith(`Package: ${name}\n`))
+  if (description === undefined) throw new Error(`${system} does not say which ${name} it has`)
+  write(target, { [`var/lib/dpkg/status.d/${name}`]: `${description}\n` })
+  const licence = realpathSync(join(system, 'usr', 'share', 'doc', name, 'copyright'))
+  copy(licence, join(target, 'usr', 'share', 'doc', name, 'copyright'))
 }
 
 /** Adds the package and its production dependencies. */

@@ -16,10 +16,13 @@ RUN npm pkg delete scripts.prepare && npm ci
 COPY . .
 RUN node tools/run.mjs build
 ARG TARGETARCH
-RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image
+# With true, the image can run SQL queries: it gets DuckDB (100 MB) and a shell.
+ARG SQL=false
+RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image ${SQL}
 
 FROM scratch
 COPY --from=build /image/runtime /
+COPY --from=build /image/sql /
 COPY --from=build /image/program /
 # The addresses to listen on stand in a file: as variables they would win over the file that somebody brings along.
 ENV PATH=/usr/bin \

@@ -50,6 +50,8 @@ export interface ContainerOptions {
   /** `uid:gid`, as for `--user`. */
   readonly user?: string
   readonly entrypoint?: readonly string[]
+  /** Default: the engine's image. */
+  readonly image?: ImageRoot
   /** Replaces the image's command. */
   readonly args?: readonly string[]
 }
@@ -70,7 +72,7 @@ export class ContainerEngine {
 
   /** Starts a container, like `docker run --read-only`. */
   start(options: ContainerOptions = {}): Container {
-    const { directory, config } = this.#image
+    const { directory, config } = options.image ?? this.#image
     const number = ++this.#last
     const address = `10.88.0.${number}`
     if (options.name !== undefined) appendFileSync(this.#hosts, `${address} ${options.name}\n`)

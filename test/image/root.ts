@@ -25,13 +25,13 @@ export interface ImageRoot {
   readonly config: ImageConfig
 }
 
-/** Builds the image of this checkout, unless it was built from exactly these files. */
-export async function buildImageRoot(): Promise<ImageRoot> {
+/** Builds the image of this checkout, unless it was built from exactly these files. `sql` is the build argument SQL. */
+export async function buildImageRoot({ sql = false } = {}): Promise<ImageRoot> {
   const name = `root-${buildInputHash()}`
-  const directory = path.join(cacheDirectory, name)
+  const directory = path.join(cacheDirectory, sql ? `${name}-sql` : name)
   const description = `${directory}.json`
   if (!existsSync(description)) {
-    const image = await buildImage()
+    const image = await buildImage(sql)
     const config = configOf(await buildah('inspect', '--type', 'image', image))
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
@@ -45,12 +45,13 @@ export async function buildImageRoot(): Promise<ImageRoot> {
   return { directory, config: JSON.parse(readFileSync(description, 'utf8')) as ImageConfig }
 }
 
-async function buildImage(): Promise<string> {
+async function buildImage(sql: boolean): Promise<string> {
   const base = await buildBaseImage()
   const image = 'localhost/chronik'
   await buildah(
     'build',
     ...['--isolation', 'chroot', '--build-arg', `BASE=${base}`],
+    ...(sql ? ['--build-arg', 'SQL=true'] : []),
     ...['--file', path.join(repositoryRoot, dockerfile), '--tag', image, repositoryRoot],
   )
   // Remove the working containers that Buildah leaves behind for each build stage.

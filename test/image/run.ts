@@ -29,6 +29,7 @@ const why =
   (await installDockerCompose())
 if (why !== undefined) process.exit(reportNotRunnable(why))
 await buildImageRoot()
+await buildImageRoot({ sql: true })
 await buildEmulatedRoot()
 const tests = [process.execPath, path.join(import.meta.dirname, 'tests.ts')]
 const world = spawn('unshare', [...WORLD, '/bin/sh', '-c', FIRST, 'world', ...tests], { stdio: 'inherit' })

@@ -10,6 +10,7 @@ import kafkajs from 'kafkajs'
 import { Program, killAll } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '../../src/base/version.ts'
+import { callHttp } from '../../src/env/node/http-client.ts'
 import { type Container, ContainerEngine } from './container.ts'
 import { composeServices, type Service } from './compose.ts'
 import { buildEmulatedRoot } from './emulated.ts'
@@ -169,6 +170,33 @@ describe('a container', () => {
     const timer = setInterval(() => void container.signal('SIGTERM'), 100)
     const code = await container.ended.finally(() => clearInterval(timer))
     assert.equal(code, 143, container.program.output)
+  })
+})
+
+describe('SQL', () => {
+  async function queryIn(container: Container): Promise<string> {
+    await container.program.says(/is ready/, 30_000)
+    await using _port = await publish(9092, { address: container.address, port: 9092 })
+    await produce('{"amount":7}', 'localhost:9092')
+    const call = { method: 'POST', path: '/api/v1/sql', body: { query: 'SELECT amount FROM events' } } as const
+    const { body } = await callHttp({ host: container.address, port: 6092 }, { ...call, timeoutMs: 60_000 })
+    return body
+  }
+  const environment = { ...ADDRESS, CHRONIK_SQL_ENABLE: 'true', CHRONIK_HTTP_API: 'all' }
+
+  test('is absent from the default image, whose error names the build argument', async () => {
+    const container = engine.start({ environment, volumes: volumeOf('no-sql') })
+    assert.match(await queryIn(container), /SQL_ENGINE_MISSING.*SQL=true/)
+    assert.equal(await container.signal('SIGTERM'), 0)
+  })
+
+  test('runs in the image built with SQL=true, over HTTP and from the command line', async () => {
+    const withSql = await buildImageRoot({ sql: true })
+    const container = engine.start({ image: withSql, environment, volumes: volumeOf('sql'), temporary: true })
+    assert.match(await queryIn(container), /"rows":\[\["7"\]\]/)
+    const seen = await container.execute('chronik', 'sql', '--csv', 'SELECT amount * 6 FROM events')
+    assert.match(seen.stdout.toString(), /^42\s*$/m, seen.stderr)
+    assert.equal(await container.signal('SIGTERM'), 0)
   })
 })
 
