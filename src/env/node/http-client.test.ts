@@ -20,7 +20,8 @@ test('the server receives exactly what was sent', async (context) => {
   assert.deepEqual(answer, { status: 404, body: 'täglich' })
   const [request] = seen
   assert.ok(request)
-  const { headers, ...rest } = request
+  const { headers, watchExchange, ...rest } = request
+  assert.equal(typeof watchExchange, 'function')
   assert.deepEqual(rest, {
     method: 'POST',
     path: '/a%20b',

@@ -115,7 +115,8 @@ test('while another node is down, a node keeps serving until that one is back an
   const client = await cluster.connect(leader)
   for (let i = 0; i < 20; i++) await cluster.write(client, 't', ['x'.repeat(50_000)])
   const { network } = cluster.simulation
-  const slow = { latencyMs: 100, bytesPerMs: 400 }
+  // Limit only the bandwidth. A high latency would delay heartbeats too, and the nodes would then consider each other down.
+  const slow = { bytesPerMs: 400 }
   network.setLink(`node-${leader}`, 'node-1', slow)
   network.setLink('node-1', `node-${leader}`, slow)
   void cluster.begin(1)
