@@ -117,6 +117,9 @@ export class Progress {
     if (this.waiting === undefined) return
     this.answered = true
     this.follows = true
+    // An acknowledgement below the outstanding install answers an older request. Appends sent now would overtake the install, be
+    // rejected, and cause another install, until the follower has more snapshots to write than it can ever finish.
+    if (this.state === 'install' && comparePositions(upTo, this.waiting) < 0) return
     this.state = 'stream'
     if (comparePositions(upTo, this.next) > 0) this.next = upTo
   }
