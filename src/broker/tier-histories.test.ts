@@ -137,6 +137,7 @@ class World {
       metadata,
       metrics: new Metrics(),
       bucket: { store, lists },
+      deleter: copying.deleter,
       replicas: () => here(cleaned),
       isController: () => this.#isCalm || this.#random.chance(0.5),
     })

@@ -130,6 +130,7 @@ export class ObjectStorage {
       metrics,
       bucket: { store: this.#store, lists: this.#lists },
       metadata: this.#metadata(),
+      deleter: copying.deleter,
       replicas: () => broker.partitions.all(),
       isController: () => controller.controllerId === nodeId,
       ...(bounds?.pace === undefined ? {} : { pace: bounds.pace }),

@@ -8,6 +8,7 @@ import type { Random } from '../../env/env.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import type { TierMetadata } from './clean-metadata.ts'
+import type { DelayedObjectDeleter } from './delayed-deleter.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { TierObjectNamer, tieredPartitionOf } from '../object-names.ts'
 import type { ManifestCache } from '../tiered-segment-list.ts'
@@ -16,12 +17,13 @@ export interface TierFencingDeps {
   readonly store: Pick<ObjectStore, 'delete' | 'put'>
   readonly lists: Pick<ManifestCache, 'open'>
   readonly metadata: Pick<TierMetadata, 'change'>
+  readonly deleter: Pick<DelayedObjectDeleter, 'deleteUnlessCommitted'>
   readonly random: Pick<Random, 'bytes'>
 }
 
 /** Commits the manifest under `epoch`, in which this node leads the partition. Returns true on success. Throws ObjectStoreError. */
 export async function fenceEarlierTierEpochs(
-  { store, lists, metadata, random }: TierFencingDeps,
+  { store, lists, metadata, deleter, random }: TierFencingDeps,
   log: LogId,
   state: TierState,
   epoch: LeaderEpoch,
@@ -33,8 +35,8 @@ export async function fenceEarlierTierEpochs(
   const { start, end, segments, bytes: tierBytes } = state
   const to = { manifest: name, start, end, segments, bytes: tierBytes }
   const outcome = await metadata.change({ log, epoch, before: state.manifest, to })
-  // Delete the new manifest only after a definite refusal. If the outcome is unknown it may still be committed, so a later orphan
-  // check must decide.
   if (outcome === 'refused') await store.delete([name])
+  // The change may still be committed. If it is not, no orphan check would delete the manifest, because it is from the current epoch.
+  if (outcome === 'unknown') deleter.deleteUnlessCommitted({ log, before: state.manifest, lists: [name], segments: [] })
   return outcome === 'done'
 }

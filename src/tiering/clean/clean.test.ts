@@ -10,6 +10,7 @@ import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
+import { DelayedObjectDeleter } from './delayed-deleter.ts'
 import { TierCleaner, type TieredReplica } from './clean.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { TierObjectNamer } from '../object-names.ts'
@@ -58,7 +59,17 @@ function fixture() {
     below: (bound: number) => bound - 1,
     float: () => 0,
   }
+  const deleter = new DelayedObjectDeleter({
+    env: time,
+    store,
+    lists: new ManifestCache(store),
+    register: { stateOf: (id) => metadata.tiers.get(id) },
+    pace: { deletionMs: 1000 },
+    onDeleted: () => {},
+    onFailed: assert.ifError,
+  })
   const cleaner = new TierCleaner({
+    deleter,
     env: { clock: time.clock, timers: time.timers, random, log },
     bucket: { store, lists: new ManifestCache(store) },
     metadata,
@@ -177,6 +188,24 @@ test('a concurrent upload wins over the fencing manifest, which is then deleted'
   assert.equal(metadata.tiers.get(LOG)?.manifest, 'another')
   assert.equal(names().length, 6)
   assert.ok(kept.every((name) => store.objects.has(name)))
+})
+
+test('a fencing manifest with an unknown outcome is deleted once another manifest is committed', async () => {
+  const { time, store, metadata, replica, cleaner, write, names } = fixture()
+  write(1)
+  write(1)
+  replica.log.loseLeadership()
+  replica.log.lead()
+  const before = new Set(store.objects.keys())
+  metadata.change = async () => 'unknown'
+  await cleaner.removeOrphans()
+  const [fencing] = [...store.objects.keys()].filter((name) => !before.has(name))
+  await time.advance(10_000)
+  assert.ok(store.objects.has(fencing!), 'it can still be committed')
+  write(replica.log.role.epoch)
+  await time.advance(10_000)
+  assert.ok(!store.objects.has(fencing!))
+  assert.equal(names().length, 9)
 })
 
 test('orphans younger than a day are deleted only on request', async () => {

@@ -11,7 +11,7 @@ import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.t
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { cleanDeletedTopic, findDeletedTieredTopics } from './clean-deleted.ts'
 import { advanceLogStartPastTier } from './clean-disabled.ts'
-import { fenceEarlierTierEpochs } from './clean-epoch.ts'
+import { fenceEarlierTierEpochs, type TierFencingDeps } from './clean-epoch.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { TierCleanupMetrics } from './clean-metrics.ts'
 import {
@@ -41,6 +41,7 @@ export interface TierCleanerOptions {
   readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
   readonly bucket: { readonly store: ObjectStore; readonly lists: ManifestCache }
   readonly metadata: TierMetadata
+  readonly deleter: TierFencingDeps['deleter']
   readonly metrics: Metrics
   readonly replicas: () => Iterable<TieredReplica>
   /** Whether this node is the active controller, which cleans up after deleted topics. It is harmless if two nodes do so at once. */
@@ -133,7 +134,7 @@ export class TierCleaner {
    * unreferenced objects, fences their epochs first.
    */
   async #fenceEarlierLeaders(log: TieredReplica['log']): Promise<boolean> {
-    const { bucket, metadata, env } = this.#options
+    const { bucket, metadata, deleter, env } = this.#options
     const { id, role } = log
     const state = metadata.tiers.get(id)
     if (state === undefined || role.kind !== 'leader' || !role.established) return false
@@ -144,7 +145,7 @@ export class TierCleaner {
     if (state.epoch >= epoch) return true
     for await (const objects of findOrphanedObjects(bucket, id, { ...state, epoch })) {
       if (objects.length === 0) continue
-      return fenceEarlierTierEpochs({ ...bucket, metadata, random: env.random }, id, state, epoch)
+      return fenceEarlierTierEpochs({ ...bucket, metadata, deleter, random: env.random }, id, state, epoch)
     }
     return false
   }

@@ -69,7 +69,7 @@ export class TierUploader {
   readonly #turns: Turns
   readonly #pace: TierIntervals
   readonly #budget: TierUploadThrottle
-  readonly #disposal: DelayedObjectDeleter
+  readonly deleter: DelayedObjectDeleter
   readonly #repair: TieredSegmentRepair
   readonly #outage: StoreOutageBackoff
   readonly #metrics: TierUploadMetrics
@@ -106,7 +106,7 @@ export class TierUploader {
       pace: (bytes) => this.#budget.take(bytes),
       onRepaired: () => this.#metrics.repairedObjects.add(),
     })
-    this.#disposal = new DelayedObjectDeleter({
+    this.deleter = new DelayedObjectDeleter({
       env,
       store,
       lists,
@@ -138,7 +138,7 @@ export class TierUploader {
     this.#repair.close()
     this.#budget.close()
     await raceTimeout(this.#options.env.timers, Promise.all(this.#running), CLOSE_MS)
-    this.#disposal.close()
+    this.deleter.close()
   }
 
   // Finding partitions with work to do.
@@ -201,7 +201,7 @@ export class TierUploader {
       topic,
       transactions,
       epoch: log.role.epoch,
-      disposal: this.#disposal,
+      disposal: this.deleter,
       times: this.#pace,
       pace: (bytes) => this.#budget.take(bytes),
       onCopied: ({ bytes }) => {
