@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { Prng } from '../../src/env/sim/prng.ts'
-import { createAjv } from '../../src/schemas/json-schema/drafts.ts'
+import { createAjv } from '../../src/schemas/json-schema/ajv.ts'
 import { jsonSchemaDifferences } from '../../src/schemas/json-schema/compatibility.ts'
 import { loadJsonSchema } from '../../src/schemas/json-schema/load.ts'
 

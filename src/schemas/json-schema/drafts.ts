@@ -1,10 +1,5 @@
-// Detects the draft of a JSON Schema, and creates the Ajv validator for it.
+// Detects the draft of a JSON Schema.
 
-import { createRequire } from 'node:module'
-import { Ajv, type AnySchemaObject, type Options } from 'ajv'
-import { Ajv2019 } from 'ajv/dist/2019.js'
-import { Ajv2020 } from 'ajv/dist/2020.js'
-import draft04 from 'ajv-draft-04'
 import { type ExactJson, ExactJsonObject } from '../exact-json.ts'
 
 const META_SCHEMAS = {
@@ -30,22 +25,4 @@ export function draftOf(root: ExactJson): JsonSchemaDraft {
 
 export function metaSchemaUri(draft: JsonSchemaDraft): string {
   return META_SCHEMAS[draft]
-}
-
-/**
- * Creates a validator that never fetches anything, because it has no `loadSchema`. `format` is treated as an annotation and not
- * validated.
- */
-export function createAjv(draft: JsonSchemaDraft): Ajv {
-  const options: Options = {
-    strict: false,
-    logger: false,
-    validateFormats: false,
-    validateSchema: false,
-    ownProperties: true,
-  }
-  if (draft === 4) return new draft04.default(options)
-  if (draft > 7) return draft === 2019 ? new Ajv2019(options) : new Ajv2020(options)
-  const draft06 = createRequire(import.meta.url)('ajv/dist/refs/json-schema-draft-06.json') as AnySchemaObject
-  return new Ajv(options).addMetaSchema(draft06)
 }

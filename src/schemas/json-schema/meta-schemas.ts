@@ -4,7 +4,8 @@ import type { Ajv } from 'ajv'
 import { getOrInsert } from '../../base/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactJsonObject, toPlainJson } from '../exact-json.ts'
-import { createAjv, draftOf, type JsonSchemaDraft, metaSchemaUri } from './drafts.ts'
+import { createAjv } from './ajv.ts'
+import { draftOf, type JsonSchemaDraft, metaSchemaUri } from './drafts.ts'
 import { jsonChild, parseJsonPointer } from './keywords.ts'
 
 export class MetaSchemaValidator {
