@@ -49,6 +49,7 @@ export class MisfitError extends Error {
 export const INLINE_STRING_BYTES_MAX = 12
 const ROWS_INITIAL = 64
 const HEAP_BYTES_INITIAL = 1024
+const HEAP_BYTES_SPARE = 64 * 1024
 const TWO_TO_32 = 2 ** 32
 /** DuckDB reserves the ends of the 64-bit range for infinite and invalid timestamps. */
 const TIMESTAMP_MAX = 9_223_372_022_400_000_000n
@@ -290,6 +291,8 @@ export class ColumnBuffer {
     this.valid.fill(0, 0, rows)
     this.data.fill(0, 0, rows * this.width)
     for (const child of this.children) child.reset(this.type.kind === 'STRUCT' ? rows : this.elementCount)
+    // Otherwise each column would keep the size of its largest chunk.
+    if (this.heap.length > 4 * this.#heapBytes + HEAP_BYTES_SPARE) this.heap = Buffer.alloc(0)
     this.elementCount = 0
     this.#heapBytes = 0
     this.#mayHaveInvalidText = false

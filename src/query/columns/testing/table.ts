@@ -8,6 +8,9 @@ import { duckDbTypeOf, writeChunk } from '../duckdb.ts'
 import { type TopicScan, TopicTable } from '../topic-table.ts'
 import { typeText } from '../types.ts'
 
+/** Shared, because creating a database takes longer than most tests. It is in memory and has no threads of its own. */
+const DATABASE = await DuckDBInstance.create(':memory:', { threads: '1', autoinstall_known_extensions: 'false' })
+
 export type TestRecord = string | Uint8Array | null | Partial<LogRecord>
 
 export interface TestTableOptions {
@@ -67,19 +70,19 @@ export class TestTable {
   }
 
   async #run(sql: string): Promise<DuckDBResultReader> {
-    const instance = await DuckDBInstance.create(':memory:', { threads: '1', autoinstall_known_extensions: 'false' })
-    const connection = await instance.connect()
+    const connection = await DATABASE.connect()
     const failures: unknown[] = []
     this.undecodable = 0
     try {
-      connection.registerTableFunction(this.#tableFunction(failures))
-      await connection.run("SET TimeZone = 'UTC'; CREATE VIEW t AS FROM records()")
+      // A table function outlives its connection, so each needs a name of its own.
+      const name = `records_${String((await connection.runAndReadAll('SELECT current_connection_id()')).value(0, 0))}`
+      connection.registerTableFunction(this.#tableFunction(name, failures))
+      await connection.run(`SET TimeZone = 'UTC'; CREATE TEMPORARY VIEW t AS FROM ${name}()`)
       const result = await connection.runAndReadAll(sql)
       if (failures.length > 0) throw failures[0]
       return result
     } finally {
       connection.closeSync()
-      instance.closeSync()
     }
   }
 
@@ -88,9 +91,9 @@ export class TestTable {
     return (await this.rows(`SELECT ${expression} FROM t`)).map(([cell]) => cell ?? null)
   }
 
-  #tableFunction(failures: unknown[]): DuckDBTableFunction {
+  #tableFunction(functionName: string, failures: unknown[]): DuckDBTableFunction {
     return DuckDBTableFunction.create({
-      name: 'records',
+      name: functionName,
       supportsProjectionPushdown: true,
       bindFunction: (info) => {
         for (const { name, type } of this.table.columns) info.addResultColumn(name, duckDbTypeOf(type))
