@@ -117,25 +117,28 @@ const folders: Rule = {
     }),
 }
 
-/** Pure modules without imports that the console shares, so that it parses input exactly as the CLI does. */
+/** Pure modules that the console shares, so that it parses input and writes output exactly as the CLI does. */
 const sharedWithBrowsers: readonly string[] = [
   'src/base/csv-cell.ts',
   'src/base/point-in-time.ts',
   'src/base/primitive-formats.ts',
   'src/admin/api-path.ts',
+  'src/query/search.ts',
+  'src/query/sql-text.ts',
 ]
 /** The HTTP API's definitions. The console may import only their types, so that no server code is bundled. */
 const typesForBrowsers: readonly string[] = ['src/admin/api/operation.ts', 'src/admin/api/operations.ts']
 
 const browser: Rule = {
   name: 'browser',
-  why: 'the console runs in browsers: it imports itself, its two packages and what src shares with it; src does not import it',
+  why: 'the console runs in browsers: it imports itself, its packages and what src shares with it; src does not import it',
   check: (files) =>
     files
       .filter(({ path }) => isConsole(path) && !isTest(path))
       .flatMap((file) =>
         importsOf(file.text)
           .filter(({ specifier, typeOnly }) => {
+            if (/^@(codemirror|lezer)\//.test(specifier)) return !file.path.startsWith('console/editor/')
             if (!specifier.startsWith('.')) return !/^(preact|uplot)(\/|$)/.test(specifier)
             const target = normalize(join(dirname(file.path), specifier))
             if (typeOnly && typesForBrowsers.includes(target)) return false

@@ -63,10 +63,11 @@ export class Api {
     method: M,
     path: Path,
     asked: ParamsOf<Path> & BodyOf<OperationForRoute<M, Path>>,
+    signal?: AbortSignal,
   ): Promise<OperationResponse<OperationForRoute<M, Path>>> {
     const { target, others } = expandPath(path, asked as Values)
     const body = Object.keys(others).length === 0 ? undefined : others
-    const answer = await this.request(method, target, body)
+    const answer = await this.request(method, target, body, signal)
     return (answer.status === 204 ? undefined : await answer.json()) as OperationResponse<OperationForRoute<M, Path>>
   }
 

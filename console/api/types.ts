@@ -51,6 +51,11 @@ export type UserRow = Answer<'users'>['users'][number]
 export type Acl = Answer<'acls'>['acls'][number]
 export type QuotaRow = Answer<'quotas'>['quotas'][number]
 
+export type SqlRequest = BodyOf<Operations['sql']>
+/** Every cell is text or null, so 64-bit integers and decimals are exact. */
+export type SqlResult = Answer<'sql'>
+export type SqlTable = Pick<SqlResult, 'columns' | 'rows'>
+
 export type ChaosReport = Answer<'chaosReports'>['reports'][number]
 
 export type ConsoleSession = Answer<'session'>

@@ -16,7 +16,7 @@ export function useKeyboardShortcuts(views: readonly ViewShortcut[], showHelp: (
   useEffect(() => {
     let goUntilMs = 0
     const onKey = (event: KeyboardEvent): void => {
-      if (event.ctrlKey || event.metaKey || event.altKey || isTyping(event.target)) return
+      if (event.ctrlKey || event.metaKey || event.altKey || isTyping(event)) return
       if (document.querySelector('dialog[open]') !== null) return
       const view = event.timeStamp < goUntilMs && views.find(({ key }) => key === event.key)
       goUntilMs = event.key === 'g' ? event.timeStamp + GO_MS : 0
@@ -29,14 +29,17 @@ export function useKeyboardShortcuts(views: readonly ViewShortcut[], showHelp: (
   }, [])
 }
 
-function isTyping(target: EventTarget | null): boolean {
-  return target instanceof HTMLElement && target.matches('input:not([type=radio], [type=checkbox]), textarea, select')
+function isTyping(event: KeyboardEvent): boolean {
+  // The SQL editor is inside a shadow root, for which `event.target` is only the host.
+  const [target] = event.composedPath()
+  const fields = 'input:not([type=radio], [type=checkbox]), textarea, select'
+  return target instanceof HTMLElement && (target.isContentEditable || target.matches(fields))
 }
 
 function focusSearch(event: KeyboardEvent): void {
-  const search = document.querySelector<HTMLInputElement>('[data-search]')
+  const search = document.querySelector<HTMLElement>('[data-search]')
   if (search === null) return
   event.preventDefault() // do not type the `/` into the search field
   search.focus()
-  search.select()
+  if (search instanceof HTMLInputElement) search.select()
 }

@@ -54,7 +54,7 @@ export function useApiQuery<T>(key: string, question: ApiQuery<T>, everyMs?: num
   return { data: mine ? state.data : undefined, error: mine ? state.error : undefined, again }
 }
 
-async function settled<T>(promise: Promise<T>): Promise<{ data: T } | { error: ApiError }> {
+export async function settled<T>(promise: Promise<T>): Promise<{ data: T } | { error: ApiError }> {
   try {
     return { data: await promise }
   } catch (error) {

@@ -1,10 +1,11 @@
 // A time series chart drawn by uPlot. The values under the pointer appear above it, and screen readers get a text version.
 
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import uPlot from 'uplot'
+import { useMemo, useState } from 'preact/hooks'
+import type uPlot from 'uplot'
 import type { ChartSeries } from '../live/history.ts'
 import { yAxisScale } from '../live/scale.ts'
 import { formatTimeOfDay } from '../words/format.ts'
+import { axisStyle, colourOf, usePlot } from './plot.ts'
 
 export interface Line {
   readonly name: string
@@ -24,26 +25,11 @@ export interface ChartProps {
 const HEIGHT = 150
 
 export function Chart(props: ChartProps) {
-  const place = useRef<HTMLDivElement>(null)
-  const plot = useRef<uPlot>(undefined)
   const [at, setAt] = useState<number | null>(null)
-  const [theme, setTheme] = useState(0)
   const { curves, lines, format, title } = props
   const names = lines.map(({ name, colour }) => `${colour}${name}`).join()
-  useThemeChange(() => setTheme((before) => before + 1))
-  useEffect(() => {
-    const element = place.current
-    if (element === null) return undefined
-    const made = new uPlot(optionsOf(element, lines, format, setAt), dataOf(curves), element)
-    plot.current = made
-    const sized = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }))
-    sized.observe(element)
-    return () => {
-      sized.disconnect()
-      made.destroy()
-    }
-  }, [names, theme])
-  useEffect(() => plot.current?.setData(dataOf(curves)), [curves])
+  const data = useMemo(() => dataOf(curves), [curves])
+  const place = usePlot(names, data, (element) => optionsOf(element, lines, format, setAt))
   const shown = Math.min(at ?? Infinity, curves.times.length - 1)
   const time = at === null ? undefined : curves.times[at]
   const { peak } = useMemo(() => yAxisScale(curves), [curves])
@@ -74,18 +60,6 @@ export function Chart(props: ChartProps) {
   )
 }
 
-function useThemeChange(changed: () => void): void {
-  useEffect(() => {
-    const system = matchMedia('(prefers-color-scheme: dark)')
-    addEventListener('themechange', changed)
-    system.addEventListener('change', changed)
-    return () => {
-      removeEventListener('themechange', changed)
-      system.removeEventListener('change', changed)
-    }
-  }, [])
-}
-
 /** uPlot would draw a single data point as the start of a whole day, so an empty point is prepended. */
 function dataOf({ times, lines }: ChartSeries): uPlot.AlignedData {
   const before = times.length === 1 ? [(times[0] ?? 0) - 1] : []
@@ -99,7 +73,7 @@ function optionsOf(
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
   const colour = (name: string): string => colourOf(element, name)
-  const axis = { stroke: colour('axis'), font: '11px system-ui, sans-serif', ticks: { show: false } }
+  const axis = axisStyle(element)
   return {
     width: element.clientWidth,
     height: HEIGHT,
@@ -152,13 +126,4 @@ function timeRange(from: number | null, to: number | null): [number, number] {
 /** Tick labels include seconds only if the ticks are less than a minute apart. */
 function timeLabels(_: uPlot, ticks: number[], __: number, ___: number, step: number): string[] {
   return ticks.map((tick) => formatTimeOfDay(tick * 1000).slice(0, step < 60 ? 8 : 5))
-}
-
-/** A canvas cannot use CSS variables, so the colour is read from a temporary element with the class `name`. */
-function colourOf(parent: HTMLElement, name: string): string {
-  const probe = parent.appendChild(document.createElement('i'))
-  probe.className = name
-  const { color } = getComputedStyle(probe)
-  probe.remove()
-  return color
 }

@@ -7,6 +7,7 @@ export function Help(props: { readonly views: readonly ViewShortcut[]; readonly 
   const keys = [
     ...props.views.map(({ key, name }) => ({ keys: ['g', key], does: `Go to ${name}` })),
     { keys: ['/'], does: 'Search on this page' },
+    { keys: ['Ctrl', '↵'], does: 'Run the query in the editor' },
     { keys: ['Tab'], does: 'Move to the next control' },
     { keys: ['Esc'], does: 'Close the dialog' },
     { keys: ['?'], does: 'Show this list' },

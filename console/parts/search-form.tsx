@@ -2,6 +2,7 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { RecordSearch } from '../live/records.ts'
+import { href } from '../live/route.ts'
 import { parseLocalTime } from '../words/when.ts'
 import { SerializerFormatSelect } from './formats.tsx'
 import { PartitionSelect } from './partition-select.tsx'
@@ -23,6 +24,7 @@ export function SearchForm(props: {
   readonly find: (changed: Partial<RecordSearch>) => void
 }) {
   const { search, find } = props
+  const [text, setText] = useDebouncedInput(search.contains, (contains) => find({ contains }))
   return (
     <>
       <div class="tools">
@@ -57,11 +59,13 @@ export function SearchForm(props: {
           <option value="">Committed only</option>
           <option value="read_uncommitted">Also open and aborted</option>
         </select>
-        <DebouncedSearch
-          label="Find text in messages"
-          value={search.contains}
-          done={(contains) => find({ contains })}
-        />
+        <SearchField label="Find text in messages" value={text} onChange={setText} />
+        <a
+          class="button"
+          href={href(['messages', search.topic, 'search'], { words: text, partition: search.partition })}
+        >
+          Search whole topic
+        </a>
       </div>
       <div class="tools filters" role="group" aria-label="Filters">
         {FILTER_FIELDS.map(([name, label, hint]) => (

@@ -2,8 +2,8 @@
 
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { count } from '../words/format.ts'
 import { type TableSortOrder, sorted } from '../words/order.ts'
+import { Pager } from './pager.tsx'
 
 export interface Column<T> {
   readonly title: string
@@ -59,7 +59,7 @@ export function SortedTable<T>(props: {
           </tbody>
         </table>
       </div>
-      {pages > 1 && <Pager page={page} pages={pages} rows={rows.length} turn={turn} />}
+      <Pager page={page} pageRows={PAGE_ROWS} rows={rows.length} turn={turn} />
     </>
   )
 }
@@ -91,28 +91,5 @@ function Heading<T>(props: {
         {column.title}
       </button>
     </th>
-  )
-}
-
-function Pager(props: {
-  readonly page: number
-  readonly pages: number
-  readonly rows: number
-  readonly turn: (to: number) => void
-}) {
-  const { page, pages, rows, turn } = props
-  const last = Math.min(rows, (page + 1) * PAGE_ROWS)
-  return (
-    <nav class="pager" aria-label="Pages">
-      <button type="button" disabled={page === 0} onClick={() => turn(page - 1)}>
-        Previous
-      </button>
-      <span>
-        {count(page * PAGE_ROWS + 1)} to {count(last)} of {count(rows)}
-      </span>
-      <button type="button" disabled={page === pages - 1} onClick={() => turn(page + 1)}>
-        Next
-      </button>
-    </nav>
   )
 }

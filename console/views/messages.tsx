@@ -16,12 +16,13 @@ import { WarningBanner, EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TopicPicker } from '../parts/topic-choice.tsx'
 import { count, pluralize } from '../words/format.ts'
 import { unevaluatedFilterNotes } from '../words/untested.ts'
+import { TopicSearch } from './topic-search.tsx'
 import type { ViewProps } from './views.ts'
 
 const starts = ['newest', 'oldest', 'offset', 'time'] as const
 
 export function Messages({ path, query }: ViewProps) {
-  const [topic] = path
+  const [topic, subview] = path
   const [writing, setWriting] = useState(false)
   const [written, setWritten] = useState(0)
   if (topic === undefined) {
@@ -31,6 +32,7 @@ export function Messages({ path, query }: ViewProps) {
       </Page>
     )
   }
+  if (subview === 'search') return <TopicSearch topic={topic} query={query} />
   const { partition = '', from, at = '', key = '', contains = '' } = query
   const { headerKey = '', headerValue = '', jsonPath = '', jsonValue = '' } = query
   const filters = { key, contains, headerKey, headerValue, jsonPath, jsonValue }

@@ -36,6 +36,9 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
             <a class="button" href={href(['messages', name])}>
               Messages
             </a>
+            <a class="button" href={href(['messages', name, 'search'])}>
+              Search
+            </a>
             <button type="button" onClick={() => setDialog('grow')}>
               Add partitions
             </button>

@@ -10,6 +10,7 @@ import { Groups } from './groups.tsx'
 import { LinkedTopicsView } from './links.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
+import { Query } from './query.tsx'
 import { Quotas } from './quotas.tsx'
 import { Schemas } from './schemas.tsx'
 import { Topics } from './topics.tsx'
@@ -30,6 +31,7 @@ export const views: readonly View[] = [
   { path: 'overview', name: 'Overview', key: 'o', View: Overview },
   { path: 'topics', name: 'Topics', key: 't', View: Topics },
   { path: 'messages', name: 'Messages', key: 'm', View: Messages },
+  { path: 'query', name: 'Query', key: 'y', View: Query },
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
   { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
   { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },

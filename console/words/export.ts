@@ -61,7 +61,7 @@ function base64Of(data: NonNullable<KeyOrValueData>): string {
 
 const COLUMNS = 'topic,partition,offset,timestamp,key,value,headers,key_encoding,value_encoding'
 /** Without a BOM, Excel does not read the file as UTF-8. */
-const BYTE_ORDER_MARK = '\ufeff'
+export const BYTE_ORDER_MARK = '\ufeff'
 
 /** Formats records as RFC 4180 CSV. The encoding columns hold `text`, `base64`, `null`, `json` (decoded by a schema) or a format name. */
 export function csvLines(topic: string, records: readonly RecordRow[]): string[] {

@@ -1,5 +1,6 @@
 // A page object for web console tests: navigates, reads and clicks like a user. It also calls the same node's admin API for comparison.
 
+import { readFileSync } from 'node:fs'
 import type { Browser, Page } from 'playwright-core'
 import { openPage } from '../../harness/browser.ts'
 import { isDeepStrictEqual } from 'node:util'
@@ -64,6 +65,12 @@ export class ConsolePage {
   async rows(table: string): Promise<string[][]> {
     const lines = this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
     return (await lines.allInnerTexts()).map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
+  }
+
+  /** Presses the export button of a format, and returns the file's text. */
+  async exported(format: string): Promise<string> {
+    const [download] = await Promise.all([this.page.waitForEvent('download'), this.press(`Export ${format}`)])
+    return readFileSync(await download.path(), 'utf8')
   }
 
   /** Polls until the value on the page equals the API's value. Either may lag briefly behind the other. */

@@ -30,6 +30,13 @@ interface Picture {
   readonly before?: (page: Page) => Promise<void>
 }
 
+const QUERY = `SELECT time_bucket(INTERVAL 2 SECOND, _kafka_timestamp) AS time,
+       goods, sum(price) AS revenue
+FROM orders
+WHERE goods IN ('chair', 'lamp', 'table')
+GROUP BY ALL
+ORDER BY time, goods`
+
 const pictures: readonly Picture[] = [
   { name: 'console-overview', place: '', height: 1010 },
   {
@@ -38,6 +45,17 @@ const pictures: readonly Picture[] = [
     dark: true,
     before: async (page) => page.locator('tbody tr').nth(2).click(),
   },
+  {
+    name: 'console-query',
+    place: `query?sql=${encodeURIComponent(QUERY)}`,
+    height: 820,
+    before: async (page) => {
+      await page.getByRole('button', { name: 'Columns of orders' }).click()
+      await page.getByRole('button', { name: 'Run' }).click()
+      await page.locator('.chart canvas').waitFor()
+      await page.getByRole('button', { name: 'price' }).waitFor()
+    },
+  },
   { name: 'console-acls', place: 'acls', height: 560 },
 ]
 
@@ -45,6 +63,7 @@ const pictures: readonly Picture[] = [
 const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
+  'chronik.sql.enable=true',
 ].flatMap((setting) => ['--set', setting])
 
 const acls = [
@@ -116,7 +135,7 @@ async function take(browser: Browser, http: string, picture: Picture): Promise<v
     colorScheme: dark ? 'dark' : 'light',
   })
   await page.goto(`${http}/#/${place}`)
-  await page.locator('tbody tr, .chart canvas').first().waitFor()
+  await page.locator('tbody tr, .chart canvas, .cm-editor').first().waitFor()
   await sleep(1_500) // lets the charts and lists load
   await before?.(page)
   const file = path.join(images, `${name}.png`)

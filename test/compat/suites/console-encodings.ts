@@ -1,6 +1,5 @@
 // Tests that the console's filters and forms handle schemas, binary keys and JSON escapes, or report what they skipped.
 
-import { readFileSync } from 'node:fs'
 import type { RecordPage } from '../../../console/api/types.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ConsolePage } from '../console-page.ts'
@@ -22,11 +21,6 @@ function showsColumn(console: ConsolePage, column: number, wanted: readonly stri
 }
 
 const [KEY, VALUE] = [3, 4]
-
-async function exported(console: ConsolePage, format: string): Promise<string> {
-  const [download] = await Promise.all([console.page.waitForEvent('download'), console.press(`Export ${format}`)])
-  return readFileSync(await download.path(), 'utf8')
-}
 
 async function withSchema(console: ConsolePage): Promise<void> {
   const { page } = console
@@ -56,10 +50,10 @@ async function withSchema(console: ConsolePage): Promise<void> {
     ['AVRO'],
     'the stored records',
   )
-  check((await exported(console, 'JSON lines')).includes(`"value":${value},`), 'decoded JSON lines')
-  check((await exported(console, 'CSV')).includes('""id"":9007199254740993'), 'decoded CSV')
+  check((await console.exported('JSON lines')).includes(`"value":${value},`), 'decoded JSON lines')
+  check((await console.exported('CSV')).includes('""id"":9007199254740993'), 'decoded CSV')
   await page.getByLabel('Export raw bytes').check()
-  check((await exported(console, 'JSON lines')).includes('"valueBase64"'), 'raw JSON lines')
+  check((await console.exported('JSON lines')).includes('"valueBase64"'), 'raw JSON lines')
 }
 
 async function binaryKeys(console: ConsolePage): Promise<void> {

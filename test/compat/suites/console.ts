@@ -11,6 +11,8 @@ import { encodingTests } from './console-encodings.ts'
 import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
 import { linkTests } from './console-links.ts'
+import { queryTests } from './console-query.ts'
+import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
 import { timingTests } from './console-timing.ts'
 import { transactionTests } from './console-transactions.ts'
@@ -41,6 +43,8 @@ export const consoleSuite: Suite = {
       dataFidelityTests,
       encodingTests,
       transactionTests,
+      queryTests,
+      searchTests,
       linkTests,
       securityTests,
       timingTests,
@@ -59,7 +63,7 @@ async function prepare(context: SuiteContext): Promise<ConsoleFixture> {
     directory,
     nodes: 3,
     portBase: PORT_BASE,
-    settings: ['--set', `chaos.reports.dir=${reports}`],
+    settings: ['--set', `chaos.reports.dir=${reports}`, '--set', 'chronik.sql.enable=true'],
   })
   context.atEnd(() => cluster.close())
   const [browser] = await Promise.all([openBrowser(), cluster.open()])

@@ -1,0 +1,16 @@
+// A hook that gives a view its `SqlSession`, and ends the running query when the user leaves the view.
+
+import { useLayoutEffect, useMemo } from 'preact/hooks'
+import { useApp } from './app.ts'
+import { SqlSession } from './sql-session.ts'
+import { settled } from './use-api-query.ts'
+
+export function useSqlSession(): SqlSession {
+  const { api } = useApp()
+  const session = useMemo(
+    () => new SqlSession((request, signal) => settled(api.send('POST', '/sql', request, signal))),
+    [api],
+  )
+  useLayoutEffect(() => () => session.stop(), [session])
+  return session
+}

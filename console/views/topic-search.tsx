@@ -1,0 +1,143 @@
+// The search of a whole topic. It runs the SQL of `chronik search` on the node.
+
+import { useLayoutEffect, useState } from 'preact/hooks'
+import { SEARCH_COLUMNS, searchSql, searchTermsOf, searchTermsProblem } from '../../src/query/search.ts'
+import { invalidInputError } from '../api/client.ts'
+import { changeQuery, href } from '../live/route.ts'
+import { useObservable } from '../live/use-observable.ts'
+import { useSqlSession } from '../live/use-sql-session.ts'
+import { Page } from '../parts/page.tsx'
+import { PartitionSelect } from '../parts/partition-select.tsx'
+import { messageHref } from '../parts/query/result-notes.tsx'
+import { type Presentation, RunOutcome } from '../parts/query/run-outcome.tsx'
+import { SqlGate } from '../parts/query/sql-gate.tsx'
+import { Search } from '../parts/search.tsx'
+import { EmptyPlaceholder } from '../parts/state.tsx'
+import type { ViewProps } from './views.ts'
+
+const HITS_MAX = 500
+const HOUR_MS = 3_600_000
+
+const periods = [
+  { since: '', name: 'Any time', ms: undefined },
+  { since: '1h', name: 'The last hour', ms: HOUR_MS },
+  { since: '24h', name: 'The last 24 hours', ms: 24 * HOUR_MS },
+  { since: '7d', name: 'The last 7 days', ms: 7 * 24 * HOUR_MS },
+]
+
+interface SearchProps {
+  readonly topic: string
+  readonly words: string
+  readonly since: string
+  readonly partition: string
+}
+
+export function TopicSearch({ topic, query }: { readonly topic: string; readonly query: ViewProps['query'] }) {
+  const { words = '', since = '', partition = '' } = query
+  const search = { topic, words, since, partition: /^\d{1,9}$/.test(partition) ? partition : '' }
+  return (
+    <Page
+      title={`Search ${topic}`}
+      above={{ name: 'Messages', href: href(['messages']) }}
+      actions={
+        <>
+          <a class="button" href={href(['messages', topic])}>
+            Messages
+          </a>
+          <a class="button" href={href(['query'], { sql: sqlOf(search) })}>
+            Edit as SQL
+          </a>
+        </>
+      }
+    >
+      <SqlGate command="chronik search">
+        <Searcher {...search} />
+      </SqlGate>
+    </Page>
+  )
+}
+
+function sqlOf({ topic, words, since, partition }: SearchProps): string {
+  const ms = periods.find((period) => period.since === since)?.ms
+  return searchSql({
+    topic,
+    terms: searchTermsOf(words),
+    sinceMs: ms === undefined ? undefined : Date.now() - ms,
+    partitions: partition === '' ? undefined : [Number(partition)],
+  })
+}
+
+/** Searches for what the URL holds. Typing changes the URL only on Enter, because each search scans the topic. */
+function Searcher(search: SearchProps) {
+  const { topic, words, since, partition } = search
+  const session = useSqlSession()
+  const run = useObservable(session.run)
+  const [typed, setTyped] = useState(words)
+  const start = (): void => {
+    const problem = searchTermsProblem(searchTermsOf(words))
+    if (words === '') session.reset()
+    else if (problem !== undefined) session.refuse(invalidInputError(problem))
+    else session.start({ query: sqlOf(search), limit: HITS_MAX })
+  }
+  useLayoutEffect(() => setTyped(words), [words])
+  useLayoutEffect(start, [words, since, partition])
+  const find = (changed: Partial<SearchProps>): void =>
+    changeQuery(['messages', topic, 'search'], { words: typed, ...changed })
+  return (
+    <>
+      <form
+        class="tools"
+        onSubmit={(event) => {
+          event.preventDefault()
+          if (typed === words) start()
+          else find({})
+        }}
+      >
+        <Search label='Words or "a phrase"' value={typed} onChange={setTyped} />
+        <select aria-label="Period" value={since} onChange={(event) => find({ since: event.currentTarget.value })}>
+          {periods.map((period) => (
+            <option key={period.since} value={period.since}>
+              {period.name}
+            </option>
+          ))}
+        </select>
+        <PartitionSelect
+          topic={topic}
+          none="All partitions"
+          value={partition}
+          onChange={(to) => find({ partition: to })}
+        />
+        <button type="submit" class="primary">
+          Search
+        </button>
+        <button type="button" disabled={run.status !== 'running'} onClick={() => session.cancel()}>
+          Cancel
+        </button>
+      </form>
+      <RunOutcome run={run} as={presentationOf(topic)} />
+    </>
+  )
+}
+
+function presentationOf(topic: string): Presentation {
+  const rule = 'Each word or quoted phrase must occur in the key, the value or a header, in upper or lower case.'
+  const [partition, offset] = [SEARCH_COLUMNS.indexOf('partition'), SEARCH_COLUMNS.indexOf('offset')]
+  return {
+    activity: 'search',
+    rowNoun: 'message',
+    fileName: `${topic}-search`,
+    idle: <EmptyPlaceholder title="Search all committed messages of this topic">{rule}</EmptyPlaceholder>,
+    noRows: <EmptyPlaceholder title="No message matches">{rule}</EmptyPlaceholder>,
+    truncationAdvice: (
+      <>
+        These are the first that were found, not the newest. Add words, select a period, or use{' '}
+        <code>chronik search</code>.
+      </>
+    ),
+    rowActions: (row) => (
+      <a class="button" href={messageHref(topic, row[partition] ?? '', row[offset] ?? '')}>
+        Show in the message list
+      </a>
+    ),
+  }
+}
