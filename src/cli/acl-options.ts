@@ -1,4 +1,4 @@
-// Parses the command-line options that describe ACLs: the resource, and the operations that are allowed or denied.
+// Parses the command-line options that describe ACLs: the resources, and the operations that are allowed or denied.
 
 import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, ACL_WILDCARD } from '../security/acl-binding.ts'
 import { AclResource, CLUSTER_RESOURCE_NAME } from '../security/acl-operations.ts'
@@ -6,37 +6,39 @@ import { unmatchableAclProblem } from '../security/unmatchable-acl.ts'
 import { usageError } from '../base/failure.ts'
 
 export interface AclResourceOptions {
-  readonly topic?: string
-  readonly group?: string
-  readonly transactionalId?: string
+  readonly topic?: readonly string[]
+  readonly group?: readonly string[]
+  readonly transactionalId?: readonly string[]
   readonly cluster?: boolean
   readonly prefix?: boolean
 }
 
 export interface AclPermissionOptions {
-  readonly allow?: string
-  readonly deny?: string
+  readonly allow?: readonly string[]
+  readonly deny?: readonly string[]
 }
 
 export const principalOf = (user: string): string => `User:${user}`
 
 type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
-/** Returns undefined if the options name no resource. */
-export function resourcePatternOf(given: AclResourceOptions): Pattern | undefined {
-  const [one, another] = resourcePatternsOf(given)
-  if (another !== undefined) throw usageError('an ACL applies to one resource; give only one')
-  return one
+/** Like `resourcePatternsOf`, but refuses resources of different types, which have different operations. */
+export function resourcePatternsOfOneType(given: AclResourceOptions): readonly Pattern[] {
+  const patterns = resourcePatternsOf(given)
+  if (new Set(patterns.map(({ resourceType }) => resourceType)).size > 1) {
+    throw usageError('give only one type of resource: --topic, --group, --transactional-id or --cluster')
+  }
+  return patterns
 }
 
 /** Returns one pattern for each resource that the options name. */
 export function resourcePatternsOf(given: AclResourceOptions): readonly Pattern[] {
   const named = [
-    { resourceType: AclResource.topic, name: given.topic },
-    { resourceType: AclResource.group, name: given.group },
-    { resourceType: AclResource.transactionalId, name: given.transactionalId },
-    { resourceType: AclResource.cluster, name: given.cluster === true ? CLUSTER_RESOURCE_NAME : undefined },
-  ].flatMap(({ resourceType, name }) => (name === undefined ? [] : [{ resourceType, name }]))
+    { resourceType: AclResource.topic, names: given.topic },
+    { resourceType: AclResource.group, names: given.group },
+    { resourceType: AclResource.transactionalId, names: given.transactionalId },
+    { resourceType: AclResource.cluster, names: given.cluster === true ? [CLUSTER_RESOURCE_NAME] : [] },
+  ].flatMap(({ resourceType, names }) => [...new Set(names)].map((name) => ({ resourceType, name })))
   if (given.prefix === true && (named.length === 0 || given.cluster === true)) {
     throw usageError('--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster')
   }
@@ -45,8 +47,10 @@ export function resourcePatternsOf(given: AclResourceOptions): readonly Pattern[
 }
 
 export function permissionsOf({ allow, deny }: AclPermissionOptions): Pick<AclBinding, 'operation' | 'permission'>[] {
-  const all = (text: string | undefined, permission: number, place: string) =>
-    (text?.split(',') ?? []).map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
+  const all = (lists: readonly string[] | undefined, permission: number, place: string) =>
+    (lists ?? [])
+      .flatMap((list) => list.split(','))
+      .map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
   return [...all(allow, Permission.allow, '--allow'), ...all(deny, Permission.deny, '--deny')]
 }
 

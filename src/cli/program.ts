@@ -3,6 +3,7 @@
 import { Command, CommanderError } from 'commander'
 import { stackOfError } from '../base/error-text.ts'
 import { commands, type CommandEntry } from './commands.ts'
+import { warnOfOverriddenOptions } from './repeated-options.ts'
 import { sanitizeForTerminal } from './terminal/terminal-text.ts'
 import { Failure } from '../base/failure.ts'
 import { nearestName } from '../base/nearest.ts'
@@ -63,6 +64,7 @@ export async function buildCommandLineParser(
     command
       .exitOverride()
       .configureOutput({ outputError: (text, write) => write(sanitizeForTerminal(withoutValues(text))) })
+    warnOfOverriddenOptions(command, (text) => process.stderr.write(`${text}\n`))
   }
   return program
 }

@@ -98,3 +98,19 @@ test('--producer and --consumer add what a transactional client needs', async ()
   )
   assert.equal((await run('acl add -u eos --producer --topic out --allow read')).code, 2)
 })
+
+test('every value of a repeated option counts', async () => {
+  const listed = async (options: string): Promise<string[]> =>
+    ((await run(`acl list --json ${options}`)).out.match(/.+/g) ?? [])
+      .map((line) => JSON.parse(line) as Record<string, string>)
+      .map(({ principal, operation, name }) => `${principal} ${operation} ${name}`)
+  assert.equal((await run('acl add -u u -u v --deny read --deny write -t a -t b -t b')).said, 'added 8 ACLs')
+  assert.equal((await run('acl remove -u u -u v --deny write -t a -t b --yes')).said, 'removed 4 ACLs')
+  assert.deepEqual(await listed('-u u -u v'), ['User:u read a', 'User:u read b', 'User:v read a', 'User:v read b'])
+
+  await run('acl add -u w --allow read -t a --prefix')
+  assert.deepEqual(await listed('-u w -t a1 -t a2'), ['User:w read a'], 'an ACL that matches twice is listed once')
+  const hosts = '--host 127.0.0.1 --host 127.0.0.2'
+  assert.equal((await run(`acl add -u x --consumer -t a -t b -g g ${hosts}`)).said, 'added 6 ACLs')
+  assert.equal((await listed(hosts)).length, 6)
+})

@@ -17,15 +17,20 @@ import { MATCH_ALL_ACL_FILTER } from '../../security/acl-index.ts'
 import { principalText, HTTP_TOKEN_PRINCIPAL } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { plural } from '../terminal/amounts.ts'
-import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import {
+  type KafkaConnectionOptions,
+  addKafkaConnectionOptions,
+  collectRepeatedOption,
+  withCluster,
+} from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
 import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
 import { realCliContext } from '../real-cli-context.ts'
 import {
   checkNewAcls,
-  resourcePatternOf,
   resourcePatternsOf,
+  resourcePatternsOfOneType,
   type AclPermissionOptions,
   permissionsOf,
   principalOf,
@@ -35,9 +40,9 @@ import { suggestedCommand } from '../terminal/suggestion.ts'
 import { textTable } from '../terminal/text-table.ts'
 
 interface AclCommandOptions extends KafkaConnectionOptions, AclResourceOptions, AclPermissionOptions {
-  readonly user?: string
+  readonly user?: readonly string[]
   readonly token?: boolean
-  readonly host?: string
+  readonly host?: readonly string[]
   readonly producer?: boolean
   readonly consumer?: boolean
 }
@@ -60,21 +65,28 @@ export function command(world: () => CliContext = realCliContext): Command {
 
 function addAclOptions(command: Command): Command {
   return addKafkaConnectionOptions(command)
-    .option('-u, --user <name>', "the principal's user name; '*' matches every user")
+    .option('-u, --user <name>', "the principal's user name; '*' matches every user", collectRepeatedOption)
     .option('--token', 'the principal is any caller with the bearer token of the HTTP API')
-    .option('--allow <operations>', 'operations to allow, comma-separated, such as read,write, or all')
-    .option('--deny <operations>', 'operations to deny; deny overrides allow')
-    .option('-t, --topic <name>', "a topic; '*' matches every topic")
-    .option('-g, --group <name>', "a consumer group; '*' matches every group")
-    .option('--transactional-id <name>', "a transactional id; '*' matches every id")
+    .option(
+      '--allow <operations>',
+      'operations to allow, comma-separated, such as read,write, or all',
+      collectRepeatedOption,
+    )
+    .option('--deny <operations>', 'operations to deny; deny overrides allow', collectRepeatedOption)
+    .option('-t, --topic <name>', "a topic; '*' matches every topic", collectRepeatedOption)
+    .option('-g, --group <name>', "a consumer group; '*' matches every group", collectRepeatedOption)
+    .option('--transactional-id <name>', "a transactional id; '*' matches every id", collectRepeatedOption)
     .option('--cluster', 'the cluster resource')
     .option('--prefix', 'match every resource name with that prefix')
-    .option('--host <address>', 'apply only to clients at this IP address')
+    .option('--host <address>', 'apply only to clients at this IP address', collectRepeatedOption)
+    .addHelpText('after', '\nPrincipals, operations, resources of one type and hosts may be repeated.')
 }
 
 function add(world: () => CliContext): Command {
   return addAclOptions(new Command('add'))
-    .description('Adds one ACL for each operation, or the ACLs that a producer or consumer needs.')
+    .description(
+      'Adds one ACL for each principal, resource and operation, or the ACLs that a producer or consumer needs.',
+    )
     .option(
       '--producer',
       'allow write on --topic and --transactional-id, and read on a --group whose offsets it commits',
@@ -83,10 +95,13 @@ function add(world: () => CliContext): Command {
     .addHelpText('after', `\nOperations: ${Object.keys(ACL_OPERATIONS).join(', ')}`)
     .action(async (given: AclCommandOptions) => {
       const grants = given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
-      const principal = principalFromOptions(given)
-      if (principal === null) throw usageError('give the principal: --user or --token')
-      const about = { principal, host: given.host ?? ACL_WILDCARD }
-      const rules = grants.map((one) => ({ ...about, ...one }))
+      const principals = principalsOf(given)
+      if (principals.length === 0) throw usageError('give the principal: --user or --token')
+      const clients = combine(
+        principals,
+        (given.host ?? [ACL_WILDCARD]).map((host) => ({ host })),
+      )
+      const rules = distinct(combine(clients, grants))
       if (rules.length === 0) throw usageError('give the operations: --allow or --deny')
       const here = world()
       checkNewAcls(rules, (text) => here.say(text))
@@ -98,11 +113,11 @@ function add(world: () => CliContext): Command {
 type Grant = Omit<AclBinding, 'principal' | 'host'>
 
 function listedGrants(given: AclCommandOptions): Grant[] {
-  const pattern = resourcePatternOf(given)
-  if (pattern === undefined) {
+  const patterns = resourcePatternsOfOneType(given)
+  if (patterns.length === 0) {
     throw usageError('give the resource: --topic, --group, --transactional-id or --cluster')
   }
-  return permissionsOf(given).map((one) => ({ ...pattern, ...one }))
+  return combine(patterns, permissionsOf(given))
 }
 
 /** Returns the ACLs for --producer and --consumer. Describe and IdempotentWrite need no ACL, because Read or Write implies them. */
@@ -142,13 +157,12 @@ function list(world: () => CliContext): Command {
       const here = world()
       const rules = await withCluster(here, given, async (cluster) => {
         const { match: patternType } = PatternType
-        const isExact = given.prefix === true || resourcePatternOf(given) === undefined
-        const [first, ...filters] = filtersOf(given)
+        const isExact = given.prefix === true || resourcePatternsOf(given).length === 0
         const found: AclBinding[] = []
-        for (const filter of [first ?? MATCH_ALL_ACL_FILTER, ...filters]) {
+        for (const filter of filtersOf(given)) {
           found.push(...(await findAcls(cluster, isExact ? filter : { ...filter, patternType })))
         }
-        return found.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
+        return distinct(found).toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
       })
       if (given.json === true) {
         for (const rule of rules) await here.output.write(`${JSON.stringify(shown(rule))}\n`)
@@ -164,7 +178,7 @@ function list(world: () => CliContext): Command {
 
 function remove(world: () => CliContext): Command {
   return addAclOptions(new Command('remove'))
-    .description('Removes the ACLs that match all given options.')
+    .description('Removes the ACLs that match all given options, and any value of a repeated one.')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (given: AclCommandOptions & { readonly yes?: boolean }, self: Command) => {
       const filters = filtersOf(given)
@@ -173,8 +187,9 @@ function remove(world: () => CliContext): Command {
       }
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        const rules: AclBinding[] = []
-        for (const filter of filters) rules.push(...(await findAcls(cluster, filter)))
+        const found: AclBinding[] = []
+        for (const filter of filters) found.push(...(await findAcls(cluster, filter)))
+        const rules = distinct(found)
         if (rules.length === 0) {
           here.say(`no ACLs match; ${suggestedCommand(here, given, 'acl list')} lists all ACLs`)
           return
@@ -189,25 +204,31 @@ function remove(world: () => CliContext): Command {
     })
 }
 
-/** Returns the principal, or null if neither --user nor --token is given. */
-function principalFromOptions({ user, token }: AclCommandOptions): string | null {
+function principalsOf({ user, token }: AclCommandOptions): Pick<AclBinding, 'principal'>[] {
   if (token === true && user !== undefined) {
     throw usageError('give either --user or --token')
   }
-  if (token === true) return principalText(HTTP_TOKEN_PRINCIPAL)
-  return user === undefined ? null : principalOf(user)
+  if (token === true) return [{ principal: principalText(HTTP_TOKEN_PRINCIPAL) }]
+  return (user ?? []).map((name) => ({ principal: principalOf(name) }))
 }
 
-/** Returns one filter per given operation, or a single filter for all operations if none is given. */
+/** Returns one filter for each combination of the given values. An option that is not given matches everything. */
 function filtersOf(given: AclCommandOptions): AclBindingFilter[] {
-  const filter = {
-    ...MATCH_ALL_ACL_FILTER,
-    ...resourcePatternOf(given),
-    principal: principalFromOptions(given),
-    host: given.host ?? null,
+  const hosts = (given.host ?? []).map((host) => ({ host }))
+  let filters: AclBindingFilter[] = [MATCH_ALL_ACL_FILTER]
+  for (const choices of [resourcePatternsOfOneType(given), principalsOf(given), hosts, permissionsOf(given)]) {
+    if (choices.length > 0) filters = combine<AclBindingFilter, object>(filters, choices)
   }
-  const permissions = permissionsOf(given)
-  return permissions.length === 0 ? [filter] : permissions.map((one) => ({ ...filter, ...one }))
+  return filters
+}
+
+/** Merges each of `these` with each of `those`. */
+function combine<A extends object, B extends object>(these: readonly A[], those: readonly B[]): (A & B)[] {
+  return these.flatMap((one) => those.map((other) => ({ ...one, ...other })))
+}
+
+function distinct(rules: readonly AclBinding[]): AclBinding[] {
+  return [...new Map(rules.map((rule) => [sortKey(rule), rule])).values()]
 }
 
 const isEverything = (filter: AclBindingFilter): boolean =>

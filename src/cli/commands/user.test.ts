@@ -85,7 +85,7 @@ test('a user is added with ACLs and with client config files', async (t) => {
     run(`${line} --command-config ${user}`, { input })
   assert.equal((await as(admin, 'topic create orders')).code, 0)
   assert.equal((await as(admin, 'topic create others')).code, 0)
-  const add = `user add alice --allow read,write --topic orders --group billing`
+  const add = `user add alice --allow read --allow write --topic orders --topic refunds --group billing`
   const files = join(folder, 'clients')
   assert.equal((await as(admin, `${add} --client-files ${files}`)).code, 0)
   for (const file of ['alice.properties', 'alice.kcat'].map((name) => join(files, name))) {

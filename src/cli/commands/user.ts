@@ -14,6 +14,7 @@ import {
   resolveBootstrapServers,
   commandConfigOf,
   addKafkaConnectionOptions,
+  collectRepeatedOption,
   withCluster,
 } from '../connect/cluster-access.ts'
 import { confirm } from '../terminal/confirm.ts'
@@ -51,7 +52,7 @@ export function command(world: () => CliContext = realCliContext): Command {
 interface Add extends KafkaConnectionOptions, Pick<AclResourceOptions, 'topic' | 'group' | 'prefix'> {
   readonly passwordFile?: string
   readonly clientFiles?: string
-  readonly allow?: string
+  readonly allow?: readonly string[]
 }
 
 function add(world: () => CliContext): Command {
@@ -63,9 +64,9 @@ function add(world: () => CliContext): Command {
       '--client-files <dir>',
       'write client configuration files to this directory; generates a password unless you give one',
     )
-    .option('--allow <operations>', 'add ACLs for these operations, such as read,write')
-    .option('-t, --topic <name>', 'the topic that --allow applies to')
-    .option('-g, --group <name>', 'the consumer group that --allow applies to')
+    .option('--allow <operations>', 'add ACLs for these operations, such as read,write', collectRepeatedOption)
+    .option('-t, --topic <name>', 'a topic that --allow applies to; may be repeated', collectRepeatedOption)
+    .option('-g, --group <name>', 'a consumer group that --allow applies to; may be repeated', collectRepeatedOption)
     .option('--prefix', 'treat --topic and --group as name prefixes')
     .action(async (name: string, given: Add) => {
       const here = world()
