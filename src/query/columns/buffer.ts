@@ -12,6 +12,8 @@ export interface ScanState {
   bytesBeforeRow: number
   /** Called for a field of a record that its struct lacks. */
   onUnknownField(parent: ColumnBuffer, name: string): void
+  /** Called for a number in a JSON column that the user did not choose. */
+  onNumberAsJson(buffer: ColumnBuffer, text: string): void
 }
 
 /** The buffers of a struct's fields, by their names in the records. A field that the query does not use is null. */
@@ -125,6 +127,11 @@ export class ColumnBuffer {
       byName: new Map(this.type.fields.map(({ source }, i) => [source, this.children[i]!])),
       onUnknown: (name) => this.#state.onUnknownField(this, name),
     }
+  }
+
+  /** SQL compares a JSON number with an integer by rounding it, and with other JSON as text. So the user must hear of it. */
+  reportNumberAsJson(text: string): void {
+    this.#state.onNumberAsJson(this, text)
   }
 
   /** Makes room for `rows` rows. */

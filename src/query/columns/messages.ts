@@ -1,8 +1,8 @@
 // The messages about values and fields that a table's columns do not hold. Each names the `--column` option that helps.
 
 import { quoteExcerpt } from '../../schemas/errors.ts'
-import type { MisfitError } from './buffer.ts'
-import { typeText } from './types.ts'
+import type { ColumnBuffer, MisfitError } from './buffer.ts'
+import { type Column, groupIgnoringCase, typeText, UNKNOWN_TYPE } from './types.ts'
 
 export interface RecordPosition {
   readonly topic: string
@@ -27,14 +27,21 @@ function columnOption(path: string, type: string): string {
   return `--column ${/^[\w.=]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`}`
 }
 
-export function misfitMessage({ buffer, value, remedy }: MisfitError, position: RecordPosition): string {
-  const { path, containers } = buffer.place
+function remedyOption({ place: { path, containers } }: ColumnBuffer, remedy: string): string {
   // `--column` has no syntax for maps.
   const type = containers.includes('MAP') || remedy === 'JSON' ? 'JSON' : remedy + '[]'.repeat(containers.length)
+  return columnOption(path, type)
+}
+
+export function misfitMessage({ buffer, value, remedy }: MisfitError, position: RecordPosition): string {
+  const { path } = buffer.place
+  const problem =
+    buffer.type === UNKNOWN_TYPE
+      ? 'but had no value in the sample, so its type is unknown. Choose a type'
+      : `which does not fit the type ${excerpt(typeText(buffer.type), VALUE_CHARACTERS_MAX)}. Choose another type`
   return (
     `The field ${quoteExcerpt(path)} has the value ${excerpt(value, VALUE_CHARACTERS_MAX)} in ${recordPositionText(position)}, ` +
-    `which does not fit the type ${excerpt(typeText(buffer.type), VALUE_CHARACTERS_MAX)}. ` +
-    `Choose another type, such as ${columnOption(path, type)}`
+    `${problem}, such as ${remedyOption(buffer, remedy)}`
   )
 }
 
@@ -43,4 +50,29 @@ export function unknownFieldMessage(path: string, position: RecordPosition): str
     `The field ${quoteExcerpt(path)} occurs in ${recordPositionText(position)}, but is not among the columns. ` +
     `Add it with ${columnOption(path, 'JSON')}`
   )
+}
+
+export function numberAsJsonMessage(buffer: ColumnBuffer, position: RecordPosition): string {
+  return (
+    `The field ${quoteExcerpt(buffer.place.path)} is JSON of mixed types, with a number in ${recordPositionText(position)}. ` +
+    'SQL rounds such a number to compare it with an integer, and sorts it as text, so use TRY_CAST(… AS DOUBLE). ' +
+    `To end this warning, give ${remedyOption(buffer, 'JSON')}`
+  )
+}
+
+/** Returns a message for each set of fields that differ only in case, if one of them, or a struct around them, is in `used`. */
+export function sameNameMessages(fields: readonly Column[], used: readonly Column[], prefix = ''): string[] {
+  const groups = groupIgnoringCase(fields)
+  const quoted = (name: string): string => quoteExcerpt(prefix + name)
+  return used.flatMap((column) => {
+    let { type } = column
+    while ('element' in type) type = type.element
+    const nested = type.kind === 'STRUCT' ? sameNameMessages(type.fields, type.fields, `${prefix}${column.name}.`) : []
+    const [one, other] = groups.get(column.source.toLowerCase())!
+    if (one === undefined || other === undefined) return nested
+    const message =
+      `The fields ${quoted(one.source)} and ${quoted(other.source)} differ only in case, ` +
+      `so they are the separate columns ${quoted(one.name)} and ${quoted(other.name)}.`
+    return [message, ...nested]
+  })
 }

@@ -30,10 +30,15 @@ export function scaledInteger(text: string, scale: number): bigint | undefined {
   return BigInt(`${isNegative ? '-' : ''}${digits}${'0'.repeat(zeros)}`)
 }
 
-/** Whether the nearest double prints as the same number. That holds for 0.1, but not for 9007199254740993. */
+/**
+ * Whether the nearest double prints as the same number. That holds for 0.1, but not for 9007199254740993. An integer of up to 64 bits,
+ * which may be an id, must also equal the double.
+ */
 export function survivesDouble(text: string): boolean {
   const double = Number(text)
   if (!Number.isFinite(double)) return false
+  if (!Number.isSafeInteger(double) && Math.abs(double) <= 2 ** 64 && /^-?\d+$/.test(text))
+    return BigInt(double) === BigInt(text)
   const printed = String(double)
   if (printed === text) return true
   const [before, after] = [partsOf(text), partsOf(printed)]

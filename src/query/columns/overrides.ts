@@ -10,6 +10,7 @@ import {
   DECIMAL_DIGITS_MAX,
   SCALAR_KINDS,
   type ScalarColumnKind,
+  UNKNOWN_TYPE,
 } from './types.ts'
 
 export interface DeclaredColumn {
@@ -92,6 +93,7 @@ function withField(fields: readonly Column[], path: string, type: ColumnType): C
 
 /** A path passes through lists and maps to the structs in them. Returns undefined if there is no struct. */
 function withNestedField(parent: ColumnType, path: string, type: ColumnType): ColumnType | undefined {
+  if (parent === UNKNOWN_TYPE) return { kind: 'STRUCT', fields: withField([], path, type) }
   if (parent.kind === 'STRUCT') return { kind: 'STRUCT', fields: withField(parent.fields, path, type) }
   if (parent.kind !== 'LIST' && parent.kind !== 'MAP') return undefined
   const element = withNestedField(parent.element, path, type)

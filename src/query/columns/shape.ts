@@ -1,7 +1,14 @@
 // Collects what schemas and sampled records say about a field, and derives the one column type that holds all of it.
 
 import { NumberRange } from './numbers.ts'
-import { type Column, COLUMN_LIMITS, type ColumnType, type ScalarColumnType, withDistinctNames } from './types.ts'
+import {
+  type Column,
+  COLUMN_LIMITS,
+  type ColumnType,
+  type ScalarColumnType,
+  UNKNOWN_TYPE,
+  withDistinctNames,
+} from './types.ts'
 
 /**
  * The methods that return a nested shape return undefined once a limit is reached. The caller then does not descend, which bounds the
@@ -60,11 +67,11 @@ export class Shape {
     return withDistinctNames(fields, this.#depth === 0)
   }
 
-  /** A field of mixed types is JSON. So is one of which nothing is known, because JSON holds whatever follows. */
+  /** A field of mixed types is JSON. */
   type(): ColumnType {
     const number = this.#numbers.type()
     const [kind, other] = this.#kinds
-    if (kind === undefined) return number ?? { kind: 'JSON' }
+    if (kind === undefined) return number ?? UNKNOWN_TYPE
     if (other !== undefined || number !== undefined) return { kind: 'JSON' }
     if (kind === 'STRUCT') return this.#fields.size > 0 ? { kind, fields: this.columns() } : { kind: 'JSON' }
     if (kind === 'LIST' || kind === 'MAP') return { kind, element: this.#element?.type() ?? { kind: 'JSON' } }

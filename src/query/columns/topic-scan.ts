@@ -6,13 +6,21 @@ import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { frameOf } from '../../schemas/records/framing.ts'
 import { QueryError } from '../result.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
-import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
+import { remedyFor } from './json/convert.ts'
+import { isJson, JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
-import { setSearchableText } from './json/text.ts'
+import { setKeyText, setSearchableText } from './json/text.ts'
 import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
-import { misfitMessage, type RecordPosition, recordPositionText, unknownFieldMessage } from './messages.ts'
+import {
+  misfitMessage,
+  numberAsJsonMessage,
+  type RecordPosition,
+  recordPositionText,
+  sameNameMessages,
+  unknownFieldMessage,
+} from './messages.ts'
 import type { RecordSchemas } from './record-schemas.ts'
-import type { Column } from './types.ts'
+import { type Column, UNKNOWN_TYPE } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
 export interface TopicScanOptions {
@@ -40,6 +48,8 @@ export class TopicScan {
   readonly #distinctBuffers: readonly ColumnBuffer[]
   readonly #fields: FieldBuffers
   readonly #kafka: Readonly<Partial<Record<KafkaColumnName, ColumnBuffer>>>
+  /** True for `SELECT *`. */
+  readonly #hasAllFields: boolean
   readonly #readers = new Map<ValueFormat, RowReader>()
   readonly #cursor = new JsonCursor()
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
@@ -55,6 +65,7 @@ export class TopicScan {
       bytes: 0,
       bytesBeforeRow: 0,
       onUnknownField: (parent, name) => this.#warnOfField(`${parent.place.path}.${name}`),
+      onNumberAsJson: (buffer, text) => this.#reportNumberAsJson(buffer, text),
     }
     const buffers = new Map<Column | undefined, ColumnBuffer>()
     for (const column of new Set(projection)) {
@@ -65,11 +76,17 @@ export class TopicScan {
     this.buffers = projection.map((column) => buffers.get(column))
     this.#distinctBuffers = [...buffers.values()]
     for (const buffer of this.#distinctBuffers) buffer.reserve(CHUNK_ROWS_MAX)
-    // A top-level field without a column matters only to `SELECT *`. A query that names it fails.
-    const hasAllFields = fields.length > 0 && fields.every((field) => buffers.has(field))
+    const used = fields.filter((field) => buffers.has(field))
+    for (const message of sameNameMessages(fields, used)) options.warn(message, () => message)
+    this.#hasAllFields = (fields.length > 0 ? fields : KAFKA_COLUMNS).every((column) => buffers.has(column))
+    // A query that names a field without a column fails. So that field matters only to `SELECT *`, or if a column in use was probably
+    // meant to hold it: one with the same name in another case, or one that `--column` added as a dotted path.
+    const similar = new Set(used.flatMap(({ source }) => [source.toLowerCase(), source.toLowerCase().split('.')[0]]))
     this.#fields = {
       byName: new Map(fields.map((field) => [field.source, buffers.get(field) ?? null])),
-      onUnknown: hasAllFields ? (name) => this.#warnOfField(name) : () => {},
+      onUnknown: (name) => {
+        if (this.#hasAllFields || similar.has(name.toLowerCase())) this.#warnOfField(name)
+      },
     }
     this.#kafka = Object.fromEntries(KAFKA_COLUMNS.map((column) => [column.name, buffers.get(column)]))
     this.#readJsonObject = jsonObjectReader(this.#fields)
@@ -132,7 +149,7 @@ export class TopicScan {
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
     }
-    setSearchableText(buffer, row, key)
+    setKeyText(buffer, row, key)
   }
 
   /** Sets the fields and `_kafka_value`. Returns the reason if the value is undecodable. */
@@ -145,7 +162,8 @@ export class TopicScan {
       if (format === undefined) reason = this.#readPlain(row, value)
       else if (typeof format === 'object') {
         this.#readFramed(row, format, frame!.payload)
-        if (text !== undefined) format.setText(text, row, frame!.payload)
+        if (text !== undefined && !this.#trySetDecodedText(text, row, format, frame!.payload))
+          setSearchableText(text, row, value)
         return undefined
       }
     } catch (error) {
@@ -157,9 +175,29 @@ export class TopicScan {
     return reason
   }
 
+  /** A valid payload may have no JSON, such as Protobuf with a time after the year 9999. Its fields stand all the same. */
+  #trySetDecodedText(text: ColumnBuffer, row: number, format: ValueFormat, payload: Uint8Array): boolean {
+    try {
+      format.setText(text, row, payload)
+      return true
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError)) throw error
+      const record = `The record in ${recordPositionText(this.#position())}`
+      this.#options.warn(
+        'raw text',
+        () => `${record} has no JSON form, so _kafka_value has its raw bytes: ${error.message}`,
+      )
+      return false
+    }
+  }
+
   #readPlain(row: number, value: Uint8Array): string | undefined {
-    if (this.#options.fields.length === 0) return undefined
     const cursor = this.#cursor.start(value)
+    if (this.#options.fields.length === 0) {
+      // Any text is valid in such a topic. An object is read only to report its fields.
+      if (this.#hasAllFields && cursor.peek() === OPEN_BRACE && isJson(value)) this.#readJsonObject(cursor, row)
+      return undefined
+    }
     if (cursor.peek() !== OPEN_BRACE) return 'the value is not a JSON object, and names no schema'
     try {
       this.#readJsonObject(cursor, row)
@@ -183,6 +221,11 @@ export class TopicScan {
       if (error instanceof MisfitError) format.reader(NO_FIELDS, this.#warnOfRecord)(payload, row)
       throw error
     }
+  }
+
+  #reportNumberAsJson(buffer: ColumnBuffer, text: string): void {
+    if (buffer.type === UNKNOWN_TYPE) throw new MisfitError(buffer, text, remedyFor({ kind: 'BIGINT' }, text))
+    this.#options.warn(`number ${buffer.place.path}`, () => numberAsJsonMessage(buffer, this.#position()))
   }
 
   #warnOfField(path: string): void {

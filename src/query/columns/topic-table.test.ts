@@ -21,7 +21,7 @@ test('the _kafka_ columns hold the position, the time, searchable text and the o
   const select = 'SELECT _kafka_partition, _kafka_offset, _kafka_timestamp, _kafka_key, _kafka_value FROM t'
   assert.deepEqual(await table.rows(select), [
     ['3', '0', '1970-01-01 00:00:00.001+00', 'C:\\u0041', '{"n":"Müller 😀 a/b \\\\u0041 \\""}'],
-    ['3', '1', null, '\uFFFDA', 'a long text, cut: \uFFFD'],
+    ['3', '1', null, '\\xFFA', 'a long text, cut: \uFFFD'],
     ['3', '2', null, null, '\uFFFD starts in the middle'],
   ])
   const [first, second] = await table.objects(
@@ -199,4 +199,41 @@ test('schema look-ups are cached and limited, and a registry failure fails the q
   })
   assert.throws(() => table.scan([]).append(0, unknown.records[0]!), failure)
   assert.match(table.warnings()[0]!, /^A version of t-value adds no columns, because the schema cannot be used/)
+})
+
+test('binary keys stay distinct as text', async () => {
+  const keys = Array.from({ length: 1000 }, (_, n) => ({ key: Buffer.of(0, 0, n >> 8, n & 0xff) }))
+  assert.deepEqual(await new TestTable(keys).column('count(DISTINCT _kafka_key)'), ['1000'])
+  const mixed = Buffer.concat([bytes('é😀'), Buffer.of(0xed, 0xa0, 0x80, 0xc3)])
+  assert.deepEqual(await new TestTable([{ key: mixed }]).column('_kafka_key'), ['é😀\\xED\\xA0\\x80\\xC3'])
+})
+
+test('fields that differ only in case get the same names in any order, and a query that uses one is warned', async () => {
+  const table = new TestTable(['{"Amount":1,"n":1,"l":[{"A":1,"a":2}]}', '{"amount":10}'])
+  await table.column('n')
+  assert.deepEqual(table.table.warnings(), [])
+  assert.deepEqual(await table.rows('SELECT sum(amount), sum(l[1].a) FROM t'), [['10', '2']])
+  assert.deepEqual(table.table.warnings().toSorted(), [
+    'The fields "Amount" and "amount" differ only in case, so they are the separate columns "Amount_1" and "amount".',
+    'The fields "l.A" and "l.a" differ only in case, so they are the separate columns "l.A_1" and "l.a".',
+  ])
+})
+
+test('a --column that narrowly misses a field is reported, and one may reach into a field that was null', async () => {
+  const records = ['{"n":1,"p":null}', '{"amount":5,"c":{"age":1},"other":1,"p":{"age":2}}']
+  const columns = { Amount: 'BIGINT', 'c.age': 'BIGINT', 'p.age': 'BIGINT' }
+  const table = new TestTable(records, { sample: 1, columns })
+  assert.deepEqual(await table.rows('SELECT sum(Amount), sum("c.age"), sum(p.age) FROM t'), [[null, null, '2']])
+  assert.deepEqual(
+    table.table.warnings().map((warning) => warning.split('--column ')[1]),
+    ['amount=JSON', 'c=JSON'],
+  )
+})
+
+test('SELECT * reports the fields of a topic whose sample has only tombstones', async () => {
+  const table = new TestTable([null, '{"a":1}', '{ text'], { sample: 1 })
+  await table.column('_kafka_value')
+  assert.deepEqual(table.table.warnings(), [])
+  await table.rows('SELECT * FROM t')
+  assert.match(table.table.warnings().join(), /^The field "a" occurs in .* offset 1,/)
 })

@@ -45,6 +45,9 @@ export interface DecimalType {
   readonly scale: number
 }
 
+/** The type of a field of which nothing is known, as when the sample has only nulls. It holds everything but numbers. */
+export const UNKNOWN_TYPE = { kind: 'JSON' } as const
+
 export type ScalarColumnType = { readonly kind: ScalarColumnKind } | DecimalType
 
 /** The keys of a MAP are VARCHAR. */
@@ -75,14 +78,23 @@ export function typeText(type: ColumnType): string {
   return `STRUCT(${type.fields.map((field) => `${field.name} ${typeText(field.type)}`).join(', ')})`
 }
 
-/** Gives each field a name that SQL can tell from its siblings and from the `_kafka_` columns, by adding a suffix where needed. */
+/** Groups the fields whose names in the records differ only in case. */
+export const groupIgnoringCase = (fields: readonly Column[]): Map<string, Column[]> =>
+  Map.groupBy(fields, ({ source }) => source.toLowerCase())
+
+/**
+ * Gives each field a name that SQL can tell from its siblings and from the `_kafka_` columns, by adding a suffix where needed. Of names
+ * that differ only in case, the one that is lower case first gets no suffix, whatever the order of the sample.
+ */
 export function withDistinctNames(fields: readonly Column[], isTopLevel: boolean): Column[] {
   const wanted = new Set(fields.map(({ name }) => name.toLowerCase()))
   const taken = new Set<string>()
+  const spellings = groupIgnoringCase(fields)
   return fields.map((field) => {
     const base = field.source.toWellFormed().replaceAll('\0', '\uFFFD')
     let name = base
-    if (base === '' || taken.has(base.toLowerCase()) || (isTopLevel && /^_kafka_/i.test(base))) {
+    const yields = spellings.get(field.source.toLowerCase())!.some(({ source }) => source > field.source)
+    if (base === '' || yields || taken.has(base.toLowerCase()) || (isTopLevel && /^_kafka_/i.test(base))) {
       let suffix = 0
       do name = `${base}_${++suffix}`
       while (taken.has(name.toLowerCase()) || wanted.has(name.toLowerCase()))

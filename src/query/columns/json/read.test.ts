@@ -50,6 +50,9 @@ test('a value that does not fit fails the query, and the suggested --column make
     ['[1]', '[2.5]', "'a=DOUBLE[]'"],
     ['[{"b":1}]', '[{"b":2.5}]', 'a.b=DOUBLE'],
     ['{"b":1}', '7', 'a=JSON'],
+    ['1.0', '1234567890123456800', "'a=DECIMAL(38,18)'"],
+    ['null', '1.5', 'a=DOUBLE'],
+    ['[]', '[7]', "'a=BIGINT[]'"],
   ]
   for (const [sampled, late, option = ''] of cases) {
     const records = [`{"a":${sampled},"z":1}`, `{"a":${late},"z":2}`]
@@ -63,6 +66,19 @@ test('a value that does not fit fails the query, and the suggested --column make
     assert.equal((await new TestTable(records, { sample: 1, columns: { [name]: type } }).column('a')).length, 2)
   }
   assert.deepEqual(await new TestTable(['{"a":1,"z":1}', '{"a":"x","z":2}'], { sample: 1 }).column('z'), ['1', '2'])
+})
+
+test('a number in a column of mixed types is reported, unless the user chose JSON', async () => {
+  const warnings = async (column: string, columns = {}): Promise<string> => {
+    const table = new TestTable(['{"v":"x","w":"x","n":null}', '{"v":1.5,"w":true}', '{"n":"late"}'], {
+      sample: 2,
+      columns,
+    })
+    await table.column(column)
+    return table.table.warnings().join()
+  }
+  assert.match(await warnings('v'), /^The field "v" is JSON .* offset 1\. SQL rounds .* --column v=JSON$/)
+  assert.deepEqual([await warnings('w'), await warnings('n'), await warnings('v', { v: 'JSON' })], ['', '', ''])
 })
 
 test('a malformed value is a row with an error and no fields, whichever columns are selected', async () => {
@@ -103,7 +119,7 @@ test('random values survive several chunks, nested lists included', async () => 
   const text = fc.string({ unit: 'binary', maxLength: 8 })
   const item = fc.record({ s: fc.option(text), n: fc.option(fc.array(fc.option(fc.integer()), { maxLength: 4 })) })
   const value = fc.record({
-    d: fc.option(fc.double({ noNaN: true, noDefaultInfinity: true })),
+    d: fc.option(fc.double({ noNaN: true, noDefaultInfinity: true }).filter((d) => !/^-?\d{16,20}$/.test(String(d)))),
     cents: fc.integer().map((cents) => cents / 100),
     items: fc.option(fc.array(fc.option(item), { maxLength: 4 })),
   })

@@ -1,13 +1,13 @@
 // Columns from a Protobuf schema.
 
 import type { DescMessage } from '@bufbuild/protobuf'
-import { protobufAsJson } from '../../../schemas/protobuf/codec.ts'
 import { loadProtobuf } from '../../../schemas/protobuf/load.ts'
 import { messageAt, RecordMessages } from '../../../schemas/protobuf/record-messages.ts'
 import type { SchemaWithReferences } from '../../../schemas/schema.ts'
 import { NO_FIELDS, type ValueFormat } from '../value-format.ts'
 import { ProtoCursor } from './cursor.ts'
 import { describeMessageFields, isStructMessage } from './describe.ts'
+import { printProtobuf } from './print.ts'
 import { ProtoReaders } from './read.ts'
 import type { ProtoRead } from './scalars.ts'
 
@@ -38,7 +38,7 @@ export function protobufColumns(source: SchemaWithReferences): ValueFormat {
     },
     setText(buffer, row, payload) {
       const { type, bodyStart } = messages.of(payload)
-      buffer.setText(row, protobufAsJson(schema, type, payload.subarray(bodyStart)))
+      buffer.setText(row, printProtobuf(schema, type, payload.subarray(bodyStart)))
     },
   }
 }

@@ -175,3 +175,31 @@ test('damaged records have the same errors whichever columns are read, and no fi
   assert.ok(errors.includes('field a: wire type 3 does not match the schema'))
   assert.ok(errors.includes('a string is not valid UTF-8'))
 })
+
+test('an Any of an unknown type, or a time without a JSON form, leaves the record decodable', async () => {
+  const schemas = proto(
+    proto3(`import "google/protobuf/any.proto"; import "google/protobuf/timestamp.proto";
+    message M { int64 id = 1; repeated google.protobuf.Any a = 2; google.protobuf.Timestamp t = 3; }`),
+  )
+  const encode = encoder(
+    proto3(`message A { string url = 1; bytes value = 2; }
+    message M { int64 id = 1; repeated A a = 2; google.protobuf.Timestamp t = 3; }`),
+  )
+  const a = ['x/Other', 'x/M'].map((url) => ({ url, value: Buffer.of(8, 1) }))
+  const records = [encode({ id: 7, a }), encode({ id: 8, t: { seconds: 1.7e12 } })].map((body) => framed(1, body))
+  const table = new TestTable(records, { schemas })
+  const [first, second] = await table.rows('SELECT id, _kafka_error, to_json(a), _kafka_value FROM t')
+  const printed = [
+    { '@type': 'x/Other', value: 'CAE=' },
+    { '@type': 'x/M', id: '1', a: [] },
+  ]
+  assert.deepEqual(
+    [first!.slice(0, 2), second!.slice(0, 2)],
+    [
+      ['7', null],
+      ['8', null],
+    ],
+  )
+  assert.deepEqual([JSON.parse(first![2]!), JSON.parse(first![3]!)], [printed, { id: '7', a: printed }])
+  assert.match(table.table.warnings().join(), /^The record in .* offset 1 has no JSON form/)
+})

@@ -1,18 +1,17 @@
 // Compiles a Protobuf message into closures that copy the wanted fields into column buffers, and check and skip the others. As the
 // encoding requires, the last value of a scalar wins, and the occurrences of a message are merged.
 
-import { type DescField, type DescMessage, type JsonObject, toJson } from '@bufbuild/protobuf'
+import { type DescField, type DescMessage } from '@bufbuild/protobuf'
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt'
 import { getOrInsert } from '../../../base/get-or-insert.ts'
-import { protobufAsJson, protobufJsonOptions, wrapProtobufErrors } from '../../../schemas/protobuf/codec.ts'
 import type { ProtoSchema } from '../../../schemas/protobuf/load.ts'
-import { readProtobufMessage } from '../../../schemas/protobuf/record-messages.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
 import { codecJsonWriter } from '../json/read.ts'
 import { NO_FIELDS } from '../value-format.ts'
 import { ProtoCursor, WIRE } from './cursor.ts'
 import { CONFLUENT_DECIMAL, isStructMessage, PROTO_TIMESTAMP, wrappedFieldOf } from './describe.ts'
+import { printProtobuf } from './print.ts'
 import { protoEnumReader, type ProtoRead, protoScalarReader, readMapKey, scalarSkipper, wireTypeOf } from './scalars.ts'
 import { confluentDecimalReader, protoTimestampReader } from './value-messages.ts'
 
@@ -146,7 +145,7 @@ export class ProtoReaders {
     if (type.typeName === PROTO_TIMESTAMP && kind.startsWith('TIMESTAMP')) read = protoTimestampReader(buffer)
     else if (type.typeName === CONFLUENT_DECIMAL && kind !== 'JSON') read = confluentDecimalReader(buffer)
     else {
-      const write = mergingWriter(buffer, (body) => protobufAsJson(this.#schema, type, body))
+      const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, type, body))
       read = (cursor, row) => write(row, cursor.bytes.subarray(cursor.at, cursor.end))
     }
     // Check the message first, so that a record is undecodable or not whichever columns are read.
@@ -162,12 +161,7 @@ export class ProtoReaders {
   #collectionAsJson(field: DescField, buffer: ColumnBuffer): CompiledField {
     const { parent } = field
     const skip = this.#field(field, undefined).read
-    const write = mergingWriter(buffer, (body) =>
-      wrapProtobufErrors(() => {
-        const json = toJson(parent, readProtobufMessage(parent, body), protobufJsonOptions(this.#schema))
-        return JSON.stringify((json as JsonObject)[field.name] ?? null)
-      }),
-    )
+    const write = mergingWriter(buffer, (body) => printProtobuf(this.#schema, parent, body, field.name))
     return {
       read: skip,
       finish(row, cursor, start) {
