@@ -46,6 +46,7 @@ function jsonWriterOf(type: DuckDBType): (value: DuckDBValue) => string {
 function textWriterOf(type: DuckDBType): (value: DuckDBValue) => string {
   if (type.alias === 'JSON') return (value) => strictJson(String(value))
   if (type.typeId === Id.FLOAT) return (value) => shortestFloat(value as number)
+  if (type.typeId === Id.DATE) return (value) => dateText(value as duckdb.DuckDBDateValue)
   const kind = cellKindOf(type)
   if (kind === 'timestamp') return isoTimestamp
   if (kind === 'binary') return (value) => Buffer.from((value as duckdb.DuckDBBlobValue).bytes).toString('base64')
@@ -87,6 +88,12 @@ function shortestFloat(value: number): string {
     if (Math.fround(shortened) === value) return String(shortened)
   }
   return String(value)
+}
+
+/** The library would print an infinite date as a day in the year 5,881,580. */
+function dateText(date: duckdb.DuckDBDateValue): string {
+  if (date.isFinite) return String(date)
+  return date.days > 0 ? 'infinity' : '-infinity'
 }
 
 const NANOS_PER_UNIT = { micros: 1000n, nanos: 1n, millis: 1_000_000n, seconds: 1_000_000_000n } as const

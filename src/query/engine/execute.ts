@@ -15,6 +15,13 @@ import { TopicViews } from './topic-views.ts'
 /** A message ends with the row that reaches this size, so that parsing it does not stall the runner's event loop. */
 const MESSAGE_CHARACTERS = 256 * 1024
 
+/** DuckDB would store 128-bit integers, such as sums of BIGINT, as DOUBLE, and cut intervals to milliseconds. */
+const EXACT_PARQUET_TYPES: ReadonlyMap<string, string> = new Map([
+  ['HUGEINT', 'DECIMAL(38,0)'],
+  ['UHUGEINT', 'DECIMAL(38,0)'],
+  ['INTERVAL', 'VARCHAR'],
+])
+
 export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
   const job = pipe.receive().body as EngineJob
   const link = new RunnerLink(pipe)
@@ -78,10 +85,7 @@ async function writeParquet(
 ): Promise<number> {
   const names = distinctNames(columns)
   const selected = columns.map(({ type }, i) => {
-    // DuckDB would store 128-bit integers, such as sums of BIGINT, as DOUBLE.
-    const exact = type.replaceAll(/"[^"]*"|'[^']*'|\bU?HUGEINT\b/g, (word) =>
-      /^\w/.test(word) ? 'DECIMAL(38,0)' : word,
-    )
+    const exact = type.replaceAll(/"[^"]*"|'[^']*'|\w+/g, (word) => EXACT_PARQUET_TYPES.get(word) ?? word)
     return `#${i + 1}${exact === type ? '' : `::${exact}`} AS ${quoteIdentifier(names[i]!)}`
   })
   const source = `SELECT ${selected.join()} FROM query(${quoteString(sql)})`

@@ -3,7 +3,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api'
 import type { ScanBounds } from '../engine-messages.ts'
-import { type SqlNode, sqlNodesIn } from './statement.ts'
+import { foldName, type SqlNode, sqlNodesIn } from './statement.ts'
 
 type Operator = '=' | '<' | '<=' | '>' | '>='
 
@@ -49,7 +49,7 @@ export async function boundsOfTopic(
 ): Promise<ScanBounds> {
   const nodes = [...sqlNodesIn(tree)]
   const isTopic = ({ type, table_name }: SqlNode): boolean =>
-    type === 'BASE_TABLE' && table_name?.toLowerCase() === topic.toLowerCase()
+    type === 'BASE_TABLE' && foldName(table_name) === foldName(topic)
   const [table, ...others] = nodes.filter(isTopic)
   const select = nodes.find(({ from_table }) => from_table === table)
   if (table === undefined || others.length > 0 || select === undefined) return {}
@@ -57,7 +57,7 @@ export async function boundsOfTopic(
   if ((select.sample ?? table.sample ?? null) !== null || (table.column_name_alias ?? []).length > 0) return {}
 
   const usable = keywords.filter((keyword) => !nodes.some((node) => mayDefine(node, keyword)))
-  const qualifier = (table.alias === '' ? topic : (table.alias ?? topic)).toLowerCase()
+  const qualifier = foldName(table.alias === '' ? topic : (table.alias ?? topic))
   const comparisons = conjunctsOf(select.where_clause)
     .flatMap((conjunct) => comparisonsOf(conjunct, qualifier))
     .filter(({ values }) => values.length <= VALUES_MAX && values.every((value) => isConstant(value, usable)))
@@ -71,8 +71,8 @@ export async function boundsOfTopic(
 
 /** Whether the node could introduce a column or table with this name, as an alias does. */
 function mayDefine(node: SqlNode, name: string): boolean {
-  if (node.class === 'COLUMN_REF') return node.alias?.toLowerCase() === name
-  return (Object.values(node) as unknown[]).flat().some((one) => typeof one === 'string' && one.toLowerCase() === name)
+  if (node.class === 'COLUMN_REF') return foldName(node.alias) === name
+  return (Object.values(node) as unknown[]).flat().some((one) => typeof one === 'string' && foldName(one) === name)
 }
 
 function conjunctsOf(node: SqlNode | null | undefined): readonly SqlNode[] {
@@ -82,7 +82,7 @@ function conjunctsOf(node: SqlNode | null | undefined): readonly SqlNode[] {
 
 function comparisonsOf(node: SqlNode, qualifier: string): Comparison[] {
   const compare = (side: SqlNode | undefined, operator: Operator, ...values: (SqlNode | undefined)[]): Comparison[] => {
-    const path = side?.class === 'COLUMN_REF' ? (side.column_names ?? []).map((name) => name.toLowerCase()) : []
+    const path = side?.class === 'COLUMN_REF' ? (side.column_names ?? []).map((name) => foldName(name)) : []
     const column = path.at(-1) ?? ''
     const isOurs = path.length === 1 || (path.length === 2 && path[0] === qualifier)
     if (!isOurs || !/^_kafka_(partition|offset|timestamp)$/.test(column)) return []
@@ -99,10 +99,10 @@ function comparisonsOf(node: SqlNode, qualifier: string): Comparison[] {
 
 function isConstant(expression: SqlNode, keywords: readonly string[]): boolean {
   return [...sqlNodesIn(expression)].every((node) => {
-    if (node.class === 'COLUMN_REF') return keywords.includes(node.column_names?.join('.').toLowerCase() ?? '')
+    if (node.class === 'COLUMN_REF') return keywords.includes(foldName(node.column_names?.join('.')))
     // `x.f()` is a call on the column x.
     if (node.class === 'FUNCTION' && (node.qualified_name?.path.length ?? 1) > 1) return false
-    if (node.class === 'FUNCTION') return STABLE_FUNCTION.test(node.function_name?.toLowerCase() ?? '')
+    if (node.class === 'FUNCTION') return STABLE_FUNCTION.test(foldName(node.function_name))
     return node.class === undefined || ['CONSTANT', 'CAST', 'TYPE'].includes(node.class)
   })
 }
@@ -158,7 +158,7 @@ function tighten(bounds: ScanBounds, { column, operator }: Comparison, values: r
     bounds[`${name}Max`] = Math.min(bounds[`${name}Max`] ?? Infinity, operator === '<' ? ceiling - 1 : ceiling)
   }
   if (name === 'partition' && operator === '=') {
-    const listed = values.flatMap((value) => [value.floor, value.ceiling])
+    const listed = [...new Set(values.flatMap((value) => [value.floor, value.ceiling]))]
     bounds.partitions = listed.filter((partition) => bounds.partitions?.includes(partition) !== false)
   }
 }

@@ -50,6 +50,11 @@ const TABLE_FUNCTIONS: readonly string[] = ['unnest', 'range', 'generate_series'
 const QUERY_NODES: readonly string[] = ['SELECT_NODE', 'SET_OPERATION_NODE', 'RECURSIVE_CTE_NODE']
 const ONLY_QUERIES = 'Only queries can run: SELECT, DESCRIBE, SUMMARIZE and SHOW TABLES.'
 
+/** DuckDB ignores the case of ASCII letters only. `toLowerCase` would also turn the Kelvin sign into a k. */
+export function foldName(name = ''): string {
+  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
+}
+
 const invalid = (message: string): QueryError => new QueryError('invalid-query', message)
 
 export async function parseStatement(connection: DuckDBConnection, sql: string): Promise<SqlStatement> {
@@ -70,7 +75,7 @@ export async function parseStatement(connection: DuckDBConnection, sql: string):
   for (const node of sqlNodesIn(tree)) refuseUnlessAllowed(node)
   const topics = new Set<string>()
   collectTopics(tree, [], topics)
-  for (const [, same] of Map.groupBy(topics, (name) => name.toLowerCase())) {
+  for (const [, same] of Map.groupBy(topics, (name) => foldName(name))) {
     if (same.length > 1) throw invalid(`One query cannot read ${same.join(' and ')}, which differ only in case.`)
   }
   return { tree, topics: [...topics], listsTopics: false }
@@ -96,10 +101,9 @@ function refuseUnlessAllowed(node: SqlNode): void {
   if (node.type === 'SHOW_REF' && (node.query ?? null) === null) throw invalid(ONLY_QUERIES)
   if (node.class === 'PARAMETER') throw invalid('A query cannot have parameters. Write the values in its text.')
   // This function binds SQL that it gets as a string.
-  if (node.function_name?.toLowerCase() === 'json_serialize_plan')
-    throw invalid('json_serialize_plan is not available.')
+  if (foldName(node.function_name) === 'json_serialize_plan') throw invalid('json_serialize_plan is not available.')
   const name = node.function?.function_name ?? ''
-  if (node.type === 'TABLE_FUNCTION' && !TABLE_FUNCTIONS.includes(name.toLowerCase())) {
+  if (node.type === 'TABLE_FUNCTION' && !TABLE_FUNCTIONS.includes(foldName(name))) {
     throw invalid(`The table function ${name} is not available. A query reads topics, ${TABLE_FUNCTIONS.join(', ')}.`)
   }
 }
@@ -110,17 +114,17 @@ function collectTopics(node: SqlNode, ctes: readonly string[], topics: Set<strin
     const path = node.qualified_name?.path ?? []
     const name = path.join('.')
     if (path.length > 1) throw invalid(`A topic name with dots needs double quotes: ${quoteIdentifier(name)}`)
-    if (!ctes.includes(name.toLowerCase())) topics.add(name)
+    if (!ctes.includes(foldName(name))) topics.add(name)
   }
   let inScope = ctes
   for (const { key, value } of node.cte_map?.map ?? []) {
     collectTopics(value, inScope, topics)
-    inScope = [...inScope, key.toLowerCase()]
+    inScope = [...inScope, foldName(key)]
   }
   for (const child of childrenOf(node)) {
     if (child === node.cte_map) continue
     const isRecursivePart = node.type === 'RECURSIVE_CTE_NODE' && child === node.right
-    collectTopics(child, isRecursivePart ? [...inScope, node.cte_name?.toLowerCase() ?? ''] : inScope, topics)
+    collectTopics(child, isRecursivePart ? [...inScope, foldName(node.cte_name)] : inScope, topics)
   }
 }
 
