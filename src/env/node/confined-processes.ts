@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -35,6 +35,16 @@ export function nodeConfinedProcesses(): ConfinedProcesses {
   }
 }
 
+/**
+ * V8 maps the address range for compiled code as writable, so Linux counts all of it against `ulimit -d`: 512 MiB on x64, of which a few
+ * are used. The child runs the same executable, so its range is as large as this process's.
+ */
+function codeRangeBytes(): number {
+  if (process.platform !== 'linux') return 0
+  const mappings = readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\w+)-(\w+) rwxp /gm)
+  return Math.max(0, ...mappings.map(([, start, end]) => Number(BigInt(`0x${end}`) - BigInt(`0x${start}`))))
+}
+
 /** The shell waits for the end of its input, so that the parent can lower the priority before there are threads to inherit it. */
 function shellPrefix({ memoryBytes, cpuSeconds, background }: Confinement): string[] {
   if (!existsSync(SHELL)) {
@@ -42,7 +52,7 @@ function shellPrefix({ memoryBytes, cpuSeconds, background }: Confinement): stri
     throw new Error(`the limits of a child process need ${SHELL}, which this system lacks`)
   }
   const limits = ['ulimit -c 0']
-  if (memoryBytes !== undefined) limits.push(`ulimit -d ${Math.ceil(memoryBytes / 1024)}`)
+  if (memoryBytes !== undefined) limits.push(`ulimit -d ${Math.ceil((memoryBytes + codeRangeBytes()) / 1024)}`)
   // The soft limit sends SIGXCPU, which tells this cause from the OOM killer's SIGKILL.
   if (cpuSeconds !== undefined) limits.push(`ulimit -t ${cpuSeconds + 1}`, `ulimit -S -t ${cpuSeconds}`)
   return [SHELL, '-c', `read -r go; ${limits.join(' && ')} && exec "$@"`, 'sh']
