@@ -108,16 +108,22 @@ export class RangeFetcher {
       return { topic, partition, offset: next, leaderEpoch: cluster.leaderOf(topic, partition)?.epoch ?? -1 }
     })
     const offsets = Math.max(...cursors.map(({ next, end, budget }) => Math.min(end - next, budget?.records ?? end)))
-    // A frozen leader keeps its connection open. Closing it fails the request, which is then sent to the new leader.
-    const stopWatch = watchLeaders(cluster, node, { waiting: () => wanted, moved: () => cluster.closeLane(lane) })
-    return fetchBatches(cluster, { node, lane }, wanted, {
+    // A frozen leader keeps its connections open. Closing the lane is not enough, because that does not end a handshake.
+    const abandoned = Promise.withResolvers<never>()
+    const moved = ({ partition }: { readonly partition: number }): void => {
+      abandoned.reject(new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, `partition ${partition}`))
+      cluster.closeLane(lane)
+    }
+    const stopWatch = watchLeaders(cluster, node, { waiting: () => wanted, moved })
+    const response = fetchBatches(cluster, { node, lane }, wanted, {
       isolation: 'read_committed',
       topicId,
       fetchWaitMs: FETCH_WAIT_MS,
       fetchBytesMin: 1,
       fetchBytesMax: FETCH_BYTES_MAX,
       partitionBytesMax: Math.min(Math.max(offsets * BYTES_PER_OFFSET_GUESS, PARTITION_BYTES_MIN), FETCH_BYTES_MAX),
-    }).finally(stopWatch)
+    })
+    return Promise.race([response, abandoned.promise]).finally(stopWatch)
   }
 }
 
