@@ -28,6 +28,9 @@ const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(
 const scenarios = (name: string, groups: readonly string[]): Command[] =>
   groups.map((group) => task(name, group.replaceAll(/\S+/g, '--scenario $&')))
 
+const query = (file: string, ...args: string[]): Command => ['node', `verify/query/${file}.ts`, ...args]
+const queryTests = (file: string): Command => ['node', '--test', `verify/query/${file}.ts`]
+
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
 const LINK_CASES: Command = ['node', 'verify/sim/features/link/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
@@ -68,6 +71,18 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
       ['node', 'test/compat/schemas/run.ts', '--pairs', '2000'],
       ['node', 'verify/schemas/fuzz.ts', '--seeds', '200'],
     ],
+  },
+  {
+    name: 'query',
+    what: 'SQL over topics against DuckDB, under faults, within its confinement, and beside a producer; the planted bugs',
+    full: [
+      ...['answers', 'confinement', 'http', 'runaway'].map(queryTests),
+      query('random'),
+      query('random', '--bugs'),
+      query('faults'),
+      query('faults', '--bugs'),
+    ],
+    sample: [queryTests('confinement'), query('random', '--seeds', '30'), query('faults', '--seeds', '3')],
   },
   {
     name: 'simulation',

@@ -1,0 +1,115 @@
+// Whole queries in real engine processes: streaming, limits, errors and Parquet output. Run it with `node --test`.
+
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { test } from 'node:test'
+import { DuckDBInstance } from '@duckdb/node-api'
+import { Producer } from '../../src/client/producer/producer.ts'
+import { TransactionalProducer } from '../../src/client/transactions/transactional-producer.ts'
+import type { QueryProgress, QueryRequest } from '../../src/query/query.ts'
+import { queryAnswer } from '../../src/query/testing/query-answer.ts'
+import { LARGE_RECORDS, MIB, startQueryFixture, writeTopic } from './fixture.ts'
+
+const { cluster, directory } = await startQueryFixture()
+const ask = (request: string | QueryRequest) => queryAnswer({ cluster }, request)
+
+test('a rare hit arrives before the scan ends, and progress reaches the total', async () => {
+  const progress: QueryProgress[] = []
+  const doneAtHit: number[] = []
+  await queryAnswer({ cluster }, 'SELECT id FROM large WHERE id = 4', {
+    onProgress: (one) => void progress.push(one),
+    onRows: () => void doneAtHit.push(progress.at(-1)!.offsetsDone),
+  })
+  assert.ok(doneAtHit.length === 1 && doneAtHit[0]! < LARGE_RECORDS / 2, `the hit came at ${doneAtHit.join()}`)
+  const { offsetsDone, offsetsTotal, scannedRecords } = progress.at(-1)!
+  assert.deepEqual([offsetsDone, offsetsTotal, scannedRecords], [LARGE_RECORDS, LARGE_RECORDS, LARGE_RECORDS])
+})
+
+test('LIMIT ends the scan, and explain starts none', async () => {
+  const limited = await ask('SELECT id FROM large LIMIT 3')
+  assert.ok(limited.rowCount === 3 && limited.fetchedBytes < 10 * MIB, `${limited.fetchedBytes} bytes`)
+  const explained = await ask({ sql: 'SELECT id FROM large WHERE _kafka_partition = 2', explain: true })
+  assert.deepEqual(explained.ranges, [{ topic: 'large', partition: 2, start: 0, end: LARGE_RECORDS / 4 }])
+  assert.deepEqual([explained.rows, explained.scannedRecords, explained.columns[0]?.name], [[], 0, 'id'])
+})
+
+test('an empty range still has the columns of its topic', async () => {
+  for (const where of ['_kafka_timestamp > now()', '_kafka_partition = 9']) {
+    assert.deepEqual((await ask(`SELECT sum(amount) FROM orders WHERE ${where}`)).rows, [[null]])
+  }
+})
+
+test('a field named like a time keyword is not taken for the time', async () => {
+  await writeTopic(cluster, 'clock', 1, ['{"current_timestamp":"2001-01-01"}'])
+  const sql = 'SELECT count(*) FROM clock WHERE _kafka_timestamp > current_timestamp::TIMESTAMPTZ'
+  assert.deepEqual((await ask(sql)).rows, (await ask({ sql, pushdown: false })).rows)
+})
+
+test('an open transaction holds the range back, and is reported', async () => {
+  await writeTopic(cluster, 'open', 1, ['{"a":1}'])
+  const record = { topic: 'open', key: null, value: Buffer.from('{"a":2}') }
+  const [writer, plain] = [new TransactionalProducer(cluster, { transactionalId: 'open' }), new Producer(cluster)]
+  await writer.init()
+  await writer.begin()
+  await writer.send(record)
+  await plain.send(record)
+  const { rows, heldBack } = await ask('SELECT a FROM open')
+  writer.close()
+  await plain.close()
+  assert.deepEqual(rows, [['1']])
+  assert.deepEqual(heldBack, [{ topic: 'open', partition: 0, lastStableOffset: 1, highWatermark: 3 }])
+})
+
+test('only the row limit truncates', async () => {
+  assert.equal((await ask({ sql: 'FROM range(5000)', limits: { rows: 5000 } })).truncated, false)
+  const cut = await ask({ sql: 'FROM range(100000000000)', limits: { rows: 4096 } })
+  assert.deepEqual([cut.truncated, cut.rows.length], [true, 4096])
+  for (const sql of ['FROM large', "SELECT repeat('x', 20000000)"]) {
+    await assert.rejects(ask({ sql, limits: { resultBytes: MIB } }), { code: 'result-limit' })
+  }
+})
+
+test('an error after the first rows fails the query', async () => {
+  const late = "SELECT CASE WHEN id = 39999 THEN error('late') ELSE id END FROM large"
+  await assert.rejects(ask(late), { code: 'query-failed', message: /late/ })
+  const values = Array.from({ length: 5000 }, (_, i) => `{"n":${i === 2500 ? 1.5 : i}}`)
+  await writeTopic(cluster, 'mixed', 1, values)
+  await assert.rejects(ask('SELECT n FROM mixed'), { code: 'query-failed', message: /2500[^]*--column/ })
+  const fixed = await ask({ sql: 'SELECT n FROM mixed WHERE n = 1.5', columns: [{ name: 'n', type: 'DOUBLE' }] })
+  assert.deepEqual(fixed.rows, [['1.5']])
+})
+
+test('a typo names the column or topic', async () => {
+  for (const [sql, code, message] of [
+    ['SELECT amout FROM orders', 'invalid-query', /"amout"\. Did you mean "amount"/],
+    ['SELECT o.timestamp FROM orders o', 'invalid-query', /Did you mean "_kafka_timestamp"/],
+    ['SELECT colour FROM orders', 'invalid-query', /--column colour=/],
+    ['FROM Orders', 'unknown-topic', /"Orders"\. Did you mean "orders"/],
+    ["FROM orders WHERE _kafka_offset > 'x'::INT", 'query-failed', /^(?![^]*typeof).*'x'/],
+  ] as const) {
+    await assert.rejects(ask(sql), { code, message }, sql)
+  }
+})
+
+test("an error of the caller's functions is passed on", async () => {
+  const error = new Error('the registry is down')
+  const schemas = { byId: () => Promise.reject(error), versions: () => Promise.reject(error) }
+  await assert.rejects(queryAnswer({ cluster, schemas }, 'FROM orders'), (thrown) => thrown === error)
+})
+
+test('a Parquet file is exact, and appears only when it is complete', async () => {
+  const parquetFile = path.join(directory, "it's.parquet")
+  const sql = 'SELECT sum(id + 9007199254740000) a, [sum(id)] a, INTERVAL 1000001 MICROSECOND i FROM orders; -- done'
+  assert.equal((await ask({ sql, parquetFile })).rowCount, 1)
+  const connection = await (await DuckDBInstance.create()).connect()
+  const stored = await connection.runAndReadAll('SELECT a::VARCHAR, a_1::VARCHAR, i::VARCHAR FROM read_parquet($1)', [
+    parquetFile,
+  ])
+  assert.deepEqual(stored.getRows(), [['27021597764220006', '[6]', '00:00:01.000001']])
+
+  writeFileSync(parquetFile, 'earlier')
+  const failing = "SELECT CASE WHEN id = 39999 THEN error('late') ELSE id END FROM large"
+  await assert.rejects(ask({ sql: failing, parquetFile }), { code: 'query-failed' })
+  assert.deepEqual([readdirSync(directory), readFileSync(parquetFile, 'utf8')], [["it's.parquet"], 'earlier'])
+})

@@ -1,0 +1,98 @@
+// Bugs that the checks must find. Each replaces a piece of source text while the query module loads, so the product has no hooks for them.
+
+import assert from 'node:assert/strict'
+import { registerHooks } from 'node:module'
+
+export interface PlantedBug {
+  /** The program that must find it. */
+  readonly check: 'random' | 'faults'
+  /** Relative to `src/query`. */
+  readonly file: string
+  readonly from: string
+  readonly to: string
+}
+
+const inPushdown = (from: string, to: string): PlantedBug => ({ check: 'random', file: 'engine/pushdown.ts', from, to })
+
+export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
+  'upper-time-bound-ends-scan': {
+    check: 'random',
+    file: 'engine/pushdown.ts',
+    from: 'if (hasMin) bounds.timestampMsMin =',
+    to: 'if (!hasMin) Object.assign(bounds, { timestampMsMax: ceiling }); else bounds.timestampMsMin =',
+  },
+  'ignores-aborts': {
+    check: 'random',
+    file: 'runner/committed-batches.ts',
+    from: 'new AbortedBatchFilter(aborted)',
+    to: 'new AbortedBatchFilter([])',
+  },
+  'pushes-down-or': inPushdown("node.type === 'CONJUNCTION_AND'", "node.class === 'CONJUNCTION'"),
+  'pushes-down-one-of-two-references': inPushdown('others.length > 0', 'false'),
+  'pushes-down-renamed-columns': inPushdown('(table.column_name_alias ?? []).length > 0', 'false'),
+  'does-not-swap-operator': inPushdown('node.right, operators[1]', 'node.right, operators[0]'),
+  'inclusive-bound-is-exclusive': inPushdown("operator === '>' ? floor + 1 : floor", 'floor + 1'),
+  'time-bound-is-exclusive': inPushdown('bounds.timestampMsMin ?? 0, floor', 'bounds.timestampMsMin ?? 0, ceiling'),
+  'stops-at-first-fetch-without-rows': {
+    check: 'random',
+    file: 'engine/runner-link.ts',
+    from: 'runs.length === 0',
+    to: 'bytes.length === 0',
+  },
+  'skips-deleted-records': {
+    check: 'faults',
+    file: 'runner/range-fetcher.ts',
+    from: 'throw recordsDeleted(topic, cursor)',
+    to: 'return ((cursor.next = cursor.end), [])',
+  },
+  'failed-fetch-ends-scan': {
+    check: 'faults',
+    file: 'runner/range-scan.ts',
+    from: 'throw this.#failure.error',
+    to: 'return []',
+  },
+  'authorizes-once': {
+    check: 'faults',
+    file: 'runner/query-topics.ts',
+    from: 'this.#authorize(name)\n    return info',
+    to: 'return info',
+  },
+}
+
+/** The runner's half of `upper-time-bound-ends-scan`: it ends each range at the first record after the bound. */
+const UPPER_TIME_BOUND = {
+  file: 'runner/topic-plan.ts',
+  from: 'const ranges = pushdown ? narrowed : whole',
+  to: `const { timestampMsMax: max = 0 } = bounds
+    const lasts = max > 0 ? await firstOffsetsSince(topics, topic, narrowed, max) : []
+    const cut = narrowed.map((one, i) => ({ ...one, end: Math.max(one.start, Math.min(one.end, lasts[i] ?? one.end)) }))
+    const ranges = pushdown ? cut : whole`,
+}
+
+/** Imports a file of `src/query`. With a bug, the whole module is loaded again as a separate copy that has it. */
+export async function importQueryFile<Module>(file: string, bug: string | undefined): Promise<Module> {
+  const root = new URL('../../src/query/', import.meta.url).href
+  if (bug === undefined) return (await import(root + file)) as Module
+  const suffix = `?bug=${bug}`
+  const edits = [PLANTED_BUGS[bug]!, ...(bug === 'upper-time-bound-ends-scan' ? [UPPER_TIME_BOUND] : [])]
+  registerHooks({
+    resolve(specifier, context, next) {
+      const found = next(specifier, context)
+      const isCopied = context.parentURL?.endsWith(suffix) === true && found.url.startsWith(root)
+      return isCopied && !found.url.includes('?') ? { ...found, url: found.url + suffix } : found
+    },
+    load(url, context, next) {
+      const loaded = next(url, context)
+      const edit = edits.find((one) => url === root + one.file + suffix)
+      if (edit === undefined) return loaded
+      const source = Buffer.from(loaded.source as Uint8Array).toString()
+      assert.ok(source.includes(edit.from), `${bug} no longer fits ${edit.file}`)
+      return { ...loaded, source: source.replace(edit.from, () => edit.to) }
+    },
+  })
+  return (await import(root + file + suffix)) as Module
+}
+
+export function bugsOfCheck(check: PlantedBug['check']): string[] {
+  return Object.keys(PLANTED_BUGS).filter((name) => PLANTED_BUGS[name]!.check === check)
+}
