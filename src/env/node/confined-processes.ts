@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
 import { constants, setPriority, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -41,7 +41,7 @@ export function nodeConfinedProcesses(): ConfinedProcesses {
  */
 function codeRangeBytes(): number {
   if (process.platform !== 'linux') return 0
-  const mappings = readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\w+)-(\w+) rwxp /gm)
+  const mappings = [...readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\w+)-(\w+) rwxp /gm)]
   return Math.max(0, ...mappings.map(([, start, end]) => Number(BigInt(`0x${end}`) - BigInt(`0x${start}`))))
 }
 
@@ -75,7 +75,8 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     try {
       if (confinement.outputFile !== undefined) {
         const draft = `${resolve(confinement.outputFile)}.${randomBytes(4).toString('hex')}.partial`
-        writeFileSync(draft, '', { flag: 'wx' })
+        // The draft stays private until it gets the permissions of the file that it replaces.
+        writeFileSync(draft, '', { flag: 'wx', mode: existsSync(confinement.outputFile) ? 0o600 : 0o666 })
         this.draftFile = draft
       }
       if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))
@@ -118,6 +119,8 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     assert(this.draftFile !== undefined && outputFile !== undefined, 'the child has no output file')
     const draft = await open(this.draftFile, 'r')
     try {
+      const replaced = statSync(outputFile, { throwIfNoEntry: false })
+      if (replaced !== undefined) await draft.chmod(replaced.mode & 0o777)
       await draft.sync()
     } finally {
       await draft.close()
