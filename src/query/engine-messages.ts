@@ -12,6 +12,8 @@ export interface EngineJob {
   readonly explain: boolean
   readonly memoryBytes: number
   readonly threads: number | undefined
+  /** The limit on one row of the result, as JSON. */
+  readonly rowBytes: number | undefined
   readonly scratchDirectory: string | undefined
   readonly parquetFile: string | undefined
 }
@@ -36,9 +38,15 @@ export interface BatchRun {
   readonly recordsMax?: number | undefined
 }
 
+/** The engine finds the name to suggest, because comparing it with thousands of names would stall a node's event loop. */
+export interface UnknownTopic {
+  readonly name: string
+  readonly readable: readonly string[]
+}
+
 export interface EngineCalls {
   /** Authorizes and looks up the statement's topics. The other calls accept only these. */
-  topics: { args: { readonly names: readonly string[] }; reply: null }
+  topics: { args: { readonly names: readonly string[] }; reply: UnknownTopic | null }
   'list-topics': { args: object; reply: readonly string[] }
   /** Fixes the topic's offset ranges. */
   plan: { args: { readonly topic: string; readonly bounds: ScanBounds }; reply: null }

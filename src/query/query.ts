@@ -42,7 +42,7 @@ export interface QueryLimits {
   readonly threads?: number | undefined
   /** A result with more rows is truncated. */
   readonly rows?: number | undefined
-  /** A result whose cells take more bytes as JSON fails. */
+  /** A result whose cells take more bytes as JSON fails. So does a row that exceeds both a quarter of this and 4 MiB. */
   readonly resultBytes?: number | undefined
   /** Whether DuckDB may spill to a private temporary directory. Default: false. */
   readonly spill?: boolean | undefined

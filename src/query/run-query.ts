@@ -12,6 +12,8 @@ type Engine = ConfinedProcess<ToEngine, FromEngine>
 const MIB = 1024 * 1024
 const MEMORY_BYTES_DEFAULT = 256 * MIB
 const SQL_CHARACTERS_MAX = 1_000_000
+/** The runner parses a row in one turn of its event loop. A record of 1 MiB fits this with all its columns. */
+const ROW_BYTES_MIN = 4 * MIB
 /** Below V8's limit on the length of a string. */
 const MESSAGE_BYTES_MAX = 480 * MIB
 
@@ -53,7 +55,8 @@ export async function runQuery(
 
 async function startEngine({ processes }: QueryContext, request: QueryRequest): Promise<Engine> {
   const { sql, limits = {}, explain = false } = request
-  const { timeMs, threads, processMemoryBytes, resultBytes = Infinity } = limits
+  const { timeMs, threads, processMemoryBytes, resultBytes } = limits
+  const rowBytes = resultBytes === undefined ? undefined : Math.max(ROW_BYTES_MIN, Math.floor(resultBytes / 4))
   if (sql.length > SQL_CHARACTERS_MAX || sql.includes('\0')) {
     throw new QueryError('invalid-query', `A query may have up to ${SQL_CHARACTERS_MAX} characters, and no NUL.`)
   }
@@ -70,8 +73,8 @@ async function startEngine({ processes }: QueryContext, request: QueryRequest): 
     background: processMemoryBytes !== undefined,
     scratch: limits.spill === true,
     outputFile: explain ? undefined : request.parquetFile,
-    // A JSON cell is escaped a second time on the pipe.
-    messageBytesMax: Math.min(2 * resultBytes + 4 * MIB, MESSAGE_BYTES_MAX),
+    // A message has some smaller rows before its last one.
+    messageBytesMax: Math.min((rowBytes ?? Infinity) + 4 * MIB, MESSAGE_BYTES_MAX),
   })
   engine.send({
     sql,
@@ -80,6 +83,7 @@ async function startEngine({ processes }: QueryContext, request: QueryRequest): 
     explain,
     memoryBytes: limits.memoryBytes ?? MEMORY_BYTES_DEFAULT,
     threads,
+    rowBytes,
     scratchDirectory: engine.scratchDirectory,
     parquetFile: engine.draftFile,
   })

@@ -1,7 +1,7 @@
 // Whole queries in real engine processes: streaming, limits, errors and Parquet output. Run it with `node --test`.
 
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
 import { DuckDBInstance } from '@duckdb/node-api'
@@ -70,6 +70,15 @@ test('only the row limit truncates', async () => {
   }
 })
 
+test('one row may take a quarter of the result, counted as JSON', async () => {
+  const limits = { resultBytes: 16 * MIB }
+  assert.equal((await ask({ sql: "SELECT repeat('x', 4000000)", limits })).rowCount, 1)
+  await assert.rejects(ask({ sql: 'SELECT repeat(chr(1), 800000)', limits }), {
+    code: 'result-limit',
+    message: /A row/,
+  })
+})
+
 test('an error after the first rows fails the query', async () => {
   const late = "SELECT CASE WHEN id = 39999 THEN error('late') ELSE id END FROM large"
   await assert.rejects(ask(late), { code: 'query-failed', message: /late/ })
@@ -112,4 +121,8 @@ test('a Parquet file is exact, and appears only when it is complete', async () =
   const failing = "SELECT CASE WHEN id = 39999 THEN error('late') ELSE id END FROM large"
   await assert.rejects(ask({ sql: failing, parquetFile }), { code: 'query-failed' })
   assert.deepEqual([readdirSync(directory), readFileSync(parquetFile, 'utf8')], [["it's.parquet"], 'earlier'])
+
+  chmodSync(parquetFile, 0o640)
+  await ask({ sql: 'SELECT 1', parquetFile })
+  assert.equal(statSync(parquetFile).mode & 0o777, 0o640)
 })

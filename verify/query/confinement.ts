@@ -13,6 +13,7 @@ import type { ConfinedProcesses } from '../../src/env/confined-process.ts'
 import { nodeConfinedProcesses } from '../../src/env/node/confined-processes.ts'
 import type { EngineCall } from '../../src/query/engine-messages.ts'
 import type { QueryRequest } from '../../src/query/query.ts'
+import { QuerySession } from '../../src/query/runner/query-session.ts'
 import { queryAnswer } from '../../src/query/testing/query-answer.ts'
 import { MIB, NODE_LIMITS, startQueryFixture } from './fixture.ts'
 
@@ -71,6 +72,14 @@ test('the runner refuses an engine that asks for more than its topics', async ()
     await assert.rejects(queryAnswer({ cluster, schemas, processes }, 'FROM orders'))
     assert.deepEqual([replies.length, asked], [2, []], `only the job and the first call are answered: ${call.kind}`)
   }
+})
+
+test('the runner leaves the search for a similar topic name to the engine', async () => {
+  const session = new QuerySession({ cluster, processes: nodeConfinedProcesses() }, true, {})
+  const { reply } = await session.answer({ kind: 'topics', names: ['order'] })
+  assert.deepEqual(reply, { name: 'order', readable: ['large', 'orders', 'salaries'] })
+  await assert.rejects(session.answer({ kind: 'plan', topic: 'order', bounds: {} }))
+  session.close()
 })
 
 test('every fetched byte is charged, and a throttled query has two fetches in flight at most', async () => {

@@ -1,7 +1,7 @@
 // Turns what DuckDB throws into the query's errors.
 
 import { nearestName } from '../../base/nearest.ts'
-import type { EngineJob } from '../engine-messages.ts'
+import type { EngineJob, UnknownTopic } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 import { quoteIdentifier } from '../sql-text.ts'
 
@@ -27,6 +27,12 @@ export function explainEngineError(error: unknown, job: EngineJob, columns: read
     return new QueryError('query-failed', message)
   }
   return new QueryError('invalid-query', withColumnAdvice(message, columns))
+}
+
+export function unknownTopicError({ name, readable }: UnknownTopic): QueryError {
+  const nearest = nearestName(name, readable)
+  const advice = nearest === undefined ? 'SHOW TABLES lists the topics.' : `Did you mean ${quoteIdentifier(nearest)}?`
+  return new QueryError('unknown-topic', `There is no topic ${quoteIdentifier(name)}. ${advice}`)
 }
 
 /** Replaces DuckDB's list of candidates, which is rarely empty however unlike they are. */

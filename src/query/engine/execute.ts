@@ -4,10 +4,11 @@ import type { DuckDBConnection, DuckDBPreparedStatement } from '@duckdb/node-api
 import type { ParentPipe } from '../../env/confined-process.ts'
 import type { EngineJob, EngineReport, FromEngine, ToEngine } from '../engine-messages.ts'
 import type { ResultColumn, Row } from '../query.ts'
+import { QueryError } from '../result.ts'
 import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
 import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
 import { openLockedDatabase } from './database.ts'
-import { explainEngineError } from './errors.ts'
+import { explainEngineError, unknownTopicError } from './errors.ts'
 import { RunnerLink } from './runner-link.ts'
 import { parseStatement } from './statement.ts'
 import { TopicViews } from './topic-views.ts'
@@ -30,7 +31,8 @@ export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promis
   try {
     const connection = await openLockedDatabase(job)
     const statement = await parseStatement(connection, job.sql)
-    link.call({ kind: 'topics', names: statement.topics })
+    const unknown = link.call({ kind: 'topics', names: statement.topics }).body
+    if (unknown !== null) throw unknownTopicError(unknown)
     await views.create(connection, statement, job)
     const sql = statement.listsTopics ? listOfNames(link.call({ kind: 'list-topics' }).body) : job.sql
 
@@ -42,7 +44,8 @@ export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promis
     pipe.send({ kind: 'columns', columns })
     let rowsInFile = 0
     if (job.parquetFile !== undefined) rowsInFile = await writeParquet(connection, sql, columns, job.parquetFile)
-    else if (!job.explain) await streamRows(prepared, (rows) => pipe.send({ kind: 'rows', rows, report: report() }))
+    else if (!job.explain)
+      await streamRows(prepared, job, (rows) => pipe.send({ kind: 'rows', rows, report: report() }))
     if (views.failure !== undefined) throw views.failure.error
     pipe.send({ kind: 'done', rowsInFile, report: report() })
   } catch (error) {
@@ -55,7 +58,11 @@ function listOfNames(names: readonly string[]): string {
   return `SELECT unnest([${names.map(quoteString).join()}]::VARCHAR[]) AS name`
 }
 
-async function streamRows(prepared: DuckDBPreparedStatement, send: (rows: readonly Row[]) => void): Promise<void> {
+async function streamRows(
+  prepared: DuckDBPreparedStatement,
+  { rowBytes }: EngineJob,
+  send: (rows: readonly Row[]) => void,
+): Promise<void> {
   const result = await prepared.stream()
   const writers = result.columnTypes().map(cellWriterOf)
   for await (const chunk of result) {
@@ -64,6 +71,12 @@ async function streamRows(prepared: DuckDBPreparedStatement, send: (rows: readon
     let rows: Row[] = []
     for (let at = 0, characters = 0; at < rowCount; at++) {
       const row = vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
+      if (rowBytes !== undefined && Buffer.byteLength(JSON.stringify(row)) > rowBytes) {
+        throw new QueryError(
+          'result-limit',
+          `A row of the result exceeds ${rowBytes} bytes. Select fewer or shorter columns.`,
+        )
+      }
       rows.push(row)
       for (const cell of row) characters += (cell?.length ?? 0) + 4
       if (characters < MESSAGE_CHARACTERS && at < rowCount - 1) continue

@@ -5,9 +5,9 @@ import type { DuckDBConnection } from '@duckdb/node-api'
 import type { ScanBounds } from '../engine-messages.ts'
 import { foldName, type SqlNode, sqlNodesIn } from './statement.ts'
 
-type Operator = '=' | '<' | '<=' | '>' | '>='
+type Operator = '=' | '<' | '<=' | '>' | '>=' | 'between'
 
-/** `column operator value` holds for at least one of the values. Only `=` has several. */
+/** `column operator value` holds for at least one of the values. Only `=` has several, and `between` has its two ends. */
 interface Comparison {
   readonly column: string
   readonly operator: Operator
@@ -89,7 +89,9 @@ function comparisonsOf(node: SqlNode, qualifier: string): Comparison[] {
     return [{ column, operator, values: values.filter((value) => value !== undefined) }]
   }
   if (node.type === 'COMPARE_BETWEEN') {
-    return [...compare(node.input, '>=', node.lower), ...compare(node.input, '<=', node.upper)]
+    // DuckDB casts all three operands to one type, so either end of a range of numbers can make it round the column.
+    const both = compare(node.input, 'between', node.lower, node.upper)
+    return both[0]?.column === '_kafka_timestamp' ? compare(node.input, '>=', node.lower) : both
   }
   if (node.type === 'COMPARE_IN') return compare(node.children?.[0], '=', ...(node.children ?? []).slice(1))
   const operators = node.class === 'COMPARISON' ? OPERATORS[node.type ?? ''] : undefined

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import { assignBatchOffsetsAndEpoch, MAGIC_FIELD_POS, summarizeBatches } from '../../records/batch-header.ts'
+import {
+  assignBatchOffsetsAndEpoch,
+  ATTRIBUTES_FIELD_POS,
+  MAGIC_FIELD_POS,
+  summarizeBatches,
+} from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { buildMarker } from '../../records/markers.ts'
 import { type RangeCursor, takeCommittedBatches } from './committed-batches.ts'
@@ -48,6 +53,12 @@ test('a truncated batch is fetched again, and an empty response does not end the
 
 test("aborted records do not use up a sample's budget", () => {
   assert.deepEqual(take(0, 9, log(), { records: 3, bytes: 1000 }), { batches: [0, 5], next: 9 })
+})
+
+test('a damaged batch that looks like a marker is an error', () => {
+  const bytes = log()
+  bytes[ATTRIBUTES_FIELD_POS + 1]! ^= 0x20
+  assert.throws(() => take(0, 2, bytes), { code: 'query-failed', message: /CRC/ })
 })
 
 test('an old message format is an error', () => {

@@ -3,6 +3,7 @@
 
 import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
 import type { FetchedBatches } from '../../client/consumer/fetch-request.ts'
+import { findWrongCrc } from '../../records/batch-crcs.ts'
 import * as header from '../../records/batch-header.ts'
 import type { BatchRun } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
@@ -46,6 +47,10 @@ export function takeCommittedBatches(
       if (last?.to === at) last.to += length
       else spans.push({ from: at, to: at + length })
       if (budget !== undefined) budget.records -= Math.min(header.recordCountAt(bytes, at), after - from)
+    } else if (findWrongCrc(bytes.subarray(at, at + length)) !== undefined) {
+      // The engine checks the batches that it gets. Damage to a header must not make one vanish here.
+      const where = `offset ${header.baseOffsetAt(bytes, at)} of partition ${partition} of ${topic}`
+      throw new QueryError('query-failed', `The batch at ${where} is unreadable: its CRC is wrong`)
     }
     if (budget !== undefined && isData) budget.bytes -= length
     const isSpent = budget !== undefined && (budget.records <= 0 || budget.bytes <= 0)

@@ -49,8 +49,7 @@ export class QuerySession {
     const { schemas } = this.#context
     switch (call.kind) {
       case 'topics':
-        await this.#topics.resolve(call.names)
-        return { reply: null }
+        return { reply: await this.#topics.resolve(call.names) }
       case 'list-topics':
         return { reply: await this.#topics.readable() }
       case 'plan':

@@ -1,20 +1,22 @@
 // The topics of one query: who may read them, whether they are still the same topics, and what a failed request for them means.
 
 import { assert } from '../../base/assert.ts'
-import { nearestName } from '../../base/nearest.ts'
 import { ClientError, KafkaError, RequestError, throwIfError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { findOffsets, type FoundOffset } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import { listOffsets } from '../../protocol/messages/list-offsets.ts'
+import type { UnknownTopic } from '../engine-messages.ts'
 import type { QueryContext } from '../query.ts'
 import { QueryError } from '../result.ts'
-import { quoteIdentifier } from '../sql-text.ts'
 
 const TOPICS_MAX = 64
 const LEGAL_NAME = /^[\w.-]{1,249}$/
 const NAME_CHARACTERS_MAX = 300
+/** The version of ListOffsets that can find the record with the highest timestamp (KIP-734). */
+const MAX_TIMESTAMP_SINCE = 7
 
 export class QueryTopics {
   readonly #context: QueryContext
@@ -27,7 +29,8 @@ export class QueryTopics {
     this.#signal = signal
   }
 
-  async resolve(names: readonly string[]): Promise<void> {
+  /** Returns the first topic that does not exist, or null. */
+  async resolve(names: readonly string[]): Promise<UnknownTopic | null> {
     assert(!this.#isResolved, 'the topics are named once')
     this.#isResolved = true
     if (names.length > TOPICS_MAX || names.some(({ length }) => length > NAME_CHARACTERS_MAX)) {
@@ -42,9 +45,10 @@ export class QueryTopics {
     const found = await this.#lookUp(names.filter((name) => LEGAL_NAME.test(name)))
     for (const name of names) {
       const info = found.get(name)
-      if (info === undefined) throw await this.#unknownTopic(name)
+      if (info === undefined) return { name, readable: await this.readable() }
       this.#topics.set(name, info)
     }
+    return null
   }
 
   /** The names of all topics that the caller may read, without the internal ones. */
@@ -88,6 +92,11 @@ export class QueryTopics {
     }
   }
 
+  async canFindMaxTimestamp(): Promise<boolean> {
+    const connection = await this.request("the brokers' versions", () => this.#context.cluster.anyConnection())
+    return (connection.versionOf(listOffsets) ?? 0) >= MAX_TIMESTAMP_SINCE
+  }
+
   /** Retries `attempt` over transient failures, and turns the client's errors into the query's. */
   async request<T>(what: string, attempt: () => Promise<T>): Promise<T> {
     const { cluster } = this.#context
@@ -115,12 +124,6 @@ export class QueryTopics {
       }
       return new Map(present.map((info) => [info.name, info]))
     })
-  }
-
-  async #unknownTopic(name: string): Promise<QueryError> {
-    const nearest = nearestName(name, await this.readable())
-    const advice = nearest === undefined ? 'SHOW TABLES lists the topics.' : `Did you mean ${quoteIdentifier(nearest)}?`
-    return new QueryError('unknown-topic', `There is no topic ${quoteIdentifier(name)}. ${advice}`)
   }
 }
 

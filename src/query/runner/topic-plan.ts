@@ -103,12 +103,26 @@ async function firstOffsetsSince(
   // Apache Kafka searches only the first segment whose highest timestamp is large enough. If that record lies below the log start,
   // it reports no offset although later segments may match.
   const doubtful = ranges.filter((range, i) => found[i]!.offset < 0 && range.start > 0 && hasOffsets(range))
-  const newest = await topics.offsets(topic, partitionsOf(doubtful), { timestampMs: MAX_TIMESTAMP })
+  const matching = await mayHaveRecordsSince(topics, topic, partitionsOf(doubtful), timestampMs)
+  // The match may also be a record beyond the last stable offset, or one that has just arrived.
+  const again = await topics.offsets(topic, matching, { timestampMs }, 'read_uncommitted')
   return ranges.map(({ partition, start, end }, i) => {
     if (found[i]!.offset >= 0) return found[i]!.offset
-    const record = newest.find((one) => one.partition === partition)
-    return record !== undefined && record.timestampMs >= timestampMs && record.offset < end ? start : end
+    const offset = again.find((one) => one.partition === partition)?.offset ?? end
+    return offset < 0 ? start : offset
   })
+}
+
+/** Leaves out the partitions whose highest timestamp is known to be below `timestampMs`. */
+async function mayHaveRecordsSince(
+  topics: QueryTopics,
+  topic: string,
+  partitions: readonly number[],
+  timestampMs: number,
+): Promise<readonly number[]> {
+  if (partitions.length === 0 || !(await topics.canFindMaxTimestamp())) return partitions
+  const newest = await topics.offsets(topic, partitions, { timestampMs: MAX_TIMESTAMP }, 'read_uncommitted')
+  return partitionsOf(newest.filter((record) => record.offset < 0 || record.timestampMs >= timestampMs))
 }
 
 const partitionsOf = (ranges: readonly { readonly partition: number }[]): number[] =>
