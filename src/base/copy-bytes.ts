@@ -1,4 +1,11 @@
-// Copies bytes into a buffer, skipping the copy if they were received directly into it.
+// Copies of bytes on hot paths.
+
+/** Returns a copy. A small one shares Node's buffer pool, which is much faster than `slice`, but retains that buffer while it lives. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafe(bytes.length)
+  copy.set(bytes)
+  return copy
+}
 
 /** Copies `bytes` to offset `at` of `target`, unless they are already a view of exactly that range. */
 export function copyBytesUnlessInPlace(target: Uint8Array, at: number, bytes: Uint8Array): void {

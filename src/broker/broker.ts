@@ -41,6 +41,7 @@ import { type RemoteLogFactory, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
+import { FramePool } from './connection/frame-pool.ts'
 import { type RequestBudgets, createRequestBudgets } from './connection/request-budget.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
@@ -127,6 +128,7 @@ export class Broker {
       timers: env.timers,
       dispatcher,
       budgets: this.#budgets,
+      framePool: new FramePool(env.host),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => {

@@ -283,7 +283,10 @@ export class Dispatcher {
     }
   }
 
-  /** Throws ProtocolError if the connection must be closed. `respond` is called only for an asynchronous response. */
+  /**
+   * Throws ProtocolError if the connection must be closed. `respond` is called only for an asynchronous response. The frame of a
+   * Produce request is valid only during this call (connection/frame-pool.ts).
+   */
   start(frame: Uint8Array, from: RequestOrigin, respond: (answer: ConnectionReply) => void): DispatchResult {
     const reader = new Reader(frame)
     const header = readRequestHeader(reader)

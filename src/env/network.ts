@@ -55,8 +55,13 @@ export interface NetListener {
 }
 
 export interface ConnectionHandlers {
-  /** The handler may keep `chunk`. Never called while paused or after `onClose`. */
-  onData(chunk: Uint8Array): void
+  /**
+   * The handler may keep `chunk`, unless it `isBorrowed`. It must copy what it needs of a borrowed chunk before it calls any connection
+   * or returns. Never called while paused or after `onClose`.
+   */
+  onData(chunk: Uint8Array, isBorrowed?: boolean): void
+  /** True if chunks may be borrowed, which saves an allocation and a copy for each large read. */
+  readonly takesBorrowedChunks?: boolean
   /**
    * Supplies a buffer of at least `bytesMin` bytes for the next read, or undefined if the handler has none. If the connection reads
    * into the buffer, the next `onData` chunk is a view of the buffer's start. Until that chunk arrives, the handler must not use or

@@ -23,7 +23,7 @@ export interface CopiedBatchTarget extends Pick<ProduceTarget, 'log' | 'traffic'
 }
 
 export interface RestoredRecords {
-  /** Complete batches with contiguous offsets. The callee takes ownership of the buffer. */
+  /** Complete batches with contiguous offsets. The callee modifies them in place. */
   readonly records: Uint8Array | null
   /** The base offset of the first batch. */
   readonly at: number

@@ -126,3 +126,35 @@ test('a lent buffer is not freed, because the OS may still write to it', () => {
   splitter.discard()
   assert.equal(room?.length, 900)
 })
+
+test('no frame refers to a borrowed chunk, and a supplied buffer is filled completely', () => {
+  const frames = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { maxLength: 12 })
+  const cuts = fc.array(fc.tuple(fc.integer({ min: 1, max: 900 }), fc.boolean()), { minLength: 1, maxLength: 20 })
+  fc.assert(
+    fc.property(frames, cuts, (payloads, chunks) => {
+      const stream = Buffer.concat(payloads.map(framed))
+      const supplied: Uint8Array[] = []
+      const bufferFor = (apiKey: number, size: number): Uint8Array | undefined =>
+        apiKey % 2 === 0 ? supplied[supplied.push(new Uint8Array(size).fill(0xa5)) - 1] : undefined
+      const splitter = new FrameSplitter({ frameBytesMax: 300, bufferFor })
+      const out: Uint8Array[] = []
+      for (let at = 0, i = 0; at < stream.length; i++) {
+        const [size, isBorrowed] = chunks[i % chunks.length]!
+        const chunk = new Uint8Array(stream.subarray(at, at + size))
+        out.push(...splitter.push(chunk, isBorrowed))
+        if (isBorrowed) chunk.fill(0xdb)
+        at += size
+      }
+      assert.deepEqual(out.map(hex), payloads.map(hex))
+      assert.ok(supplied.every((buffer) => out.includes(buffer) && buffer[1]! % 2 === 0))
+    }),
+  )
+})
+
+test('discarding an incomplete frame does not free a supplied buffer', () => {
+  const supplied = new Uint8Array(100)
+  const splitter = new FrameSplitter({ frameBytesMax: 100, bufferFor: () => supplied })
+  splitter.push(framed(new Uint8Array(100)).subarray(0, 50))
+  splitter.discard()
+  assert.equal(supplied.length, 100)
+})

@@ -4,11 +4,13 @@
 // A frame's buffer starts small and doubles. Before it gets large, the caller has either stopped reading or charged the declared size
 // to its memory budget, so the buffer can then grow in big steps, which avoids repeated copying. The full size is allocated only
 // after much data has arrived, because the garbage collector counts the whole buffer, including pages that were never written.
+// A caller that limits the memory itself may supply a buffer of the full size instead.
 
-import { copyBytesUnlessInPlace } from '../base/copy-bytes.ts'
+import { copyBytesUnlessInPlace, copyOf } from '../base/copy-bytes.ts'
 import { ProtocolError } from './errors.ts'
 
 const SIZE_BYTES = 4
+const API_KEY_BYTES = 2
 const KIB = 1024
 /** The initial buffer size for a frame that needs it, enough for a full batch from Kafka's producer. */
 const INITIAL_BUFFER_BYTES = 20 * KIB
@@ -17,20 +19,33 @@ const DOUBLING_BYTES_MAX = 96 * KIB
 /** The buffer size after the doubling phase. If more bytes than this arrive, the buffer grows to the full frame size. */
 const LARGE_BUFFER_BYTES = 1024 * KIB
 
+export interface FrameSplitterOptions {
+  /** Larger frames are refused (`socket.request.max.bytes`). */
+  readonly frameBytesMax: number
+  /**
+   * May supply the buffer for a frame that has to be copied: exactly `size` bytes, which `push` returns once they are filled. `apiKey` is
+   * the frame's first int16.
+   */
+  readonly bufferFor?: (apiKey: number, size: number) => Uint8Array | undefined
+}
+
 export class FrameSplitter {
+  readonly #bufferFor: FrameSplitterOptions['bufferFor']
   readonly #frameBytesMax: number
   /** The bytes received so far of a size prefix that spans two chunks. */
   readonly #sizeBytes = new Uint8Array(SIZE_BYTES)
   #sizeFilled = 0
   /** The buffer of the frame being assembled, or undefined between frames. */
-  #frame: Uint8Array<ArrayBuffer> | undefined
+  #frame: Uint8Array | undefined
+  /** The memory of `#frame`, unless the caller supplied it. */
+  #allocated: ArrayBuffer | undefined
   #frameSize = 0
   #frameFilled = 0
   /** True if the socket may still write into the frame's buffer, in which case only the garbage collector may free it. */
   #isLent = false
 
-  /** Frames larger than `frameBytesMax` (`socket.request.max.bytes`) are refused. */
-  constructor(options: { readonly frameBytesMax: number }) {
+  constructor(options: FrameSplitterOptions) {
+    this.#bufferFor = options.bufferFor
     this.#frameBytesMax = options.frameBytesMax
   }
 
@@ -67,7 +82,8 @@ export class FrameSplitter {
 
   /** Call when the stream has ended. Frees the buffer of the incomplete frame without waiting for garbage collection. */
   discard(): void {
-    if (!this.#isLent) this.#frame?.buffer.transfer(0)
+    if (!this.#isLent) this.#allocated?.transfer(0)
+    this.#allocated = undefined
     this.#frame = undefined
     this.#frameFilled = 0
     this.#sizeFilled = 0
@@ -75,9 +91,10 @@ export class FrameSplitter {
 
   /**
    * Returns the frames that this chunk completes, without their size prefixes. A frame within one chunk is a view of it, so the chunk
-   * must not be modified afterwards. Throws `ProtocolError` for a negative or oversized frame, after which the stream is unusable.
+   * must not be modified afterwards, unless it `isBorrowed`. Throws `ProtocolError` for a negative or oversized frame, after which the
+   * stream is unusable.
    */
-  push(chunk: Uint8Array): Uint8Array[] {
+  push(chunk: Uint8Array, isBorrowed = false): Uint8Array[] {
     const frames: Uint8Array[] = []
     let at = 0
     while (at < chunk.length) {
@@ -91,16 +108,36 @@ export class FrameSplitter {
       if (this.#sizeFilled < SIZE_BYTES) break
       this.#sizeFilled = 0
       const size = this.#checkedSize()
-      if (chunk.length - at >= size) {
-        frames.push(chunk.subarray(at, at + size))
-        at += size
-      } else {
+      const isWhole = chunk.length - at >= size
+      const supplied = isWhole && !isBorrowed ? undefined : this.#suppliedBuffer(chunk, at, size)
+      if (supplied !== undefined || !isWhole) {
         this.#frameSize = size
         this.#frameFilled = 0
-        this.#frame = room(Math.min(size, Math.max(INITIAL_BUFFER_BYTES, chunk.length - at)))
+        this.#frame = supplied ?? this.#allocate(Math.min(size, Math.max(INITIAL_BUFFER_BYTES, chunk.length - at)))
+        continue
       }
+      if (isBorrowed) {
+        // Copy the rest at once, because it may hold hundreds of small frames.
+        chunk = copyOf(chunk.subarray(at))
+        at = 0
+        isBorrowed = false
+      }
+      frames.push(chunk.subarray(at, at + size))
+      at += size
     }
     return frames
+  }
+
+  #suppliedBuffer(chunk: Uint8Array, at: number, size: number): Uint8Array | undefined {
+    if (size < API_KEY_BYTES || chunk.length - at < API_KEY_BYTES) return undefined
+    return this.#bufferFor?.((chunk[at]! << 8) | chunk[at + 1]!, size)
+  }
+
+  /** Allocates without zeroing, which is safe because only the received bytes are ever exposed. */
+  #allocate(bytes: number): Uint8Array {
+    const buffer = Buffer.allocUnsafeSlow(bytes)
+    this.#allocated = buffer.buffer
+    return buffer
   }
 
   #checkedSize(): number {
@@ -121,6 +158,7 @@ export class FrameSplitter {
     if (this.#frameFilled === this.#frameSize) {
       frames.push(frame)
       this.#isLent = false
+      this.#allocated = undefined
       this.#frame = undefined
       this.#frameFilled = 0
     }
@@ -131,16 +169,11 @@ export class FrameSplitter {
   #grown(needed: number): Uint8Array {
     const frame = this.#frame!
     if (needed <= frame.length) return frame
-    const larger = room(Math.min(this.#frameSize, bufferSizeFor(needed, frame.length)))
+    const larger = this.#allocate(Math.min(this.#frameSize, bufferSizeFor(needed, frame.length)))
     larger.set(frame.subarray(0, this.#frameFilled))
     this.#frame = larger
     return larger
   }
-}
-
-/** Allocates without zeroing, which is safe because only the received bytes are ever exposed. */
-function room(bytes: number): Uint8Array<ArrayBuffer> {
-  return Buffer.allocUnsafeSlow(bytes)
 }
 
 function bufferSizeFor(needed: number, room: number): number {

@@ -50,7 +50,7 @@ export interface LogObserver {
   /**
    * Leader only. Called during every `append`, with the batches after their offsets and epoch were assigned. They are not committed
    * yet.
-   */
+   `batches` is valid only during the call. */
   onAppended?(batches: Uint8Array): void
   /** Follower only. Called after complete, stamped batches from the leader were appended locally. They are not committed yet. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void
@@ -132,8 +132,8 @@ export interface ReplicatedLog {
 
   /**
    * Appends one or more complete, validated v2 batches whose base offsets are contiguous from 0. Stamps the base offset and leader
-   * epoch in place, and takes ownership of the bytes. Synchronous, so appends are ordered by call. Rejected as `fenced-epoch` if this
-   * node leads in an epoch other than `expectedEpoch`.
+   * epoch in place, and takes ownership of the bytes only if they exceed `COPIED_APPEND_BYTES_MAX`. Synchronous, so appends are
+   * ordered by call. Rejected as `fenced-epoch` if this node leads in an epoch other than `expectedEpoch`.
    */
   append(batches: Uint8Array, options?: { readonly expectedEpoch?: LeaderEpoch }): AppendResult
 

@@ -10,6 +10,9 @@ import type { BatchSummary } from '../records/batch-header.ts'
 import type { LatestLevelSupportTimer } from './directory/level-age.ts'
 import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 
+/** Larger appends are not copied, because a few such buffers would fill the pool. */
+export const COPIED_APPEND_BYTES_MAX = 2 * 1024 * 1024
+
 export interface Store {
   /** The id by which Raft groups know this data directory (law R6). It is random, durable before `openStore` returns, and never changes. */
   readonly directoryId: string
@@ -169,8 +172,8 @@ export interface StoredLog {
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void
   /**
    * Appends whole record batches, which must already have their base offset and leader epoch, be contiguous from `end.offset`, and
-   * belong to `end.epoch`. The bytes must not change afterwards, because the store does not copy very large appends. Throws
-   * StoreError `storage-full`, and accepts nothing, while the disk is full.
+   * belong to `end.epoch`. The store copies up to `COPIED_APPEND_BYTES_MAX`; the bytes of a larger append must never change.
+   * Throws StoreError `storage-full`, and accepts nothing, while the disk is full.
    */
   append(batches: Uint8Array, summary: readonly BatchSummary[], options?: AppendOptions): void
   /** Resolves when everything that this log accepted before the call is durable, including its creation or drop. */

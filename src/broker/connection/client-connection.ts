@@ -66,7 +66,7 @@ export class ClientConnection {
         options.timers.after(FAILED_AUTHENTICATION_DELAY_MS, () => this.finish())
       },
     })
-    this.#requests = new RequestQueue(options.budgets, this.session, limits.requestBytesMax)
+    this.#requests = new RequestQueue(options, this.session)
     this.#responses = new ResponseQueue(connection, limits)
     this.#backpressure = new Backpressure(options)
     this.#mute = options.quotas?.mute(() => {
@@ -75,8 +75,9 @@ export class ClientConnection {
     })
     connection.start({
       yieldsToAccepts: true,
-      onData: (chunk) => {
-        this.#receive(chunk)
+      takesBorrowedChunks: true,
+      onData: (chunk, isBorrowed) => {
+        this.#receive(chunk, isBorrowed)
         const inFlight = this.#responses.requests.length
         if (this.#hasCapacity) this.#coalescer.onData(chunk.length, this.#requests, inFlight)
         else this.#coalescer.release()
@@ -141,11 +142,11 @@ export class ClientConnection {
     if (this.#intake === 'serving') this.#intake = 'stopped'
   }
 
-  #receive(chunk: Uint8Array): void {
+  #receive(chunk: Uint8Array, isBorrowed = false): void {
     if (!this.#isOpen) return
     this.#lastActiveMs = this.#options.clock.monotonicMs()
     try {
-      this.#requests.push(chunk, this.#lastActiveMs)
+      this.#requests.push(chunk, this.#lastActiveMs, isBorrowed)
     } catch (error) {
       this.#rejectClient(error)
     }
@@ -162,6 +163,7 @@ export class ClientConnection {
       const budget = requests.dequeue(frame)
       if (budget === undefined) break
       this.#start(frame, budget)
+      requests.release(frame)
     }
     this.#isPumping = false
     if (!this.#isOpen) return

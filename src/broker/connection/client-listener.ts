@@ -14,6 +14,7 @@ import type { ListenerEncryption } from '../listener-encryption.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { ConnectionRateLimiter } from '../quotas/connection-rate-limiter.ts'
+import type { FramePool } from './frame-pool.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
 /** The longest interval between checks for idle and stalled connections. */
@@ -46,6 +47,7 @@ export interface ClientListenerOptions {
   readonly beginLogin?: LoginFactory | undefined
   readonly limits: ConnectionLimits
   readonly budgets: RequestBudgets
+  readonly framePool: FramePool
   readonly quietLog: QuietLog
   /** Shared by the listeners of a node. */
   readonly counts: ConnectionCounts

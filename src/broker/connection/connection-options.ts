@@ -9,6 +9,7 @@ import type { ClosedConnectionBacklog } from './closed-connection-backlog.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
+import type { FramePool } from './frame-pool.ts'
 import type { RequestBudgets } from './request-budget.ts'
 
 export interface ConnectionLimits {
@@ -34,6 +35,7 @@ export interface ClientConnectionOptions {
   readonly dispatcher: Dispatcher
   readonly limits: ConnectionLimits
   readonly budgets: RequestBudgets
+  readonly framePool: FramePool
   readonly backlog: ClosedConnectionBacklog
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas | undefined

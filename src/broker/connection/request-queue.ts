@@ -5,6 +5,8 @@ import { PRODUCE_KEY } from '../../protocol/api-keys.ts'
 import { FrameSplitter } from '../../protocol/frames.ts'
 import { API_KEY_AND_VERSION_BYTES } from '../../protocol/headers.ts'
 import type { ClientSession } from './client-session.ts'
+import type { ClientConnectionOptions } from './connection-options.ts'
+import type { FramePool } from './frame-pool.ts'
 import type { RequestBudget, RequestBudgets } from './request-budget.ts'
 
 /** A frame is large once this much of it has arrived. Until then the frame splitter allocates only for what has arrived. */
@@ -21,6 +23,9 @@ export class RequestQueue {
   readonly #budgets: RequestBudgets
   readonly #session: ClientSession
   readonly #splitter: FrameSplitter
+  readonly #pool: FramePool
+  /** The pool's memory behind each frame that is arriving, queued or starting. Created on first use. */
+  #borrowed: Map<Uint8Array, Uint8Array> | undefined
   /** Complete frames; those before `#head` have started. */
   #frames: (Uint8Array | undefined)[] = []
   #head = 0
@@ -29,10 +34,11 @@ export class RequestQueue {
   /** True once this client has sent a valid large request. Later ones are not examined before they are complete. */
   #isTrusted = false
 
-  constructor(budgets: RequestBudgets, session: ClientSession, frameBytesMax: number) {
+  constructor({ budgets, framePool, limits }: ClientConnectionOptions, session: ClientSession) {
     this.#budgets = budgets
     this.#session = session
-    this.#splitter = new FrameSplitter({ frameBytesMax })
+    this.#pool = framePool
+    this.#splitter = new FrameSplitter({ frameBytesMax: limits.requestBytesMax, bufferFor: this.#borrow })
   }
 
   /** The frame that starts next. */
@@ -66,8 +72,8 @@ export class RequestQueue {
   }
 
   /** Throws ProtocolError as soon as a frame is known to be invalid. */
-  push(chunk: Uint8Array, nowMs: number): void {
-    const frames = this.#splitter.push(chunk)
+  push(chunk: Uint8Array, nowMs: number, isBorrowed: boolean): void {
+    const frames = this.#splitter.push(chunk, isBorrowed)
     this.#examineArriving()
     if (this.#reservation !== undefined) this.#reservation.frame ??= frames[0]
     const isEmpty = this.next === undefined
@@ -81,6 +87,14 @@ export class RequestQueue {
     const budget = this.#charge(frame)
     if (budget !== undefined) this.#frames[this.#head++] = undefined
     return budget
+  }
+
+  /** Call once the request of a dequeued frame has started. The frame's memory may then be reused. */
+  release(frame: Uint8Array): void {
+    const memory = this.#borrowed?.get(frame)
+    if (memory === undefined) return
+    this.#borrowed?.delete(frame)
+    this.#pool.recycle(memory)
   }
 
   /** Reserves budget for a large frame that is arriving, if any. Returns false if the budget does not admit it now. */
@@ -107,10 +121,21 @@ export class RequestQueue {
     this.#frames = frames
     this.#head = 0
     this.#splitter.discard()
+    for (const memory of this.#borrowed?.values() ?? []) this.#pool.abandon(memory)
+    this.#borrowed = undefined
     const reservation = this.#reservation
     if (reservation === undefined || frames.some((frame) => frame === reservation.frame)) return
     this.#reservation = undefined
     reservation.budget.refund(reservation.bytes)
+  }
+
+  readonly #borrow = (apiKey: number, size: number): Uint8Array | undefined => {
+    const memory = this.#session.isAuthenticated ? this.#pool.take(apiKey, size) : undefined
+    if (memory === undefined) return undefined
+    const frame = memory.subarray(0, size)
+    this.#borrowed ??= new Map()
+    this.#borrowed.set(frame, memory)
+    return frame
   }
 
   get #budget(): RequestBudget {

@@ -66,6 +66,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     if (isKeyed) context.onKeyedProduce?.()
     operation.resolve()
     if (!operation.batches.some(mayWaitBeforeAppend)) return this.#append(operation)
+    for (const batch of operation.batches) batch.ownRecords()
     return prepareProduce(this.#shared.services, operation, transactionalId ?? '', (prepared) =>
       this.#append(operation, prepared),
     )

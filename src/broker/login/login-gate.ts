@@ -41,7 +41,8 @@ export class LoginGate implements RequestDispatcher {
   start(frame: Uint8Array, from: RequestOrigin, respond: (answer: ConnectionReply) => void): DispatchResult {
     if (!this.#login.isDone) this.#checkSize(frame.length)
     if (this.#login.expectsRawTokens) {
-      void this.#login.authenticate(frame).then((answer) => respond(rawTokenReply(answer)))
+      // Copy the token, because one that looks like a Produce request is in borrowed memory.
+      void this.#login.authenticate(new Uint8Array(frame)).then((answer) => respond(rawTokenReply(answer)))
       return { answer: undefined, accepted: false, counted: undefined }
     }
     this.#checkApi(frame)

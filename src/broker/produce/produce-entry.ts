@@ -1,5 +1,6 @@
 // One partition of a Produce request, from its look-up to its result. The codec reads the partition's response from this object.
 
+import { copyOf } from '../../base/copy-bytes.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -36,7 +37,7 @@ export class ProduceEntry {
   readonly index: number
   /** The offset at which a restore appends this batch; -1 for a producer's batch. */
   readonly restoreAt: number
-  /** Null once the batch is appended or rejected, so that the request's frame can be freed before the commit. */
+  /** A view of the request's frame, which is reused once the handler returns. Null once the batch is appended or rejected. */
   records: Uint8Array | null
   /** The partition, or the lookup error, from the last `resolveProducePartitions`. */
   target: Partition | ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR
@@ -64,6 +65,11 @@ export class ProduceEntry {
 
   get isRestore(): boolean {
     return this.restoreAt >= 0
+  }
+
+  /** Copies the records out of the request's frame. Call it before anything waits with them. */
+  ownRecords(): void {
+    if (this.records !== null) this.records = copyOf(this.records)
   }
 
   fail(error: ErrorCode, message: string | null = null): void {

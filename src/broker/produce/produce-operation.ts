@@ -93,11 +93,15 @@ export class ProduceOperation {
     this.#wideTimestampsAllowed = activeFeatureLevelOf(services.controller.image) >= FeatureLevel.WIDE_TIMESTAMPS
     for (let i = 0; i < this.batches.length; i++) {
       const batch = this.batches[i]!
-      const { target, records } = batch
+      const { target } = batch
+      const isHeld = typeof target !== 'number' && !batch.isRestore && holds.mustHold(target)
+      // After `prepareProduce` the batch is a copy already, by whose identity the checks find their verdict.
+      if (isHeld && prepared === undefined) batch.ownRecords()
+      const { records } = batch
       batch.records = null
       if (typeof target === 'number') this.#reject(batch, target)
       else if (batch.isRestore) this.#restore(i, target, records)
-      else if (holds.mustHold(target)) this.#hold(i, target, records)
+      else if (isHeld) this.#hold(i, target, records)
       else this.#produce(i, target, records)
     }
   }

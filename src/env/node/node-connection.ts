@@ -3,6 +3,7 @@
 import { writeSync, writevSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { assert } from '../../base/assert.ts'
+import { copyOf } from '../../base/copy-bytes.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
 import { acceptBursts } from './accept-bursts.ts'
 import { dropBytes } from './node-file.ts'
@@ -59,12 +60,14 @@ export class NodeConnection implements Connection {
       setImmediate(() => this.#finish())
       return
     }
-    const onData = (chunk: Uint8Array): void => {
+    const onData = (chunk: Uint8Array, isBorrowed?: boolean): void => {
       if (this.#ending) return
-      if (acceptBursts.isActive && handlers.yieldsToAccepts === true) this.#yieldToAccepts(chunk)
-      else handlers.onData(chunk)
+      if (acceptBursts.isActive && handlers.yieldsToAccepts === true)
+        this.#yieldToAccepts(isBorrowed === true ? copyOf(chunk) : chunk)
+      else handlers.onData(chunk, isBorrowed)
     }
-    readInPlace(this.#socket, onData, () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN)))
+    const room = () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN))
+    readInPlace(this.#socket, onData, room, handlers.takesBorrowedChunks === true)
     this.#socket.on('end', () => {
       if (!this.#ending) this.#end()
       this.#finish()

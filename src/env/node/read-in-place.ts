@@ -39,12 +39,14 @@ const { pause, resume, read } = Duplex.prototype
 
 /**
  * Delivers the socket's data to `onData`, and makes the socket read into the buffers that `room` returns. `room` is called after each
- * delivered chunk, unless more chunks are queued. On an unsupported Node version it is never called.
+ * delivered chunk, unless more chunks are queued. On an unsupported Node version it is never called. With `mayLend`, a large chunk
+ * may be a borrowed view of the buffer that all sockets share.
  */
 export function readInPlace(
   socket: Socket,
-  onData: (chunk: Uint8Array) => void,
+  onData: (chunk: Uint8Array, isBorrowed?: boolean) => void,
   room: () => Uint8Array | undefined,
+  mayLend = false,
 ): void {
   socket.on('data', onData)
   const inside = insideOf(socket)
@@ -52,9 +54,10 @@ export function readInPlace(
   let hadRoom = false
   const onRead = (bytes: number, target: Uint8Array): boolean => {
     const isQueued = socket.readableFlowing !== true || socket.readableLength > 0
-    const chunk = target === spare ? copyOfSpare(bytes, isQueued) : target.subarray(0, bytes)
+    const isBorrowed = mayLend && target === spare && !isQueued && bytes > SLAB_CHUNK_BYTES_MAX
+    const chunk = target === spare && !isBorrowed ? copyOfSpare(bytes, isQueued) : target.subarray(0, bytes)
     if (isQueued) return socket.push(chunk)
-    onData(chunk)
+    onData(chunk, isBorrowed)
     // Ask for buffers only once the handler has offered one, because most connections never carry a large frame.
     if (!hadRoom && socket.readableLength === 0 && room() !== undefined) {
       hadRoom = true

@@ -1,6 +1,7 @@
 // One end of a simulated TCP connection. Bytes are delivered in order, in segments of random size. If the receiver stops reading, its
 // window fills and the sender stalls. Segments are held back while the link is blocked.
 
+import { copyOf } from '../../base/copy-bytes.ts'
 import { assert } from '../../base/assert.ts'
 import { NetError, type Connection, type ConnectionHandlers, type NetAddress } from '../network.ts'
 import { EVENT } from './scheduler.ts'
@@ -316,13 +317,22 @@ export class SimConnection implements Connection {
       if (segment?.kind === 'data') {
         const { byteLength } = segment.bytes
         this.#toPeer((peer) => peer.#acknowledge(byteLength))
-        if (!this.#discardsInput) this.#handlers?.onData(this.#placed(segment.bytes))
+        if (!this.#discardsInput) this.#deliverData(segment.bytes)
       } else if (this.#endSent) {
         this.#finish()
       } else {
         this.#peerEnded()
       }
     }
+  }
+
+  /** Lends the bytes if the receiver allows that, and overwrites them afterwards, so that any later use of them fails. */
+  #deliverData(bytes: Uint8Array): void {
+    const chunk = this.#placed(bytes)
+    if (chunk !== bytes || this.#handlers?.takesBorrowedChunks !== true) return this.#handlers?.onData(chunk)
+    const borrowed = copyOf(bytes)
+    this.#handlers.onData(borrowed, true)
+    borrowed.fill(0xdb)
   }
 
   /** Copies the bytes into the receiver's own buffer, if it supplies one. */

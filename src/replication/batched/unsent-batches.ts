@@ -2,6 +2,7 @@
 // the log.
 
 import type { Offset } from '../../base/brand.ts'
+import { copyOf } from '../../base/copy-bytes.ts'
 import type { Position } from '../../base/position.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import type { ContiguousBatches } from './entry-codec.ts'
@@ -14,21 +15,22 @@ const RUN_BYTES_MAX = 32 << 10
 
 export class UnsentBatches implements ContiguousBatches {
   readonly from: Offset
+  /** Copies, because the appender may reuse its memory. Incomplete once `bytes` exceeds what `canServe` allows. */
   readonly chunks: Uint8Array[]
   bytes: number
   end: Position
 
   constructor(batches: Uint8Array, from: Offset, end: Position) {
     this.from = from
-    this.chunks = [batches]
+    this.chunks = batches.length <= RUN_BYTES_MAX ? [copyOf(batches)] : []
     this.bytes = batches.length
     this.end = end
   }
 
   /** Adds the batches of the next append, which must be in the same epoch. */
   add(batches: Uint8Array, end: Position): void {
-    this.chunks.push(batches)
     this.bytes += batches.length
+    if (this.bytes <= RUN_BYTES_MAX) this.chunks.push(copyOf(batches))
     this.end = end
   }
 

@@ -10,7 +10,7 @@ import {
   type BatchSummary,
 } from '../../records/batch-header.ts'
 import { newTailAppend, type TailAppend } from './tail-append.ts'
-import type { ReadRequest, LogReadResult } from '../store.ts'
+import { COPIED_APPEND_BYTES_MAX, type ReadRequest, type LogReadResult } from '../store.ts'
 import { SHARED_CHUNK_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
 
 /**
@@ -22,8 +22,6 @@ const SMALL_CHUNK_BYTES = 8 * 1024
 const APPENDS_PER_CHUNK_MIN = 3
 /** Limits the linear scan by which a read finds its first batch in a chunk. */
 export const APPENDS_PER_CHUNK_MAX = 96
-/** Larger appends are not copied, because a few such buffers would fill the pool. */
-const COPIED_BYTES_MAX = 2 * 1024 * 1024
 
 export class LogTail {
   readonly #cache: TailCache
@@ -75,7 +73,7 @@ export class LogTail {
     const last = this.#chunks.at(-1)
     const isOpen = last?.state === 'held' && last.isPooled
     if (isOpen && last.to + data.length <= last.memory.length) return last
-    const isPooled = data.length <= COPIED_BYTES_MAX
+    const isPooled = data.length <= COPIED_APPEND_BYTES_MAX
     const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#chunkSizeFor(data.length)) : data
     return this.#addChunk(base, { memory, isPooled })
   }

@@ -74,7 +74,7 @@ export class MemoryLog {
     let at = 0
     for (const summary of summaries) {
       assert(summary.baseOffset === this.end.offset, `batch at ${summary.baseOffset}`)
-      this.#batches.push({ bytes: bytes.subarray(at, at + summary.bytes), summary })
+      this.#batches.push({ bytes: new Uint8Array(bytes.subarray(at, at + summary.bytes)), summary })
       at += summary.bytes
       this.end = { epoch: this.end.epoch, offset: asOffset(summary.lastOffset + 1) }
     }
