@@ -55,7 +55,10 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
       [
         'env',
         'EXHAUSTIVE_TESTS=1',
-        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide-'),
+        ...task(
+          'test',
+          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide- records/scratch',
+        ),
       ],
     ],
     sample: [],

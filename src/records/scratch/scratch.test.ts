@@ -81,13 +81,12 @@ for (const codec of COMPRESSED) {
         assert.ok(next.kind === 'ok' && scratch.holds(next.bytes), 'valid input takes the fast path')
         same(next.bytes, bytes)
       }),
-      { numRuns: codec === 'gzip' || codec === 'zstd' ? RUNS.numRuns / 3 : RUNS.numRuns },
+      { numRuns: codec === 'gzip' || codec === 'zstd' ? Math.ceil(RUNS.numRuns / 3) : RUNS.numRuns },
     )
     for (const write of WRITERS[codec]) same(agreed(codec, write(large())), large())
   })
 }
 
-/** A frame of one block. It declares 64 KiB blocks if possible, because lz4-napi keeps that much memory per call until the test ends. */
 function lz4Frame(block: Uint8Array): Uint8Array {
   const frame = Buffer.concat([Buffer.from('04224d18604000' + '00000000', 'hex'), block, new Uint8Array(4)])
   if (block.length > 1 << 16) frame[5] = 0x70
