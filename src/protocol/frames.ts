@@ -80,6 +80,11 @@ export class FrameSplitter {
     return this.#frame?.subarray(this.#frameFilled)
   }
 
+  /** The buffer of the incomplete frame, if a socket may still write into it. */
+  get lentBuffer(): Uint8Array | undefined {
+    return this.#isLent ? this.#frame : undefined
+  }
+
   /** Call when the stream has ended. Frees the buffer of the incomplete frame without waiting for garbage collection. */
   discard(): void {
     if (!this.#isLent) this.#allocated?.transfer(0)

@@ -49,8 +49,8 @@ export type AppendResult =
 export interface LogObserver {
   /**
    * Leader only. Called during every `append`, with the batches after their offsets and epoch were assigned. They are not committed
-   * yet.
-   `batches` is valid only during the call. */
+   * yet. `batches` is valid only during the call.
+   */
   onAppended?(batches: Uint8Array): void
   /** Follower only. Called after complete, stamped batches from the leader were appended locally. They are not committed yet. */
   onReplicated?(batches: Uint8Array, baseOffset: Offset): void

@@ -1,7 +1,8 @@
 // Tests that Produce requests in reused memory are stored unchanged, and that the pool gets all of its memory back.
 
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { test, type TestContext } from 'node:test'
+import type { Timers } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { PRODUCE_KEY } from '../../protocol/api-keys.ts'
 import { APIS } from '../../protocol/apis.ts'
@@ -50,17 +51,66 @@ test('pipelined requests of many sizes from several clients are stored unchanged
   assert.ok(recycled.mock.callCount() > 0)
 })
 
-test('a connection that ends within a frame gives up its memory, which is never reused', async (t) => {
+const encoded = (records: Uint8Array): Buffer =>
+  Buffer.concat(encodeRequest(APIS.Produce, 9, { correlationId: 1, clientId: 'c' }, produceRequest('topic', records)))
+
+/** Watches the node's pool. `untilReturned` waits until it has got back `count` buffers, in either way. */
+function watchPool(t: TestContext, timers: Timers) {
+  const taken = t.mock.method(FramePool.prototype, 'take').mock
+  const recycled = t.mock.method(FramePool.prototype, 'recycle').mock
+  const abandoned = t.mock.method(FramePool.prototype, 'abandon').mock
+  const until = async (isDone: () => boolean): Promise<void> => {
+    while (!isDone()) await sleepFor(timers, 1)
+  }
+  return {
+    taken,
+    recycled,
+    abandoned,
+    untilTaken: (count: number) => until(() => taken.callCount() >= count),
+    untilReturned: (count: number) => until(() => recycled.callCount() + abandoned.callCount() >= count),
+  }
+}
+
+test('clients that announce a large frame and disconnect all use the same buffer', async (t) => {
   const rig = await openBrokerRigForTest(t)
-  const taken = t.mock.method(FramePool.prototype, 'take')
-  const abandoned = t.mock.method(FramePool.prototype, 'abandon')
-  const recycled = t.mock.method(FramePool.prototype, 'recycle')
-  const body = produceRequest('topic', new Uint8Array(500_000))
+  const pool = watchPool(t, rig.env.timers)
+  const beginning = encoded(new Uint8Array(MIB)).subarray(0, 8)
+  for (const count of [1, 2, 3]) {
+    const client = await rig.connect()
+    client.write(beginning)
+    await pool.untilTaken(count)
+    client.close()
+    await pool.untilReturned(count)
+  }
+  assert.equal(new Set(pool.taken.calls.map(({ result }) => result)).size, 1)
+})
+
+test('a buffer that a closed socket was reading into is never reused', async (t) => {
+  const rig = await openBrokerRigForTest(t)
+  await rig.createTopic('topic')
   const client = await rig.connect()
-  client.write(Buffer.concat(encodeRequest(APIS.Produce, 9, { correlationId: 1, clientId: 'c' }, body), 100_000))
-  while (taken.mock.callCount() === 0) await sleepFor(rig.env.timers, 1)
+  // A socket reads directly into frames only after the client's first valid large request.
+  const large = batchOf(['x'.repeat(500_000)])
+  await produce(client, 'topic', large)
+  const pool = watchPool(t, rig.env.timers)
+  client.write(encoded(large).subarray(0, 20_000))
+  await pool.untilTaken(1)
   client.close()
-  while (abandoned.mock.callCount() === 0) await sleepFor(rig.env.timers, 1)
-  assert.equal(abandoned.mock.calls[0]!.arguments[0], taken.mock.calls[0]!.result)
-  assert.equal(recycled.mock.callCount(), 0)
+  await pool.untilReturned(1)
+  assert.equal(pool.abandoned.calls[0]?.arguments[0], pool.taken.calls[0]!.result)
+})
+
+test('a rejected request returns its own buffer and those of the requests behind it, once each', async (t) => {
+  const rig = await openBrokerRigForTest(t)
+  await rig.createTopic('topic')
+  const client = await rig.connect()
+  const batch = batchOf(['x'.repeat(5_000)])
+  await produce(client, 'topic', batch)
+  const pool = watchPool(t, rig.env.timers)
+  const unsupportedVersion = encoded(batch).fill(0x7f, 6, 8)
+  client.write(Buffer.concat([unsupportedVersion, encoded(batch), encoded(batch)]))
+  await client.closed
+  const indexesOf = (buffers: unknown[]) =>
+    buffers.map((one) => pool.taken.calls.findIndex(({ result }) => result === one))
+  assert.deepEqual(indexesOf(pool.recycled.calls.map((call) => call.arguments[0])), [1, 2, 0])
 })

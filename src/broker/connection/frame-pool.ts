@@ -39,7 +39,7 @@ export class FramePool {
     this.#memory.recycle(memory)
   }
 
-  /** Leaves the memory to the garbage collector, because a socket or a handler may still use it. */
+  /** Leaves the memory to the garbage collector, because a socket may still write into it. */
   abandon(memory: Uint8Array): void {
     this.#lentBytes -= memory.length
   }

@@ -26,6 +26,8 @@ export class RequestQueue {
   readonly #pool: FramePool
   /** The pool's memory behind each frame that is arriving, queued or starting. Created on first use. */
   #borrowed: Map<Uint8Array, Uint8Array> | undefined
+  /** The frame between `dequeue` and `release`, which a handler may be reading. */
+  #starting: Uint8Array | undefined
   /** Complete frames; those before `#head` have started. */
   #frames: (Uint8Array | undefined)[] = []
   #head = 0
@@ -85,12 +87,15 @@ export class RequestQueue {
   /** Removes the next frame and charges it to a budget, which the caller must refund. Undefined: no budget admits it now. */
   dequeue(frame: Uint8Array): RequestBudget | undefined {
     const budget = this.#charge(frame)
-    if (budget !== undefined) this.#frames[this.#head++] = undefined
+    if (budget === undefined) return undefined
+    this.#frames[this.#head++] = undefined
+    this.#starting = frame
     return budget
   }
 
   /** Call once the request of a dequeued frame has started. The frame's memory may then be reused. */
   release(frame: Uint8Array): void {
+    this.#starting = undefined
     const memory = this.#borrowed?.get(frame)
     if (memory === undefined) return
     this.#borrowed?.delete(frame)
@@ -120,13 +125,22 @@ export class RequestQueue {
   retain(frames: Uint8Array[]): void {
     this.#frames = frames
     this.#head = 0
+    this.#returnBorrowedExcept(new Set([...frames, this.#starting]))
     this.#splitter.discard()
-    for (const memory of this.#borrowed?.values() ?? []) this.#pool.abandon(memory)
-    this.#borrowed = undefined
     const reservation = this.#reservation
     if (reservation === undefined || frames.some((frame) => frame === reservation.frame)) return
     this.#reservation = undefined
     reservation.budget.refund(reservation.bytes)
+  }
+
+  /** Recycles what it can, or a client could make the node allocate a large buffer with a few bytes and a disconnect, again and again. */
+  #returnBorrowedExcept(kept: ReadonlySet<Uint8Array | undefined>): void {
+    for (const [frame, memory] of this.#borrowed ?? []) {
+      if (kept.has(frame)) continue
+      this.#borrowed?.delete(frame)
+      if (frame === this.#splitter.lentBuffer) this.#pool.abandon(memory)
+      else this.#pool.recycle(memory)
+    }
   }
 
   readonly #borrow = (apiKey: number, size: number): Uint8Array | undefined => {
