@@ -62,8 +62,9 @@ export class NodeConnection implements Connection {
     }
     const onData = (chunk: Uint8Array, isBorrowed?: boolean): void => {
       if (this.#ending) return
-      if (acceptBursts.isActive && handlers.yieldsToAccepts === true)
-        this.#yieldToAccepts(isBorrowed === true ? copyOf(chunk) : chunk)
+      // A failed socket's stream takes no chunk back.
+      const yields = acceptBursts.isActive && handlers.yieldsToAccepts === true && !this.#socket.destroyed
+      if (yields) this.#yieldToAccepts(isBorrowed === true ? copyOf(chunk) : chunk)
       else handlers.onData(chunk, isBorrowed)
     }
     const room = () => (this.#ending ? undefined : handlers.room?.(ROOM_BYTES_MIN))
@@ -82,8 +83,9 @@ export class NodeConnection implements Connection {
     acceptBursts.afterBurst(this.#resumeUnlessPaused)
   }
 
+  /** A failed socket stays paused, because its stream would discard the buffered bytes, which `onClose` must report. */
   readonly #resumeUnlessPaused = (): void => {
-    if (!this.#paused) this.#socket.resume()
+    if (!this.#paused && !this.#socket.destroyed) this.#socket.resume()
   }
 
   get pendingBytes(): number {
@@ -176,7 +178,7 @@ export class NodeConnection implements Connection {
 
   resume(): void {
     this.#paused = false
-    if (this.#handlers !== undefined) this.#socket.resume()
+    if (this.#handlers !== undefined) this.#resumeUnlessPaused()
   }
 
   close(): void {

@@ -1,8 +1,11 @@
 // Tests specific to the real network.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import type { Connection } from '../network.ts'
+import { NodeConnection } from './node-connection.ts'
 import { NodeNetwork } from './node-network.ts'
 import { plainHost } from './plain-host.ts'
 
@@ -60,4 +63,24 @@ test('small writes keep their order when the socket buffer fills, and small chun
 
   assert.equal(await closed, undefined)
   assert.ok(Buffer.concat(received).equals(Buffer.concat(sent)))
+})
+
+test('bytes that arrived while paused survive a resume between a reset and the close event', async (t) => {
+  const accepted = Promise.withResolvers<Socket>()
+  const server = createServer(accepted.resolve).listen(0, '127.0.0.1')
+  t.after(() => server.close())
+  await once(server, 'listening')
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1')
+  const socket = await accepted.promise
+  const connection = new NodeConnection(socket)
+  const received: Uint8Array[] = []
+  const unread = Promise.withResolvers<Uint8Array | undefined>()
+  connection.pause()
+  connection.start({ onData: (chunk) => void received.push(chunk), onClose: (_error, bytes) => unread.resolve(bytes) })
+  socket.on('error', () => connection.resume())
+  client.write('acks=0 records')
+  while (socket.readableLength === 0) await new Promise((resolve) => setImmediate(resolve))
+  client.resetAndDestroy()
+  received.push((await unread.promise) ?? new Uint8Array(0))
+  assert.equal(Buffer.concat(received).toString(), 'acks=0 records')
 })
