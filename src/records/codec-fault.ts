@@ -19,5 +19,5 @@ export function outputTooLargeFault(maxBytes: number): CodecFault {
   return new CodecFault('too-large', `decompresses to more than ${maxBytes} bytes`)
 }
 
-/** `lenient` also accepts the format violations that Kafka's reader ignores. */
+/** `lenient` also accepts the format violations that Kafka's reader ignores, and those that a repair can remove. */
 export type DecompressionStrictness = 'strict' | 'lenient'

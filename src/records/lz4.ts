@@ -37,7 +37,8 @@ interface Frame {
 
 /**
  * Decompresses one LZ4 frame, or throws CodecFault. Lenient mode ignores the content size, the content checksum and trailing bytes,
- * like Kafka's reader. With `scratch`, the result may be a view of its memory.
+ * like Kafka's reader. It also reads the blocks that Kafka's reader fails on or stops at, so that they can be repaired. With
+ * `scratch`, the result may be a view of its memory.
  */
 export function lz4Decompress(
   bytes: Uint8Array,
@@ -51,10 +52,13 @@ export function lz4Decompress(
   let out = scratch?.output ?? new Uint8Array(firstCapacity(frame, bytes.length, maxBytes))
   let written = 0
   let at = frame.at
+  let hadEmptyBlock = false
   for (;;) {
     const word = littleEndian32(bytes, at)
     at += 4
     if (word === 0) break
+    // Kafka's reader also takes an empty stored block for the end mark, which only a content checksum may follow.
+    if (strictness === 'lenient' && word === UNCOMPRESSED_BLOCK_BIT && bytes.length - at <= 4) break
     const length = word % UNCOMPRESSED_BLOCK_BIT
     const trailer = frame.blockChecksums ? 4 : 0
     if (length > frame.blockBytesMax)
@@ -64,14 +68,19 @@ export function lz4Decompress(
     const blockMax = stored ? length : Math.min(frame.blockBytesMax, length * EXPANSION_MAX)
     out = ensureCapacity(out, written, blockMax, maxBytes)
     const limit = Math.min(written + blockMax, maxBytes)
+    const start = written
     if (!stored) {
       written =
         scratch?.blockDecoders?.decode('lz4', bytes.subarray(at, at + length), out, written, limit) ??
-        decodeBlock(bytes, at, at + length, out, written, limit, maxBytes)
+        decodeBlock(bytes, at, at + length, out, written, limit, maxBytes, strictness)
     } else {
       if (length > limit - written) throw outputTooLargeFault(maxBytes)
       copyLiteral(bytes, at, out, written, length)
       written += length
+    }
+    if (written === start) hadEmptyBlock = true
+    else if (hadEmptyBlock && strictness === 'strict') {
+      throw corruptDataFault("lz4: data follows an empty block, at which Kafka's reader stops")
     }
     if (trailer > 0 && littleEndian32(bytes, at + length) !== xxhash32(bytes, at, at + length)) {
       throw corruptDataFault('lz4: a block checksum is wrong')
@@ -175,8 +184,10 @@ function decodeBlock(
   start: number,
   limit: number,
   maxBytes: number,
+  strictness: DecompressionStrictness,
 ): number {
   let to = start
+  let lastMatchAt: number | undefined
   const overflow = (): Error =>
     limit === maxBytes
       ? outputTooLargeFault(maxBytes)
@@ -197,7 +208,14 @@ function decodeBlock(
     copyLiteral(source, at, out, to, literals)
     at += literals
     to += literals
-    if (at === end) return to
+    if (at === end) {
+      // liblz4, which Java and librdkafka use, relies on these distances.
+      const endsEarly =
+        lastMatchAt !== undefined && (literals < LAST_LITERALS || to - lastMatchAt < MATCH_SAFE_DISTANCE)
+      if (endsEarly && strictness === 'strict')
+        throw corruptDataFault('lz4: a match is too close to the end of its block')
+      return to
+    }
     if (at + 2 > end) throw corruptDataFault('lz4: a block ends in the middle of a match offset')
     const distance = source[at]! | (source[at + 1]! << 8)
     at += 2
@@ -214,6 +232,7 @@ function decodeBlock(
     }
     if (length > limit - to) throw overflow()
     copyMatch(out, to, distance, length)
+    lastMatchAt = to
     to += length
   }
   throw corruptDataFault('lz4: a block is malformed: it does not end with literal bytes')

@@ -87,6 +87,45 @@ test('a malformed batch that Kafka accepts is stored as a well-formed batch with
   }
 })
 
+test("an LZ4 frame that Java's consumer would fail on or cut short is stored as one that it reads", () => {
+  const word = (value: number): number[] => [0, 8, 16, 24].map((shift) => (value >>> shift) & 0xff)
+  const stored = (...bytes: number[]): number[] => [...word(0x8000_0000 + bytes.length), ...bytes]
+  const compressed = (...bytes: number[]): number[] => [...word(bytes.length), ...bytes]
+  const sevens = (count: number): number[] => Array.from({ length: count }, () => 7)
+  // One record, whose value is 20 sevens.
+  const head = [52, 0, 0, 0, 1, 40]
+  const payload = [...head, ...sevens(20), 0]
+  const endingWith = (match: number, literals: number): number[] => [
+    ...stored(...head, ...sevens(20 - match - literals)),
+    ...compressed(0x10 | (match - 4), 7, 1, 0, literals << 4, ...sevens(literals - 1), 0),
+  ]
+  const frameOf = (...blocks: number[][]): Uint8Array => join(compress('lz4', PAYLOAD).subarray(0, 7), ...blocks)
+  const repairedFrame = (frame: Uint8Array): Uint8Array => {
+    const sent = batchOf('lz4', frame, (batch) => {
+      batch.writeInt32BE(1, header.RECORD_COUNT_FIELD_POS)
+      batch.writeInt32BE(0, header.LAST_OFFSET_DELTA_FIELD_POS)
+    })
+    // An earlier version may have stored the batch as it was sent.
+    assert.equal([...recordsOf(sent, 0)][0]!.value!.length, 20)
+    const { records, valid } = validateOrRepairBatch(sent, RULES)
+    assert.equal(valid.kind, 'valid')
+    return Uint8Array.from(records.subarray(header.BATCH_HEADER_BYTES))
+  }
+  const unreadable = {
+    'a block ends with four literals': frameOf(endingWith(12, 4), word(0)),
+    'a match begins 11 bytes before the end of its block': frameOf(endingWith(6, 5), word(0)),
+    'data after an empty stored block': frameOf(stored(), stored(...payload), word(0)),
+    'data after an empty compressed block': frameOf(compressed(0), stored(...payload), word(0)),
+    'an empty stored block as the end mark': frameOf(stored(...payload), stored()),
+  }
+  for (const [name, frame] of Object.entries(unreadable)) {
+    assert.deepEqual(repairedFrame(frame), compress('lz4', Uint8Array.from(payload)), name)
+  }
+  for (const frame of [frameOf(endingWith(7, 5), word(0)), frameOf(stored(...payload), stored(), word(0))]) {
+    assert.deepEqual(repairedFrame(frame), frame)
+  }
+})
+
 test('offset deltas are renumbered and any negative length is a null, in every codec', () => {
   //                  length attributes time offset key value headers
   const record = (value: number): number[] => [14, 0, 0, 0, 5, 2, value, 0]

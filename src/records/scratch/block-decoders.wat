@@ -1,5 +1,5 @@
-;; The inner loops of the LZ4 and Snappy decoders. They accept exactly the blocks that `decodeBlock` in lz4.ts and `decodeRaw` in
-;; snappy.ts accept, and return -1 for any other. After a change, run `npx node tools/build/assemble-wasm.ts`.
+;; The inner loops of the LZ4 and Snappy decoders. They accept exactly the blocks that `decodeBlock` in lz4.ts (when strict) and
+;; `decodeRaw` in snappy.ts accept, and return -1 for any other. After a change, run `npx node tools/build/assemble-wasm.ts`.
 ;;
 ;; Both decode the input [$at, $end) to the output from $start on, not beyond $limit, and return where the output ends.
 ;;
@@ -36,6 +36,8 @@
 
   (func (export "lz4") (param $at i32) (param $end i32) (param $start i32) (param $limit i32) (result i32)
     (local $to i32) (local $stop i32) (local $token i32) (local $length i32) (local $byte i32) (local $distance i32)
+    ;; Where the last match's output begins. It is 0 before the first match, because the output never begins there.
+    (local $matchAt i32)
     (local.set $to (local.get $start))
     (block $reject
       (loop $sequence
@@ -63,6 +65,11 @@
           (then
             (br_if $reject (i32.gt_u (local.get $at) (local.get $end)))
             (br_if $reject (i32.gt_u (local.get $to) (local.get $limit)))
+            ;; A block with a match ends with at least 5 literals, and at least 12 bytes after the start of its last match.
+            (if (local.get $matchAt)
+              (then
+                (br_if $reject (i32.lt_u (local.get $length) (i32.const 5)))
+                (br_if $reject (i32.lt_u (i32.sub (local.get $to) (local.get $matchAt)) (i32.const 12)))))
             (return (local.get $to))))
 
         ;; The match. If its offset is cut off, $at passes $end, and the next check of $at rejects the block.
@@ -83,6 +90,7 @@
         (local.set $stop (i32.add (local.get $to) (local.get $length)))
         (br_if $reject (i32.gt_u (local.get $stop) (local.get $limit)))
         (call $copyMatch (local.get $distance) (local.get $to) (local.get $stop))
+        (local.set $matchAt (local.get $to))
         (local.set $to (local.get $stop))
         (br $sequence)))
     (i32.const -1))

@@ -143,7 +143,7 @@ function assertSameOutcome(actual: Uint8Array | undefined, expected: Uint8Array 
 
 test('lz4: the WebAssembly loop accepts exactly the blocks that the portable decoder accepts', () => {
   fc.assert(
-    fc.property(sequences, fc.option(damage, { freq: 2 }), fc.nat(20), (place, damaged, missing) => {
+    fc.property(sequences, fc.option(damage, { freq: 2 }), fc.nat(20), fc.nat(12), (place, damaged, missing, last) => {
       const { placed, written } = place((length) => length + 4)
       const elements = placed.flatMap(({ literals, length, distance }) => [
         (Math.min(literals.length, 15) << 4) | Math.min(length - 4, 15),
@@ -152,10 +152,10 @@ test('lz4: the WebAssembly loop accepts exactly the blocks that the portable dec
         ...littleEndian(distance, 2),
         ...lz4Length(length - 19),
       ])
-      const whole = Uint8Array.from([...elements, 0xc0, ...Buffer.from('twelve bytes')])
+      const whole = Uint8Array.from([...elements, last << 4, ...Buffer.from('twelve bytes').subarray(0, last)])
       const block = damaged?.(whole) ?? whole
       if (block.length === 0) return
-      for (const room of [1 << 16, written + 12, Math.max(0, written + 11 - missing)]) {
+      for (const room of [1 << 16, written + last, Math.max(0, written + last - 1 - missing)]) {
         const expected = agreed('lz4', lz4Frame(block), room)
         assertSameOutcome(decodedByLoop('lz4', block, room), expected)
         if (expected !== undefined) same(decompressFrameSync(Buffer.from(lz4Frame(block))), expected)
