@@ -1,6 +1,7 @@
 // Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
 
 import { asOffset, type Offset } from '../../../../src/base/brand.ts'
+import { ProduceEntry } from '../../../../src/broker/produce/produce-entry.ts'
 import { GroupOffsetStore } from '../../../../src/groups/group-offset-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
 import { ProducerTracker } from '../../../../src/partition/producers/producer-tracker.ts'
@@ -224,6 +225,11 @@ const OF_WRITES: readonly Bug[] = [
     name: 'live-transaction-orphaned',
     what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
     plant: () => replaceMethod(TransactionPartition.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+  },
+  {
+    name: 'request-released-while-joining',
+    what: 'a batch waits for the coordinator in the memory of its request, which has returned to its pool',
+    plant: () => replaceMethod(ProduceEntry.prototype, 'ownRecords', () => {}),
   },
 ]
 
