@@ -16,8 +16,11 @@ export interface PooledBuffer {
 }
 
 const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
-/** As a batch's length field, four of these are negative, so no parser accepts poisoned memory. */
-const POISON = 0xdb
+/**
+ * As a batch's length field, four of these exceed every buffer, so no parser accepts poisoned memory. A negative length would make the
+ * loops over trusted batches endless.
+ */
+const POISON = 0x5b
 const BUFFER_BYTES_MIN = 256
 const LARGE_BYTES_MIN = 64 * 1024
 /**

@@ -38,6 +38,14 @@ export const MEMORY_BUGS: readonly Bug[] = [
         return undefined
       }),
   },
+  {
+    name: 'request-released-before-stored',
+    what: "a log's tail keeps a batch in the memory of its Produce request, which has returned to its pool",
+    plant: () =>
+      replaceMethod(LogTail.prototype, 'append', (_, append, [data, batches]) =>
+        Object.assign(append(data, batches), { memory: data, at: 0 }),
+      ),
+  },
 ]
 
 function writingAgain(connection: Connection): Connection {
@@ -47,8 +55,8 @@ function writingAgain(connection: Connection): Connection {
     start({
       ...handlers,
       room: (bytesMin) => (room = handlers.room?.(bytesMin)),
-      onData: (chunk) => {
-        handlers.onData(chunk)
+      onData: (chunk, isBorrowed) => {
+        handlers.onData(chunk, isBorrowed)
         if (room?.length === chunk.length) room.fill(0xff, -4)
       },
     })
