@@ -29,7 +29,12 @@ const scenarios = (name: string, groups: readonly string[]): Command[] =>
   groups.map((group) => task(name, group.replaceAll(/\S+/g, '--scenario $&')))
 
 const query = (file: string, ...args: string[]): Command => ['node', `verify/query/${file}.ts`, ...args]
-const queryTests = (file: string): Command => ['node', '--test', `verify/query/${file}.ts`]
+const queryTests = (file: string, ...flags: string[]): Command => [
+  'node',
+  '--test',
+  ...flags,
+  `verify/query/${file}.ts`,
+]
 
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
 const LINK_CASES: Command = ['node', 'verify/sim/features/link/cases.ts']
@@ -79,13 +84,17 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     name: 'query',
     what: 'SQL over topics against DuckDB, under faults, within its confinement, and beside a producer; the planted bugs',
     full: [
-      ...['answers', 'confinement', 'http', 'runaway'].map(queryTests),
+      ...['answers', 'confinement', 'http', 'runaway'].map((file) => queryTests(file)),
       query('random'),
       query('random', '--bugs'),
       query('faults'),
       query('faults', '--bugs'),
     ],
-    sample: [queryTests('confinement'), query('random', '--seeds', '30'), query('faults', '--seeds', '3')],
+    sample: [
+      queryTests('confinement', '--test-name-pattern=network|environment|runner'),
+      query('random', '--seeds', '20'),
+      query('faults', '--seeds', '3'),
+    ],
   },
   {
     name: 'simulation',

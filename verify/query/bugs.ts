@@ -43,7 +43,7 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     check: 'faults',
     file: 'runner/range-fetcher.ts',
     from: 'throw recordsDeleted(topic, cursor)',
-    to: 'return ((cursor.next = cursor.end), [])',
+    to: 'return ((cursor.next = cursor.end - 1), [])',
   },
   'failed-fetch-ends-scan': {
     check: 'faults',

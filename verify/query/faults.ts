@@ -200,7 +200,8 @@ try {
   for (const bug of values.bugs ? bugsOfCheck('faults') : []) {
     const violation = await firstViolation(bug)
     console.log(`${bug}: ${violation === undefined ? 'NOT FOUND' : `found by ${violation}`}`)
-    if (violation === undefined) process.exitCode = 1
+    // A bug that only causes another error would not show that the scans notice a wrong answer.
+    if (!/: (the wrong answer|complete)/.test(violation ?? '')) process.exitCode = 1
   }
   if (!values.bugs) {
     const violation = await firstViolation()

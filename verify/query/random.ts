@@ -1,11 +1,12 @@
 // Runs random queries with and without pushdown, and compares their rows with DuckDB's over a `read_committed` dump.
 //
-//   node verify/query/random.ts [--seeds N] [--from N] [--server chronik|kafka] [--bugs]
+//   node verify/query/random.ts [--seeds N] [--from N] [--server chronik|kafka] [--bugs] [--bug NAME]
 //
 //   --seeds N    how many queries to run (default 1000)
 //   --from N     the first seed (default 1)
 //   --server     Apache Kafka runs without the tiered topic
 //   --bugs       plants each bug of bugs.ts in turn, and fails unless a query finds it
+//   --bug NAME   plants only this bug
 
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'
@@ -34,9 +35,12 @@ const { values } = parseProgramArguments(import.meta.filename, {
     from: { type: 'string', default: '1' },
     server: { type: 'string', default: 'chronik' },
     bugs: { type: 'boolean', default: false },
+    bug: { type: 'string' },
   },
 })
 const seeds = Array.from({ length: Number(values.seeds) }, (_, i) => Number(values.from) + i)
+const bugs = bugsOfCheck('random').filter((name) => values.bugs || name === values.bug)
+assert.ok(values.bug === undefined || bugs.includes(values.bug), `the bugs are ${bugsOfCheck('random').join(', ')}`)
 const isKafka = values.server === 'kafka'
 if (isKafka) await install('java')
 
@@ -109,12 +113,12 @@ try {
     }
   }
 
-  for (const bug of values.bugs ? bugsOfCheck('random') : []) {
+  for (const bug of bugs) {
     const difference = await firstDifference(bug)
     console.log(`${bug}: ${difference === undefined ? 'NOT FOUND' : `found by ${difference.split(':')[0]}`}`)
     if (difference === undefined) process.exitCode = 1
   }
-  if (!values.bugs) {
+  if (bugs.length === 0) {
     const difference = await firstDifference()
     const again = `node verify/query/random.ts --server ${values.server} --seeds 1 --from SEED`
     assert.ok(difference === undefined, `${difference}\nRepeat it with: ${again}`)

@@ -26,21 +26,30 @@ const RECORDS = 50_000
 
 const ENDLESS = 'SELECT count(*) FROM range(1000000000000000) WHERE hash(range) = 1'
 
-/** Each query, and how it must end. The engines have the lowest priority, so the machine must be otherwise idle. */
-const RUNAWAYS: readonly (readonly [what: string, sql: string, outcome: RegExp])[] = [
-  ['an endless loop', ENDLESS, /^time$/],
-  ['one slow function call', "SELECT levenshtein(repeat('a', 900000), repeat('b', 900000))", /^time$/],
-  ['a cross join of a topic', 'SELECT sum(hash(a.n, b.n, c.n)) FROM big a, big b, big c', /^time$/],
+type Runaway = readonly [what: string, sql: string, outcome: string]
+
+/** Only the time limit ends these. */
+const ENDLESS_RUNAWAYS: readonly Runaway[] = [
+  ['an endless loop', ENDLESS, 'time'],
+  ['one slow function call', "SELECT levenshtein(repeat('a', 900000), repeat('b', 900000))", 'time'],
+  ['a cross join of a topic', 'SELECT sum(hash(a.n, b.n, c.n)) FROM big a, big b, big c', 'time'],
+]
+
+/** Another limit must end these. Engines have the lowest priority, so their node has a time limit that a busy machine does not reach. */
+const GREEDY_RUNAWAYS: readonly Runaway[] = [
   [
     'a sort that would spill',
     'SELECT md5(range::TEXT) AS m FROM range(1000000000) ORDER BY m OFFSET 999999999',
-    /^memory$/,
+    'memory',
   ],
-  ["a string beyond DuckDB's accounting", "SELECT length(upper(repeat('x', 2000000000)))", /^memory$/],
-  ['a huge cell', "SELECT repeat('x', 40000000)", /^result$/],
-  ['a huge result', "SELECT repeat('x', 5000) || range FROM range(1000000000)", /^result$/],
-  ['the largest result', "SELECT repeat('x', 1600) || range FROM range(1000000000)", /^truncated$/],
+  ["a string beyond DuckDB's accounting", "SELECT length(upper(repeat('x', 2000000000)))", 'memory'],
+  ['a huge cell', "SELECT repeat('x', 40000000)", 'result'],
+  ['the largest rows', 'SELECT repeat(chr(1), 690000) || range FROM range(20)', 'result'],
+  ['a huge result', "SELECT repeat('x', 5000) || range FROM range(1000000000)", 'result'],
+  ['the largest result', "SELECT repeat('x', 1600) || range FROM range(1000000000)", 'truncated'],
 ]
+const GREEDY_NODE = 3
+const GREEDY_TIMEOUT_MS = 240_000
 
 const env = nodeEnv()
 const directory = mkdtempSync(join(tmpdir(), 'chronik-runaway-'))
@@ -48,8 +57,11 @@ const nodes = new ClusterProcesses({
   directory,
   nodes: 3,
   portBase: await freePorts(PORTS_PER_CLUSTER),
-  settings: ['chronik.sql.enable=true', `chronik.sql.timeout.ms=${TIMEOUT_MS}`].flatMap((one) => ['--set', one]),
+  settings: ['--set', 'chronik.sql.enable=true'],
 })
+for (const id of nodes.ids) {
+  nodes.configure(id, ['--set', `chronik.sql.timeout.ms=${id === GREEDY_NODE ? GREEDY_TIMEOUT_MS : TIMEOUT_MS}`])
+}
 const client = new Cluster(env, { bootstrap: [...nodes.kafka.values()] })
 
 before(async () => {
@@ -163,28 +175,34 @@ test('runaway queries on every node cause no election, no failed produce and no 
   const electionsBefore = await electionCounts()
   assert.ok(electionsBefore.flat().length > 0)
   const [stopProducing, stopWatching] = [produceSteadily(), watchResources()]
-  const runAll = async (id: number): Promise<string[]> => {
-    const unexpected: string[] = []
-    // Each node starts with another query, so that different kinds run at the same time.
-    for (const [what, sql, expected] of [...RUNAWAYS.slice(2 * id), ...RUNAWAYS.slice(0, 2 * id)]) {
-      const startMs = performance.now()
-      const outcome = await outcomeOf(id, sql).catch(String)
-      t.diagnostic(`node ${id}, ${what}: ${outcome} after ${Math.round(performance.now() - startMs)} ms`)
-      if (!expected.test(outcome)) unexpected.push(`${what}: ${outcome}`)
-    }
-    return unexpected
+  const unexpected: string[] = []
+  const run = async (id: number, [what, sql, expected]: Runaway): Promise<void> => {
+    const startMs = performance.now()
+    const outcome = await outcomeOf(id, sql).catch(String)
+    t.diagnostic(`node ${id}, ${what}: ${outcome} after ${Math.round(performance.now() - startMs)} ms`)
+    if (outcome !== expected) unexpected.push(`${what}: ${outcome}`)
   }
-  const unexpected = (await Promise.all(nodes.ids.map(runAll))).flat()
+  const greedy = { isDone: false }
+  const runAll = async (id: number): Promise<void> => {
+    if (id === GREEDY_NODE) {
+      for (const runaway of GREEDY_RUNAWAYS) await run(id, runaway)
+      greedy.isDone = true
+      return
+    }
+    const { length } = ENDLESS_RUNAWAYS
+    for (let i = 0; i < length || !greedy.isDone; i++) await run(id, ENDLESS_RUNAWAYS[(id + i) % length]!)
+  }
+  await Promise.all(nodes.ids.map(runAll))
   const { engines, engineBytes, writtenBytes, growthBytes } = stopWatching()
   const { failures, latenciesMs } = await stopProducing()
   const at = (share: number): number => Math.round(latenciesMs[Math.floor(share * (latenciesMs.length - 1))] ?? NaN)
   t.diagnostic(`${latenciesMs.length} records produced: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, max ${at(1)} ms`)
   t.diagnostic(`largest engine: ${Math.round(engineBytes / MIB)} MiB; data grew by ${growthBytes} bytes`)
 
-  assert.deepEqual(unexpected, [])
   assert.deepEqual(failures, [])
   assert.ok(latenciesMs.length > 1000 && engines.size >= 9)
   assert.deepEqual(await electionCounts(), electionsBefore)
+  assert.deepEqual(unexpected, [])
   assert.ok(growthBytes < GROWTH_BYTES_MAX, `${growthBytes} bytes`)
   // A process that only reads is still charged for a few pages of file system metadata, such as access times.
   assert.ok(writtenBytes < MIB, `${writtenBytes} bytes`)
@@ -197,7 +215,7 @@ async function startEndlessQuery(id: number, signal?: AbortSignal) {
   const outcome = outcomeOf(id, ENDLESS, signal).catch(() => 'disconnected')
   const pid = await waitFor('the engine process', TIMEOUT_MS, () => enginesOf(id)[0])
   const userTicks = (): number => Number(procFile(pid, 'stat').split(') ')[1]?.split(' ')[11])
-  await waitFor('a busy engine', TIMEOUT_MS, () => userTicks() > 150)
+  await waitFor('a busy engine', TIMEOUT_MS, () => userTicks() > 100)
   return { pid, outcome }
 }
 
@@ -229,7 +247,7 @@ test('a query is killed when its node stops', async () => {
   assert.match(await outcome, /the node is stopping/)
 })
 
-test('the engine of a killed node ends at its CPU limit', async () => {
+test('the engine of a killed node ends', async () => {
   const { pid } = await startEndlessQuery(1)
   await nodes.kill(1)
   await waitFor('the end of the orphan', 20 * TIMEOUT_MS, () => !isAlive(pid))

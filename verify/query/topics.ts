@@ -35,6 +35,8 @@ export const TEST_TOPICS: readonly TestTopic[] = [
 export const CITIES: readonly string[] = ['Berlin', 'Zürich', "L'Aquila", '東京', '']
 const ROUNDS = 30
 const RECORDS_PER_ROUND = 60
+/** This round of a transactional topic follows an aborted transaction so large that some fetches return nothing else. */
+const ROUND_AFTER_LARGE_ABORT = 10
 const HOUR_MS = 3_600_000
 
 interface Written {
@@ -77,6 +79,15 @@ function randomOrder(random: Prng): Order {
   }
 }
 
+async function abortLargeTransaction(writer: TransactionalProducer, { name, partitions }: TestTopic): Promise<void> {
+  await writer.begin()
+  const record = { topic: name, key: null, value: Buffer.alloc(100_000) }
+  await Promise.all(
+    Array.from({ length: 18 * partitions }, (_, i) => writer.send({ ...record, partition: i % partitions })),
+  )
+  await writer.abort()
+}
+
 /** Returns the committed records. A transactional topic ends with a transaction that stays open, and committed records behind it. */
 async function fill(cluster: Cluster, topic: TestTopic, random: Prng, nowMs: number): Promise<Written[]> {
   const plain = new Producer(cluster, { codec: topic.codec, batchBytes: 16_384 })
@@ -97,6 +108,7 @@ async function fill(cluster: Cluster, topic: TestTopic, random: Prng, nowMs: num
   const writer = topic.history === 'transactions' ? new TransactionalProducer(cluster, options) : undefined
   await writer?.init()
   for (let number = 0; number < ROUNDS; number++) {
+    if (writer !== undefined && number === ROUND_AFTER_LARGE_ABORT) await abortLargeTransaction(writer, topic)
     await writer?.begin()
     const inTransaction = writer === undefined ? [] : await round(writer, number)
     if (writer === undefined || random.below(3) === 0) committed.push(...(await round(plain, number)))
