@@ -78,7 +78,9 @@ for topic, (codec, serialize) in FORMATS.items():
     producer = Producer({"bootstrap.servers": job["bootstrap"], "compression.type": codec, "transactional.id": topic})
     producer.init_transactions(60)
     # An aborted copy of the first orders comes first, and must not appear in any answer.
-    for orders, end in [(job["orders"][:10], producer.abort_transaction), (job["orders"], producer.commit_transaction)]:
+    # The topic that tests pushdown has none: its marker would bear today's time, and so be the first match of any older timestamp.
+    aborted = [] if topic == "protobuf" else [(job["orders"][:10], producer.abort_transaction)]
+    for orders, end in [*aborted, (job["orders"], producer.commit_transaction)]:
         producer.begin_transaction()
         for order in orders:
             n = order["count"]
