@@ -20,6 +20,9 @@ export interface QueryJob {
   readonly signal?: AbortSignal
 }
 
+/** Records are decoded on one thread. While one of DuckDB's own threads waits for them, the thread that awaits the result spins. */
+const ENGINE_THREADS = 1
+
 const RANGE_COLUMNS = [
   { name: 'topic', type: 'VARCHAR', kind: 'text' },
   ...['partition', 'start', 'end', 'offsets'].map((name) => ({ name, type: 'BIGINT', kind: 'number' as const })),
@@ -27,7 +30,8 @@ const RANGE_COLUMNS = [
 
 /** Throws `Failure` unless the whole result was printed and every record could be decoded, or the reader has closed the pipe. */
 export async function executeQuery(world: SqlCliContext, given: QueryCommandOptions, job: QueryJob): Promise<void> {
-  const { request, format, noun } = job
+  const { format, noun } = job
+  const request = { ...job.request, limits: { ...job.request.limits, threads: ENGINE_THREADS } }
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
   const schemas = await openSchemaSource(world, given, signal)

@@ -1,6 +1,7 @@
 // The real I/O dependencies of `chronik sql` and `chronik search`.
 
 import { nodeConfinedProcesses } from '../../env/node/confined-processes.ts'
+import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
 import { openLineEditor, terminalColumns } from '../../env/node/line-editor.ts'
 import { readPrivateFile } from '../../env/node/private-file.ts'
 import { replacementProblem } from '../../env/node/replaceable-file.ts'
@@ -8,6 +9,8 @@ import { realAdminCliContext } from '../real-admin-context.ts'
 import type { SqlCliContext } from './sql-context.ts'
 
 export function realSqlCliContext(): SqlCliContext {
+  // Like a node, this process mostly passes buffers along.
+  tuneGarbageCollector()
   return {
     ...realAdminCliContext(),
     processes: nodeConfinedProcesses(),
