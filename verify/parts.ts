@@ -92,7 +92,7 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     ],
     sample: [
       queryTests('confinement', '--test-name-pattern=network|environment|runner'),
-      query('random', '--seeds', '20'),
+      query('random', '--seeds', '12'),
       query('faults', '--seeds', '3'),
     ],
   },

@@ -79,9 +79,13 @@ function randomOrder(random: Prng): Order {
   }
 }
 
-async function abortLargeTransaction(writer: TransactionalProducer, { name, partitions }: TestTopic): Promise<void> {
+async function abortLargeTransaction(
+  writer: TransactionalProducer,
+  { name, format, partitions }: TestTopic,
+): Promise<void> {
   await writer.begin()
-  const record = { topic: name, key: null, value: Buffer.alloc(100_000) }
+  const order = { id: 1n, city: null, qty: 1, price: 1, paid: false, note: 'n'.repeat(100_000) }
+  const record = { topic: name, key: null, value: encodeOrder(format, order) }
   await Promise.all(
     Array.from({ length: 18 * partitions }, (_, i) => writer.send({ ...record, partition: i % partitions })),
   )
