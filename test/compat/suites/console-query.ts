@@ -9,6 +9,9 @@ import type { Test } from '../suite.ts'
 import { SASL_WITH_ACLS_SETTINGS, withSecuredConsole } from './console-guarded.ts'
 import type { ConsoleFixture } from './console.ts'
 
+/** A query has the lowest CPU priority, so on a busy machine it may take up to its time limit. */
+const DESCRIBE_MS_MAX = 35_000
+
 export function queryTests(bench: ConsoleFixture): readonly Test[] {
   const { console } = bench
   return [
@@ -75,13 +78,13 @@ async function completion({ open, cluster }: ConsoleFixture): Promise<void> {
   await page.getByRole('option', { name: 'GROUP' }).waitFor()
   await page.keyboard.press('Enter')
   await page.keyboard.type('WHERE g.ord')
-  await page.getByRole('option', { name: 'order BIGINT' }).waitFor()
+  await page.getByRole('option', { name: 'order BIGINT' }).waitFor({ timeout: DESCRIBE_MS_MAX })
   // CodeMirror ignores keys for 75 ms after the list has opened.
   await page.waitForTimeout(100)
   await page.keyboard.press('Tab')
   await page.keyboard.type(' = 7 ORDER BY')
   await console.press('Columns of web.visits')
-  await console.press('target VARCHAR')
+  await page.getByRole('button', { name: 'target VARCHAR' }).click({ timeout: DESCRIBE_MS_MAX })
   const sql = 'SELECT * FROM "web.visits" g\nWHERE g."order" = 7 ORDER BY target'
   await hasText(sql)
   await page.keyboard.press('Tab')
