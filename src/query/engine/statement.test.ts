@@ -5,7 +5,7 @@ import { skipWithoutDuckDb } from '../testing/query-answer.ts'
 import { boundsOfTopic, TIME_KEYWORDS } from './pushdown.ts'
 import { parseStatement } from './statement.ts'
 
-await describe('a statement in the engine', { skip: await skipWithoutDuckDb() }, async () => {
+describe('a statement in the engine', { skip: await skipWithoutDuckDb() }, async () => {
   const { openLockedDatabase } = await import('./database.ts')
   const { cellWriterOf } = await import('./cells.ts')
   const job = { memoryBytes: 1 << 26, threads: 1, scratchDirectory: undefined, parquetFile: undefined }
