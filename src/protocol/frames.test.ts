@@ -48,6 +48,12 @@ test('sizes that are negative or too large are refused before anything is alloca
   }
 })
 
+test('a TLS handshake is named as the likely cause of an oversized frame', () => {
+  const push = (...bytes: number[]) => new FrameSplitter({ frameBytesMax: 100 }).push(Uint8Array.from(bytes))
+  assert.throws(() => push(0x16, 0x03, 0x01, 0x02), /began a TLS handshake/)
+  assert.throws(() => push(0x47, 0x45, 0x54, 0x20), /are allowed$/)
+})
+
 test("a large frame's buffer stays small at first, and gets its full size once much has arrived", () => {
   const announced = 100_000_000
   const splitter = new FrameSplitter({ frameBytesMax: announced })

@@ -149,7 +149,9 @@ export class FrameSplitter {
     const bytes = this.#sizeBytes
     const size = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!
     if (size < 0 || size > this.#frameBytesMax) {
-      throw new ProtocolError(`the frame declares ${size} bytes, but at most ${this.#frameBytesMax} are allowed`)
+      const isTlsHandshake = bytes[0] === 0x16 && bytes[1] === 0x03
+      const hint = isTlsHandshake ? ': probably the client began a TLS handshake, but this listener is plaintext' : ''
+      throw new ProtocolError(`the frame declares ${size} bytes, but at most ${this.#frameBytesMax} are allowed${hint}`)
     }
     return size
   }

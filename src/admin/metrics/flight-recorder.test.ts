@@ -34,7 +34,9 @@ test('a stall is explained by what happened since the last reading before it', a
   await recorder.sample()
   spend(50, { journal: 30, snapshot: 40 })
   await recorder.sample()
-  spend(170, { journal: 170, cpu: 4, index: 0.2 })
+  spend(100, { journal: 100, cpu: 4, index: 0.2 })
+  await recorder.sample()
+  spend(70, { journal: 70 })
   stalls.ended('request', 200, 'EndTxn')
   await time.settle()
   const fields = {
@@ -54,16 +56,34 @@ test('a stall is explained by what happened since the last reading before it', a
 test('fast operations are ignored, overlapping stalls count once, and the log is rate-limited', async () => {
   const { time, log, recorder, spend, series, stalls } = recording()
   await recorder.sample()
-  for (const ms of [99, 100, 300, 10_000]) {
-    spend(ms)
+  for (const ms of [99, 100, 300, 3_000, 3_500, 3_600, 400]) {
+    for (let spentMs = 0; spentMs < ms; spentMs += 50) {
+      spend(50)
+      await recorder.sample()
+    }
     for (let request = 0; request < 50; request++) stalls.ended('request', ms, 'Produce')
     await time.settle()
   }
-  assert.deepEqual(series('chronik_stalls_total'), [['request', 'other', 3]])
+  assert.deepEqual(series('chronik_stalls_total'), [['request', 'other', 6]])
   const logged = log.lines.map(({ fields }) => [fields['durationMs'], fields['suppressed']])
   assert.deepEqual(logged, [
     [100, undefined],
-    [10_000, 1],
+    [3_000, undefined],
+    [400, 1],
+  ])
+})
+
+test('a paused process is not blamed on the disk', async () => {
+  const { time, recorder, spend, series, stalls } = recording()
+  await recorder.sample()
+  spend(1_050, { journal: 1_050, cpu: 2 })
+  stalls.ended('fsync', 1_040)
+  await recorder.sample()
+  stalls.ended('request', 1_045, 'Produce')
+  await time.settle()
+  assert.deepEqual(series('chronik_stalls_total'), [
+    ['fsync', 'blocked', 1],
+    ['request', 'blocked', 1],
   ])
 })
 
@@ -81,6 +101,7 @@ test('a stall that is longer than the kept readings is explained by its last par
 test('the causes', () => {
   const cases = [
     ['event_loop', { gc: 150, cpu: 200 }, 'gc'],
+    ['event_loop', { gc: 150, cpu: 5, cpuWait: 200 }, 'cpu_wait'],
     ['event_loop', { gc: 20, cpu: 200 }, 'cpu'],
     ['event_loop', { cpu: 60, cpuWait: 70 }, 'cpu_wait'],
     ['event_loop', { cpu: 10, journal: 200 }, 'blocked'],
@@ -91,7 +112,7 @@ test('the causes', () => {
     ['request', { journal: 60, cpu: 30 }, 'other'],
   ] as const
   for (const [kind, spent, cause] of cases) {
-    const found = causeOf(kind, { ...NO_ACTIVITY, ...spent }, { durationMs: 200, windowMs: 220 })
+    const found = causeOf(kind, { ...NO_ACTIVITY, ...spent }, { durationMs: 200, windowMs: 220, loopDelayMs: 0 })
     assert.equal(found, cause, `${kind} ${JSON.stringify(spent)}`)
   }
 })

@@ -21,9 +21,12 @@ interface Stall {
   readonly api: string | undefined
 }
 
+const READING_INTERVAL_MS = 50
 /** At twenty readings per second this covers 10 s. A longer stall is explained by its last part. */
 const READINGS_MAX = 200
 const LOG_INTERVAL_MS = 10_000
+/** Stalls below twice this duration share one rate limit. */
+const LOG_STEP_MS = 250
 const PARTS = Object.keys(NO_ACTIVITY) as (keyof ProcessActivity)[]
 
 const MESSAGES: Readonly<Record<StallKind, string>> = {
@@ -65,7 +68,7 @@ export class FlightRecorder {
     })
   }
 
-  /** Takes a reading. Call it several times per second. */
+  /** Takes a reading. Call it twenty times per second. */
   async sample(): Promise<void> {
     const atMs = this.#env.clock.monotonicMs()
     const activity = await this.#env.host.activity()
@@ -73,20 +76,30 @@ export class FlightRecorder {
   }
 
   async #record({ kind, durationMs, endMs, api }: Stall): Promise<void> {
-    const before = this.#readings.findLast(({ atMs }) => atMs <= endMs - durationMs) ?? this.#readings[0]
+    const first = this.#readings.findLastIndex(({ atMs }) => atMs <= endMs - durationMs)
+    const readings = this.#readings.slice(Math.max(0, first))
+    const [before] = readings
     const after = await this.#env.host.activity()
     const spent = { ...NO_ACTIVITY }
     if (before !== undefined) for (const part of PARTS) spent[part] = after[part] - before.activity[part]
     const windowMs = before === undefined ? durationMs : endMs - before.atMs
-    const cause = causeOf(kind, spent, { durationMs, windowMs })
+    const cause = causeOf(kind, spent, { durationMs, windowMs, loopDelayMs: longestLoopDelayMs(readings, endMs) })
     this.#stalls.of(kind, cause).add()
     this.#seconds.of(kind, cause).add(durationMs / 1000)
     const fields: Record<string, string | number> = { durationMs: Math.round(durationMs), cause }
     if (api !== undefined) fields['api'] = api
     fields['windowMs'] = Math.round(windowMs)
     for (const part of PARTS) if (spent[part] >= 1) fields[`${part}Ms`] = Math.round(spent[part])
-    this.#log.write('info', `${kind} ${cause}`, MESSAGES[kind], fields)
+    // Limit the lines separately for each doubling of the duration, so that short stalls cannot hide a long one.
+    const magnitude = Math.floor(Math.log2(Math.max(1, durationMs / LOG_STEP_MS)))
+    this.#log.write('info', `${kind} ${cause} ${magnitude}`, MESSAGES[kind], fields)
   }
+}
+
+/** Returns the longest time by which a reading was overdue, including the one that is due at `endMs`. */
+function longestLoopDelayMs(readings: readonly Reading[], endMs: number): number {
+  const gaps = readings.map(({ atMs }, i) => (readings[i + 1]?.atMs ?? endMs) - atMs)
+  return Math.max(READING_INTERVAL_MS, ...gaps) - READING_INTERVAL_MS
 }
 
 /**
@@ -96,16 +109,18 @@ export class FlightRecorder {
 export function causeOf(
   kind: StallKind,
   spent: ProcessActivity,
-  { durationMs, windowMs }: { readonly durationMs: number; readonly windowMs: number },
+  { durationMs, windowMs, loopDelayMs }: Readonly<Record<'durationMs' | 'windowMs' | 'loopDelayMs', number>>,
 ): StallCause {
   const halfMs = Math.min(durationMs, windowMs) / 2
-  if (spent.gc >= halfMs) return 'gc'
+  // A collection is timed by the wall clock, so it also lasts while the thread has no CPU.
+  if (Math.min(spent.gc, spent.cpu) >= halfMs) return 'gc'
+  const hasLoopStalled = kind === 'event_loop' || loopDelayMs >= halfMs
   // An event loop that was idle for a quarter of the window was waiting for something else, however busy it was for the rest.
   const loopMs = spent.cpu + spent.cpuWait
-  if (kind === 'event_loop' ? loopMs >= halfMs : loopMs >= 0.75 * windowMs) {
+  if (hasLoopStalled ? loopMs >= halfMs : loopMs >= 0.75 * windowMs) {
     return spent.cpuWait > spent.cpu ? 'cpu_wait' : 'cpu'
   }
-  if (kind === 'event_loop') return 'blocked'
+  if (hasLoopStalled) return 'blocked'
   if (kind === 'fsync') return 'disk'
   if (spent.diskQueue >= halfMs) return 'disk_queue'
   return Math.max(spent.journal, spent.segmentWrite, spent.segmentRead) >= 0.75 * windowMs ? 'disk' : 'other'
