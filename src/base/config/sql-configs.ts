@@ -50,7 +50,9 @@ export const sqlConfigs = {
     default: 1,
     min: 1,
     max: 64,
-    documentation: 'The number of DuckDB threads of one query. Records are decoded by one thread regardless.',
+    documentation:
+      'The number of DuckDB threads of one query. Records are decoded by one thread regardless, ' +
+      'so more threads speed up only large sorts and joins, and cost CPU time during a scan.',
   }),
   'chronik.sql.result.rows.max': intConfig({
     default: 10_000,
