@@ -47,7 +47,23 @@ test('CSV quotes all text, and guards what a spreadsheet would run or round', ()
   const rowWith = (cell: string): string => `"t",1,7,1970-01-01T00:00:01.000Z,"",${cell},"",null,text\r\n`
   assert.equal(row('a,"b"\nc'), rowWith('"a,""b""\nc"'))
   assert.equal(row('12'), rowWith('"12"'))
-  for (const text of ['=1+1', '+1', '-1', '@A1', '\t1', '\r1', ' =1', '＝1', "'a", '007', '1234567890123456789']) {
+  assert.equal(row('1.5'), rowWith('"1.5"'))
+  for (const text of [
+    '1e5',
+    '1.10',
+    '1/2',
+    '=1+1',
+    '+1',
+    '-1',
+    '@A1',
+    '\t1',
+    '\r1',
+    ' =1',
+    '＝1',
+    "'a",
+    '007',
+    '1234567890123456789',
+  ]) {
     assert.equal(row(text), rowWith(`"'${text}"`))
   }
   const base64 = csvLines('-t', [recordJson({ ...blank, key: bytes('\xf8') })])[1]

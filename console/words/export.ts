@@ -1,6 +1,6 @@
 // Records as a file: JSON lines, which `chronik produce` reads, and CSV, which is safe to open in a spreadsheet.
 
-import { csvTextCell } from '../../src/base/csv-cell.ts'
+import { csvTextCell, csvUntypedCell, csvValueCell } from '../../src/base/csv-cell.ts'
 import type { KeyOrValueData, RecordRow } from '../api/types.ts'
 import { bytesOf } from './data.ts'
 
@@ -69,12 +69,12 @@ export function csvLines(topic: string, records: readonly RecordRow[]): string[]
     const { partition, offset, headers } = record
     const [key, value] = [cellOf(record, 'key'), cellOf(record, 'value')]
     return [
-      csvTextCell(topic),
+      csvUntypedCell(topic),
       partition,
       offset,
       timeCell(record),
-      csvTextCell(key.content),
-      csvTextCell(value.content),
+      contentCell(key),
+      contentCell(value),
       csvTextCell(headers.length === 0 ? '' : JSON.stringify(headersField(headers))),
       key.encoding,
       value.encoding,
@@ -92,8 +92,12 @@ function cellOf(record: RecordRow, part: Part): { readonly content: string; read
   return 'text' in data ? { content: data.text, encoding: 'text' } : { content: data.base64, encoding: 'base64' }
 }
 
+function contentCell({ content, encoding }: ReturnType<typeof cellOf>): string {
+  return encoding === 'text' || encoding === 'base64' ? csvUntypedCell(content) : csvValueCell(content)
+}
+
 function timeCell({ timestampMs, exactTimestamp }: RecordRow): string {
   if (timestampMs === -1) return ''
   const date = new Date(timestampMs)
-  return Number.isNaN(date.getTime()) ? csvTextCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
+  return Number.isNaN(date.getTime()) ? csvValueCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
 }

@@ -1,6 +1,6 @@
 // A query's result as a file: JSON lines with every digit of a number, and CSV, which is safe to open in a spreadsheet.
 
-import { csvNumberCell, csvTextCell } from '../../../src/base/csv-cell.ts'
+import { csvResultCell, csvTextCell } from '../../../src/base/csv-cell.ts'
 import { cellAsJson, distinctNames } from '../../../src/query/sql-text.ts'
 import type { SqlTable } from '../../api/types.ts'
 import { BYTE_ORDER_MARK } from '../export.ts'
@@ -18,13 +18,7 @@ export function resultAsJsonLines({ columns, rows }: SqlTable): string[] {
 
 /** NULL is an empty cell without quotes, which distinguishes it from the empty string. */
 export function resultAsCsvLines({ columns, rows }: SqlTable): string[] {
-  const lines = rows.map((row) =>
-    columns.map(({ kind, type }, i) => {
-      const cell = row[i] ?? null
-      if (cell === null) return ''
-      return kind === 'number' ? csvNumberCell(cell, type) : csvTextCell(cell)
-    }),
-  )
+  const lines = rows.map((row) => columns.map((column, i) => csvResultCell(column, row[i] ?? null)))
   const heading = columns.map(({ name }) => csvTextCell(name))
   return [BYTE_ORDER_MARK, ...[heading, ...lines].map((cells) => `${cells.join()}\r\n`)]
 }

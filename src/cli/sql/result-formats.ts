@@ -1,6 +1,6 @@
 // Formats a query's rows as JSON lines or CSV. No format lets a control character of a record reach the terminal.
 
-import { csvNumberCell, csvTextCell } from '../../base/csv-cell.ts'
+import { csvResultCell, csvTextCell } from '../../base/csv-cell.ts'
 import type { Cell, ResultColumn, Row } from '../../query/query.ts'
 import { cellAsJson, distinctNames } from '../../query/sql-text.ts'
 import { sanitizeForTerminal } from '../terminal/terminal-text.ts'
@@ -36,16 +36,9 @@ export const csvFormat: ResultFormat = (columns) => {
     `${cells.join().split('\r\n').map(sanitizeForTerminal).join('\r\n')}\n`
   let header = line(columns.map(({ name }) => csvTextCell(name)))
   const add = (rows: readonly Row[]): string => {
-    const text = header + rows.map((row) => line(row.map((cell, i) => csvCell(columns[i]!, cell)))).join('')
+    const text = header + rows.map((row) => line(row.map((cell, i) => csvResultCell(columns[i]!, cell)))).join('')
     header = ''
     return text
   }
   return { add, flush: () => add([]) }
-}
-
-/** NULL is an empty cell, whereas empty text has quotes. */
-function csvCell({ kind, type }: ResultColumn, cell: Cell): string {
-  if (cell === null) return ''
-  if (kind === 'number') return csvNumberCell(cell, type)
-  return kind === 'boolean' ? cell : csvTextCell(cell)
 }
