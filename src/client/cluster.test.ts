@@ -29,3 +29,22 @@ for (const homeFirst of [false, true]) {
     }
   })
 }
+
+test('closing the client ends a connection that a frozen node has accepted', async () => {
+  const simulation = new Simulation(1)
+  const address = { host: 'frozen', port: 9092 }
+  let closes = 0
+  const { network } = simulation.host(address.host).boot()
+  await simulation.settle(
+    network.listen(address, (connection) =>
+      connection.start({ onData: () => undefined, onClose: () => void closes++ }),
+    ),
+  )
+  const env = simulation.host('client').boot()
+  const cluster = new Cluster(env, { bootstrap: [address] })
+  const failed = assert.rejects(cluster.connectionTo(address), /the connection was closed/)
+  simulation.after(500, () => cluster.close())
+  await simulation.settle(failed, { withinMs: 1000 })
+  await simulation.settle(new Promise<void>((resolve) => simulation.after(500, resolve)))
+  assert.equal(closes, 1)
+})

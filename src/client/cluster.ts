@@ -74,6 +74,8 @@ export class Cluster {
   readonly #topics = new Map<string, TopicInfo>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #established = new Set<BrokerConnection>()
+  /** Aborts the connections that are being opened. */
+  readonly #openings = new Set<AbortController>()
   readonly #incarnations = new StaleTopicIdTracker()
   readonly #refreshes = new Map<string, Promise<ClusterInfo>>()
   #nextLane = 1
@@ -220,6 +222,8 @@ export class Cluster {
   /** Closes every connection. In-flight requests fail. */
   close(): void {
     this.#closed = true
+    // A frozen node accepts a connection and never responds, which would keep the process alive until the timeout.
+    for (const opening of this.#openings) opening.abort()
     for (const [key, opening] of this.#connections) this.#end(key, opening)
   }
 
@@ -232,8 +236,10 @@ export class Cluster {
   }
 
   async #open(node: NetAddress, key: string): Promise<BrokerConnection> {
+    const opening = new AbortController()
+    this.#openings.add(opening)
     try {
-      const connection = await BrokerConnection.open(this.env, node, this.#options)
+      const connection = await BrokerConnection.open(this.env, node, this.#options, opening.signal)
       if (this.#closed) connection.close()
       this.#established.add(connection)
       connection.onClosed(() => this.#forget(key, connection))
@@ -242,6 +248,8 @@ export class Cluster {
       this.#connections.delete(key)
       this.#unreachable(node)
       throw error
+    } finally {
+      this.#openings.delete(opening)
     }
   }
 

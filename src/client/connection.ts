@@ -131,19 +131,30 @@ export class BrokerConnection {
 
   /**
    * Connects, negotiates API versions and authenticates. Throws RequestError, or ClientError if authentication is refused. No other
-   * request has been sent in that case.
+   * request has been sent in that case. `signal` abandons the attempt.
    */
-  static async open(env: ClientEnv, address: NetAddress, options: ConnectionOptions): Promise<BrokerConnection> {
+  static async open(
+    env: ClientEnv,
+    address: NetAddress,
+    options: ConnectionOptions,
+    signal?: AbortSignal,
+  ): Promise<BrokerConnection> {
     let connection: Connection
     try {
       const { connectTimeoutMs: timeoutMs, tls } = options
-      const how = tls === undefined ? { timeoutMs } : { timeoutMs, tls }
+      const how = tls === undefined ? { timeoutMs, signal } : { timeoutMs, signal, tls }
       connection = await env.network.connect(address, how)
     } catch (error) {
       const why = messageOfError(error)
       throw new RequestError('not-sent', why, { cause: error })
     }
     const opened = new BrokerConnection(env, address, options, connection)
+    const abandon = (): void => {
+      connection.destroy()
+      opened.#end('the connection was closed')
+    }
+    if (signal?.aborted === true) abandon()
+    signal?.addEventListener('abort', abandon)
     try {
       await opened.#negotiate()
       await opened.#authenticate()
@@ -153,6 +164,8 @@ export class BrokerConnection {
         throw new ClientError(error.code, `${formatBrokerAddress(address)}: ${error.message}`)
       }
       throw new RequestError('not-sent', `${formatBrokerAddress(address)}: ${messageOfError(error)}`, { cause: error })
+    } finally {
+      signal?.removeEventListener('abort', abandon)
     }
     return opened
   }

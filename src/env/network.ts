@@ -26,6 +26,8 @@ export interface ListenOptions {
 export interface ConnectOptions {
   /** How long to wait for the server to accept the connection. */
   readonly timeoutMs?: number
+  /** Tells the network that the connection is no longer wanted. The attempt may then fail early, with ECONNABORTED. */
+  readonly signal?: AbortSignal | undefined
   /** Without `tls` or `sharedKey`, the connection is plaintext. */
   readonly tls?: ConnectTls
   /** Encrypts with a pre-shared key. Fails with OTHER_KEY if the server has a different key, or NO_ENCRYPTION if it seems to have none. */

@@ -36,7 +36,7 @@ export class NodeNetwork implements Network {
 
   async connect(
     address: NetAddress,
-    { tls, sharedKey, timeoutMs = CONNECT_TIMEOUT_MS }: ConnectOptions = {},
+    { tls, sharedKey, signal, timeoutMs = CONNECT_TIMEOUT_MS }: ConnectOptions = {},
   ): Promise<Connection> {
     const to = await this.#names.destination(address, timeoutMs)
     if (sharedKey !== undefined) {
@@ -45,11 +45,12 @@ export class NodeNetwork implements Network {
     }
     if (tls !== undefined) {
       const { connectEncrypted } = await import('./node-tls.ts')
-      return connectEncrypted(to, { tls, timeoutMs })
+      return connectEncrypted(to, { tls, timeoutMs, signal })
     }
     return connected(net.connect({ ...SOCKET_OPTIONS, ...to }), {
       address,
       timeoutMs,
+      signal,
       event: 'connect',
       make: (socket) => new NodeConnection(socket),
     })

@@ -40,6 +40,7 @@ export interface Connecting<S extends Socket> {
   readonly handshakeMs?: number
   /** Whether the pending connection keeps the process alive. Default: true. */
   readonly keepsProcess?: boolean
+  readonly signal?: AbortSignal | undefined
   /** The socket event that marks the connection as established. */
   readonly event: 'connect' | 'secureConnect'
   /** Wraps the socket. Called synchronously when `event` fires, so that no later socket event is missed. */
@@ -49,7 +50,7 @@ export interface Connecting<S extends Socket> {
 /** Resolves with the connection once the socket is established. Fails with `NetError`. */
 export function connected<S extends Socket>(
   socket: S,
-  { address, timeoutMs, handshakeMs, keepsProcess = true, event, make }: Connecting<S>,
+  { address, timeoutMs, handshakeMs, keepsProcess = true, signal, event, make }: Connecting<S>,
 ): Promise<Connection> {
   const doing = `connect to ${hostPort(address)}`
   return new Promise((resolve, reject) => {
@@ -73,7 +74,16 @@ export function connected<S extends Socket>(
       reject(toNetError(error, doing))
     }
     socket.on('error', onError)
+    const abort = (): void => {
+      clearTimeout(timeout)
+      socket.destroy()
+      reject(new NetError('ECONNABORTED', `${doing}: aborted`))
+    }
+    if (signal?.aborted === true) return abort()
+    signal?.addEventListener('abort', abort)
+    socket.once('close', () => signal?.removeEventListener('abort', abort))
     socket.once(event, () => {
+      signal?.removeEventListener('abort', abort)
       clearTimeout(timeout)
       socket.off('error', onError)
       if (!keepsProcess) socket.ref()

@@ -83,3 +83,15 @@ test('an intermediate CA in a truststore admits its own clients, and not those o
     listener.renew?.(trust)
   }
 })
+
+test('a signal ends a handshake that the server never answers', async (t) => {
+  const { network } = nodeEnv()
+  const stop = new AbortController()
+  const closed = Promise.withResolvers<unknown>()
+  const listener = await network.listen({ host: '127.0.0.1', port: 0 }, (connection) =>
+    connection.start({ onData: () => stop.abort(), onClose: closed.resolve }),
+  )
+  t.after(() => listener.close())
+  await assert.rejects(network.connect(listener.address, { tls: {}, signal: stop.signal }), { code: 'ECONNABORTED' })
+  await closed.promise
+})

@@ -83,7 +83,7 @@ export function encryptingServer(
 /** Connects with TLS. Fails with `NetError`. */
 export function connectEncrypted(
   address: Destination,
-  options: { readonly tls: ConnectTls; readonly timeoutMs: number },
+  options: { readonly tls: ConnectTls; readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
 ): Promise<Connection> {
   const socket = orNetError(`connect to ${hostPort(address)}`, () =>
     tls.connect({ ...SOCKET_OPTIONS, ...connectOptionsOf(options.tls), ...address }),
@@ -91,6 +91,7 @@ export function connectEncrypted(
   return connected(socket, {
     address,
     timeoutMs: options.timeoutMs,
+    signal: options.signal,
     event: 'secureConnect',
     make: (standing) => new NodeConnection(standing, { peerCertificate: peerCertificateOf(standing) }),
   })
