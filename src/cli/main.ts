@@ -18,14 +18,25 @@ if (older !== undefined) {
   useCompileCache()
   endAsOthers()
   outliveTerminal()
-  // EPIPE is not a failure: the user may be piping the help into `head`.
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error
-  })
+  reportOutputErrors()
   const { runProgram } = await import('./program.ts')
   process.exitCode = await runProgram(args, undefined, async () => {
     if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
     const { applyProfile } = await import('./connect/real-profile.ts')
     await applyProfile(args)
+  })
+}
+
+/** Lets the command end as it does after a closed pipe, so that it cleans up, but with a message and the exit code 1. */
+function reportOutputErrors(): void {
+  let hasFailed = false
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    // EPIPE is not a failure: the user may be piping the output into `head`.
+    if (error.code === 'EPIPE' || hasFailed) return
+    hasFailed = true
+    process.stderr.write(`chronik: cannot write to standard output, so the output is incomplete: ${error.message}\n`)
+    process.once('exit', (code) => {
+      if (code === 0) process.exitCode = 1
+    })
   })
 }

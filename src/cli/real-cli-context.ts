@@ -78,8 +78,8 @@ class StreamOutput implements CliOutputStream {
 
   constructor(stream: NodeJS.WriteStream) {
     this.#stream = stream
-    stream.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code !== 'EPIPE') throw error
+    // The entry point reports the error and sets the exit code.
+    stream.on('error', () => {
       this.#closed = true
     })
   }
