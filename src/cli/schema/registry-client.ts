@@ -239,9 +239,11 @@ export class RegistryClient {
     const path = basePath + call.path
     const answer = await this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
     this.#hasResponded = true
-    const value = this.#valueOf(answer, address)
-    this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
-    return value
+    // A refusal such as "subject not found" also shows that this address works.
+    if (answer.status < 500 && !RETRIABLE_STATUSES.includes(answer.status)) {
+      this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
+    }
+    return this.#valueOf(answer, address)
   }
 
   #valueOf({ status, body }: HttpAnswer, address: Address): unknown {

@@ -34,7 +34,8 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
   const request = { ...job.request, limits: { ...job.request.limits, threads: ENGINE_THREADS } }
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
-  const schemas = await openSchemaSource(world, given, signal)
+  let denial: string | undefined
+  const schemas = await openSchemaSource(world, given, signal, (message) => (denial ??= message))
   const display = new QueryDisplay(world, {
     format: request.explain === true || request.parquetFile !== undefined ? undefined : format,
     showsProgress: given.quiet !== true,
@@ -53,7 +54,7 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
     const cut = display.rowCount > 0 ? ` after ${plural(display.rowCount, noun)}; the result is incomplete` : ''
     // Ctrl-C may also have reached the engine's process, so the error need not say "cancelled".
     if (signal.aborted) throw new Failure(`stopped${cut}`, { cause: error })
-    const failure = error instanceof QueryError ? failureOfQuery(world, given, error) : error
+    const failure = error instanceof QueryError ? failureOfQuery(world, given, error, denial) : error
     if (cut === '' || !(failure instanceof Failure)) throw failure
     throw new Failure(`${failure.message}\nThe query failed${cut}.`, { cause: error })
   } finally {
@@ -66,10 +67,14 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
   if (!world.output.isClosed) report(world, given, job, summary)
 }
 
-function failureOfQuery(world: SqlCliContext, given: QueryCommandOptions, error: QueryError): Failure {
+/** `denial` says why a schema could not be read, which may be why the query found no such column. */
+function failureOfQuery(world: SqlCliContext, given: QueryCommandOptions, error: QueryError, denial?: string): Failure {
   const hints: Partial<Record<QueryErrorCode, string>> = {
     'unknown-topic': `${suggestedCommand(world, given, 'topic list')} lists the topics`,
     'memory-limit': '"chronik sql --memory 2GB" gives a query more',
+  }
+  if (denial !== undefined && error.code === 'invalid-query') {
+    return new Failure(`${error.message}\nColumns may be missing, because ${denial}`, { cause: error })
   }
   const hint = hints[error.code]
   return new Failure(hint === undefined ? error.message : `${error.message} (${hint})`, {

@@ -13,12 +13,15 @@ const SCHEMA = { type: 'AVRO', text: '"long"', references: [] }
 async function open(given: QueryCommandOptions, properties = '', environment = {}) {
   const time = new FakeClock()
   const stop = new AbortController()
-  const network = { calls: [] as string[], down: [] as number[] }
+  const network = { calls: [] as string[], down: [] as number[], status: 200 }
+  const denials: string[] = []
   const callHttp: SqlCliContext['callHttp'] = async ({ host, port }, { path, headers }) => {
     network.calls.push(
       `${host}:${port}${path.replace(/\/(schemas|subjects)\/.*/, '')} ${headers?.['authorization'] ?? ''}`.trim(),
     )
     if (network.down.includes(port)) throw new NetError('ECONNREFUSED', 'refused')
+    const { status } = network
+    if (status !== 200) return { status, body: JSON.stringify({ error_code: status * 100 + 1, message: 'needs read' }) }
     return { status: 200, body: JSON.stringify({ schema: SCHEMA.text }) }
   }
   const world = {
@@ -31,8 +34,9 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
     world as unknown as SqlCliContext,
     { commandConfig: 'file', ...given },
     stop.signal,
+    (message) => denials.push(message),
   )
-  return { source, network, time, stop, lookUp: () => source.byId({ id: 1 }, 'orders-value') }
+  return { source, network, denials, time, stop, lookUp: () => source.byId({ id: 1 }, 'orders-value') }
 }
 
 test('--registry and --http come before the properties file, and that before the environment', async () => {
@@ -95,4 +99,25 @@ test('a setting that would have no effect is refused, without showing a secret',
       ({ message }: Error) => expected.test(message) && !/hunter2/.test(message),
     )
   }
+})
+
+test('a denied subject has no versions, a denied schema makes its records undecodable, and wrong credentials fail', async () => {
+  const { source, network, denials, lookUp } = await open({ registry: 'http://a:1' }, 'basic.auth.user.info=a:b')
+  network.status = 403
+  assert.deepEqual(await source.versions('orders-value'), [])
+  assert.match(String(await source.byId({ id: 0 }, 'orders-key')), /orders-key: needs read/)
+  assert.equal(denials.length, 0)
+  const message = 'the schema registry refused a request for orders-value: needs read'
+  assert.equal(await lookUp(), message)
+  assert.deepEqual(denials, [message])
+  network.status = 401
+  await assert.rejects(source.versions('orders-value'), /refused the credentials/)
+})
+
+test('the address that responded is asked first from then on, even if it found no subject', async () => {
+  const { source, network } = await open({ registry: 'http://a:1,http://b:2' })
+  network.down.push(1)
+  network.status = 404
+  for (const subject of ['orders-value', 'payments-value']) assert.deepEqual(await source.versions(subject), [])
+  assert.deepEqual(network.calls, ['a:1', 'b:2', 'b:2'])
 })

@@ -21,11 +21,15 @@ const NO_REGISTRY: SchemaSource = {
     ),
 }
 
-/** Sends nothing yet. `signal` ends the source's requests and their retries. */
+/**
+ * Sends nothing yet. `signal` ends the source's requests and their retries. `onDenied` is told when a record's value needs a schema
+ * that the user may not read.
+ */
 export async function openSchemaSource(
   outer: SqlCliContext,
   given: QueryCommandOptions,
   signal: AbortSignal,
+  onDenied: (message: string) => void,
 ): Promise<SchemaSource> {
   const world: SqlCliContext = {
     ...outer,
@@ -35,14 +39,18 @@ export async function openSchemaSource(
   const config = await commandConfigOf(world, given)
   // The properties file comes before the environment, whose HTTP address may belong to another cluster with other schema ids.
   const isExternal = given.registry !== undefined || (given.http === undefined && Boolean(config?.text(URL_PROPERTY)))
-  if (isExternal) return schemasOf(await openExternalRegistry(world, given, config))
+  if (isExternal) return schemasOf(await openExternalRegistry(world, given, config), onDenied)
   const isGiven = (given.http ?? world.environment[CLUSTER_HTTP_ENV_VAR] ?? config?.http) !== undefined
   if (!isGiven && !isDefaultDevelopmentCluster(resolveBootstrapServers(world, given, config))) return NO_REGISTRY
-  const schemas = schemasOf(await RegistryClient.open(world, given))
+  const schemas = schemasOf(await RegistryClient.open(world, given), onDenied)
   return isGiven ? schemas : ifItExists(schemas)
 }
 
-function schemasOf(registry: RegistryClient): SchemaSource {
+const isDenial = (error: unknown): error is RegistryResponseError =>
+  error instanceof RegistryResponseError && error.status === 403
+
+/** A subject that the user may not read looks like one that does not exist, so a topic of plain JSON needs no ACL on a subject. */
+function schemasOf(registry: RegistryClient, onDenied: (message: string) => void): SchemaSource {
   const schemas = new RegistrySchemas(registry)
   // A registry's own message may be just "Unauthorized", which could as well have come from a broker.
   const explain = (subject: string, error: unknown): never => {
@@ -51,8 +59,16 @@ function schemasOf(registry: RegistryClient): SchemaSource {
     throw new Failure(`the schema registry refused ${refused}: ${error.message}`, { cause: error })
   }
   return {
-    versions: (subject) => schemas.versions(subject).catch((error: unknown) => explain(subject, error)),
-    byId: (schemaId, subject) => schemas.byId(schemaId, subject).catch((error: unknown) => explain(subject, error)),
+    versions: (subject) =>
+      schemas.versions(subject).catch((error: unknown) => (isDenial(error) ? [] : explain(subject, error))),
+    byId: (schemaId, subject) =>
+      schemas.byId(schemaId, subject).catch((error: unknown) => {
+        if (!isDenial(error)) return explain(subject, error)
+        const message = `the schema registry refused a request for ${subject}: ${error.message}`
+        // A binary key, such as a small int64, may only seem to name a schema.
+        if (subject.endsWith('-value')) onDenied(message)
+        return message
+      }),
   }
 }
 
