@@ -4,11 +4,12 @@
 const FORMULA = /^[\t\r\n]|^\s*[=+\-@＝＋－＠]/
 /** Matches numbers that a spreadsheet would round to 15 digits or strip of leading zeros. */
 const ALTERED_NUMBER = /^(\d{16,}|0\d+)$/
+const MONTH =
+  'jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t(ember)?)?|oct(ober)?|(nov|dec)(ember)?'
 /** Matches the words that may be part of a number, a date or a time: `1e5`, `2026-01-02T12:30Z`, `5 pm`, `Jan 2`. */
-const VALUE_WORD =
-  /(?<=\d ?)(?:[ap]m?|[etz])(?![a-z])|jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?|sep(?:t(?:ember)?)?|oct(?:ober)?|(?:nov|dec)(?:ember)?/gi
+const VALUE_WORD = new RegExp(`(?<=\\d ?)([ap]m?|[etz])(?![a-z])|${MONTH}`, 'gi')
 /** Matches a character that no number, date, time, percentage or amount of money has outside those words. */
-const TEXT_CHARACTER = /[^\p{Nd}\p{Sc}\s.,:/()%+\-]/u
+const TEXT_CHARACTER = /[^\p{Nd}\p{Sc}\s.,:/()%+-]/u
 const CONSTANT = /^\s*(?:true|false|#n\/a|#name\?|#(?:div\/0|null|num|ref|value)!)\s*$/i
 
 /** Whether a spreadsheet may convert the text to a value. The exact rules vary by program and locale, so this errs towards true. */
