@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
+import { fetch } from '../protocol/messages/fetch.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { joinGroup } from '../protocol/messages/join-group.ts'
 import { RequestError, type RequestFault } from './client-error.ts'
@@ -82,6 +83,19 @@ test('a throttled client sends nothing until the throttle time has passed', asyn
   await simulation.settle(connection.request(metadata, ALL))
   assert.ok(Math.abs(simulation.nowMs - sinceMs - 600) < 50, `${simulation.nowMs - sinceMs}`)
   connection.close()
+})
+
+test('the timeout of a fetch starts when the throttle time has passed', async () => {
+  let delayMs = 0
+  const { simulation, connection } = await connected(() => delayMs, 100, 90_000)
+  const nothing = () => ({ maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] })
+  const fetchFault = () => simulation.settle(fault(connection.request(fetch, nothing, { versionMax: 12 })))
+  await simulation.settle(connection.request(metadata, ALL))
+  assert.equal(await simulation.settle(fault(connection.request(metadata, ALL))), 'not-sent')
+  assert.equal(await fetchFault(), 'none')
+  assert.ok(simulation.nowMs >= 90_000)
+  delayMs = 5000
+  assert.equal(await fetchFault(), 'timed-out')
 })
 
 test('a refused connection is reported as not sent', async () => {

@@ -80,6 +80,7 @@ const REAUTHENTICATE_FRACTION = 0.8
 const UPLOAD_BYTES_PER_MS_MIN = 32
 /** The cap on bytes of earlier acks=0 requests that count toward a request's upload time, since socket buffers hold no more than this. */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024
+const FETCH_API_NAMES: readonly string[] = ['Fetch', 'ShareFetch']
 
 export class BrokerConnection {
   readonly address: NetAddress
@@ -96,6 +97,8 @@ export class BrokerConnection {
   #blocked = false
   /** Set while the broker throttles this client for exceeding a quota (KIP-219). Nothing is sent meanwhile. */
   #throttled: Timer | undefined
+  /** The monotonic time at which the latest throttle ends. */
+  #throttledUntilMs = -Infinity
   /** The monotonic time since which a response has been outstanding with no bytes arriving. */
   #silentSinceMs: number | undefined
   /** The monotonic time at which bytes last arrived. */
@@ -335,6 +338,7 @@ export class BrokerConnection {
   /** Pauses sending for the throttle time, because requests sent earlier would sit unread at the broker and time out. */
   #throttle(waitMs: number): void {
     if (this.#closed !== undefined) return
+    this.#throttledUntilMs = this.#env.clock.monotonicMs() + waitMs
     this.#throttled?.cancel()
     this.#throttled = this.#env.timers.after(waitMs, () => {
       this.#throttled = undefined
@@ -378,7 +382,10 @@ export class BrokerConnection {
   /** The time until the oldest request times out if there is no further progress. */
   #leftMs(oldest: Pending): number {
     const sentMs = this.#inFlight.length === 0 ? this.#sentMs : -Infinity
-    const progressMs = Math.max(oldest.sinceMs, this.#receivedMs, sentMs)
+    // One large response can earn a throttle far longer than a fetch's timeout. Other requests keep to their callers' time limits.
+    const waitsOutThrottle = oldest.isSasl || FETCH_API_NAMES.includes(oldest.apiName)
+    const throttledUntilMs = waitsOutThrottle ? this.#throttledUntilMs : -Infinity
+    const progressMs = Math.max(oldest.sinceMs, this.#receivedMs, sentMs, throttledUntilMs)
     return progressMs + oldest.timeoutMs + oldest.uploadMs - this.#env.clock.monotonicMs()
   }
 

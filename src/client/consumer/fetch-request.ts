@@ -78,27 +78,31 @@ export async function fetchBatches(
   const { topicId = ZERO_UUID } = options
   const versionMax = topicId === ZERO_UUID ? FETCH_VERSION_MAX : FETCH_VERSION_BY_ID
   const connection = await cluster.connectionTo(at.node, at.lane)
-  const answer = await connection.request(
-    fetch,
-    () => ({
-      isolationLevel: ISOLATION_CODES[options.isolation ?? 'read_uncommitted'],
-      maxWaitMs: options.fetchWaitMs,
-      minBytes: options.fetchBytesMin,
-      maxBytes: options.fetchBytesMax,
-      topics: byTopic(wanted).map(([topic, partitions]) => ({
-        topic,
-        topicId,
-        partitions: partitions.map(({ partition, offset, leaderEpoch }) => ({
-          partition,
-          fetchOffset: offset,
-          currentLeaderEpoch: leaderEpoch,
-          partitionMaxBytes: options.partitionBytesMax,
+  const request = () =>
+    connection.request(
+      fetch,
+      () => ({
+        isolationLevel: ISOLATION_CODES[options.isolation ?? 'read_uncommitted'],
+        maxWaitMs: options.fetchWaitMs,
+        minBytes: options.fetchBytesMin,
+        maxBytes: options.fetchBytesMax,
+        topics: byTopic(wanted).map(([topic, partitions]) => ({
+          topic,
+          topicId,
+          partitions: partitions.map(({ partition, offset, leaderEpoch }) => ({
+            partition,
+            fetchOffset: offset,
+            currentLeaderEpoch: leaderEpoch,
+            partitionMaxBytes: options.partitionBytesMax,
+          })),
         })),
-      })),
-      forgottenTopicsData: [],
-    }),
-    { versionMax, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
-  )
+        forgottenTopicsData: [],
+      }),
+      { versionMax, timeoutMs: options.fetchWaitMs + ANSWER_GRACE_MS },
+    )
+  let answer = await request()
+  // Apache Kafka answers a throttled fetch without any partitions. The connection holds the next one back for the throttle time.
+  while (answer.errorCode === 0 && answer.throttleTimeMs > 0 && answer.responses.length === 0) answer = await request()
   throwIfError(answer.errorCode, 'fetch')
   const asked = new Set(wanted.map(clientPartitionKey))
   const partitions = new Map<string, FetchedBatches>()
