@@ -6,7 +6,12 @@ export function nearestName(name: string, known: readonly string[]): string | un
   let bestDistance = Math.max(1, Math.floor(name.length / 3)) + 1
   for (const candidate of known) {
     const distance = editDistance(name.toLowerCase(), candidate.toLowerCase())
-    if (distance < bestDistance) {
+    const isCloserInCase =
+      distance === bestDistance &&
+      best !== undefined &&
+      best.toLowerCase() === candidate.toLowerCase() &&
+      editDistance(name, candidate) < editDistance(name, best)
+    if (distance < bestDistance || isCloserInCase) {
       best = candidate
       bestDistance = distance
     }

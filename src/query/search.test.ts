@@ -11,6 +11,7 @@ const RECORDS: readonly (readonly [key: string | null, value: string | null, hea
   [null, String.raw`{"id":4711,"path":"C:\\temp","said":"it's \"50%\""}`],
   ['login', 'ok', ['Trace', 'abc123']],
   [null, 'a\0b 500', ['empty', null]],
+  ['ΟΔΟΣ', 'νομος'],
 ]
 
 let instance: DuckDBInstance
@@ -45,6 +46,7 @@ test('each word or phrase must occur in the key, the value or a header, ignoring
     ärger: [2],
     'login trace=ABC': [4],
     empty: [5],
+    'οδος ΝΟΜΟΣ': [6],
     value: [],
   })) {
     assert.deepEqual(await hits(text), expected, text)

@@ -59,8 +59,10 @@ const timestampAt = (unixMs: number): string => `epoch_ms(${Math.round(unixMs)})
 function occurrenceOf(term: string): string {
   // JSON escapes quotes, backslashes and control characters, so a term that has any is looked for in both spellings.
   const spellings = [...new Set([term, JSON.stringify(term).slice(1, -1)])]
+  // `lower` turns Σ into σ even at the end of a word, where Greek writes ς. Only a term with a sigma pays for the replacement.
+  const folded = (text: string): string => (/[Σσς]/.test(term) ? `replace(lower(${text}), 'ς', 'σ')` : `lower(${text})`)
   const isIn = (text: string): string =>
-    spellings.map((spelling) => `contains(lower(${text}), lower(${textLiteral(spelling)}))`).join(' OR ')
+    spellings.map((spelling) => `contains(${folded(text)}, ${folded(textLiteral(spelling))})`).join(' OR ')
   const inHeaders = `len(list_filter(_kafka_headers, lambda h: ${isIn("concat(h.key, '=', h.value)")})) > 0`
   return `(${isIn('_kafka_value')} OR ${isIn('_kafka_key')} OR ${inHeaders})`
 }

@@ -101,6 +101,72 @@ test('a typo names the column or topic', async () => {
   }
 })
 
+test('a missing column is not taken for a function of the session', async () => {
+  for (const name of ['user', 'current_user', 'session_user', 'current_role', 'current_schema', 'current_catalog']) {
+    const message = new RegExp(`^There is no column "${name}".*--column ${name}=`)
+    await assert.rejects(ask(`FROM orders WHERE id < 0 AND ${name} = 'bob'`), { code: 'invalid-query', message })
+  }
+  await writeTopic(cluster, 'logins', 1, ['{"user":"bob"}'])
+  for (const sql of ['SELECT (SELECT user) FROM logins', "SELECT max(id) AS user FROM orders HAVING user = '3'"]) {
+    await assert.rejects(ask(sql), { message: /as in t\.user, or repeat the expression/ }, sql)
+  }
+  const queries = [
+    "SELECT user FROM logins WHERE user = 'bob' GROUP BY user",
+    "SELECT 'bob' AS user FROM range(1) WHERE user = 'bob' GROUP BY user ORDER BY user",
+    "WITH c(user) AS (SELECT 'bob') SELECT user FROM c",
+    "SELECT user FROM (SELECT 'bob' AS user)",
+    'SELECT (SELECT l.user) FROM logins l',
+    "SELECT list_transform(['bob'], lambda user: user)[1]",
+    "SELECT b FROM (SELECT 'bob' AS user, user AS b)",
+  ]
+  const { rows } = await ask(queries.map((sql) => `(${sql})`).join(' UNION ALL '))
+  assert.deepEqual(
+    rows,
+    queries.map(() => ['bob']),
+  )
+})
+
+test('an error names its cause, if that is known', async () => {
+  await writeTopic(cluster, 'framed', 1, ['\0\0\0\0\x01x'])
+  await writeTopic(cluster, 'nan', 1, ['{"paid":NaN}'])
+  await writeTopic(cluster, 'order', 1, [])
+  await writeTopic(cluster, 'Nested', 1, [])
+  await writeTopic(cluster, 'nested', 1, ['{"m":{"a":1},"st":200}', '{"st":"OK"}'])
+  for (const [sql, message] of [
+    ['SELECT paid FROM framed', /^(?!.*--column).*name a schema.*no schema registry/],
+    ['SELECT paid FROM nan', /^(?!.*--column).*do not parse: .*JSON/],
+    ['SELECT paid FROM "order"', /^(?!.*--column).*order is empty/],
+    ['SELECT * FROM order', /needs double quotes: "order"/],
+    ['FROM nestde', /Did you mean "nested"/],
+    ['SELECT n.m.b FROM nested n', /no field "m\.b".*--column m\.b=VARCHAR/],
+    ['FROM orders WHERE id = "Lyon"', /^There is no column "Lyon"\. Text needs single quotes: 'Lyon'/],
+    ["FROM nested WHERE st = 'OK'", /"st" ->> '\$'.*--column st=VARCHAR/],
+  ] as const) {
+    await assert.rejects(ask(sql), { message }, sql)
+  }
+})
+
+test('an override without effect is reported', async () => {
+  const warnings = async (sql: string, ...names: string[]): Promise<string> =>
+    (await ask({ sql, columns: names.map((name) => ({ name, type: 'DOUBLE' })) })).warnings.join('\n')
+  assert.match(await warnings('SELECT amount FROM orders', 'amuont'), /"amuont".*does not use.*mean "amount"/)
+  assert.match(await warnings('FROM orders', 'amuont'), /"amuont".*no record/)
+  assert.equal(await warnings('SELECT o.amount, s.salary FROM orders o, salaries s', 'amount', 'salary'), '')
+  assert.equal(await warnings('DESCRIBE orders', 'amount'), '')
+  await writeTopic(
+    cluster,
+    'rare',
+    1,
+    Array.from({ length: 5000 }, (_, i) => `{"l":[{"${i === 2500 ? 'b' : 'a'}":1}]}`),
+  )
+  assert.match(await warnings('SELECT max(l) FROM rare', 'l.b', 'l.c'), /^The type given for "l\.c"[^\n]*$/)
+})
+
+test('an integer that Parquet cannot hold is refused with a remedy', async () => {
+  const request = { sql: `SELECT ${2n ** 127n - 1n} AS big`, parquetFile: path.join(directory, 'big.parquet') }
+  await assert.rejects(ask(request), { code: 'query-failed', message: /39 digits.*CAST\("big" AS VARCHAR\)\.$/ })
+})
+
 test("an error of the caller's functions is passed on", async () => {
   const error = new Error('the registry is down')
   const schemas = { byId: () => Promise.reject(error), versions: () => Promise.reject(error) }

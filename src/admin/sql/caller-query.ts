@@ -15,7 +15,7 @@ import type { sqlOperations } from '../api/operations/sql.ts'
 import type { QuotaMeter } from '../api/quota-meter.ts'
 import { ApiError } from '../errors.ts'
 import { CallerSchemas, type SqlRegistry } from './caller-schemas.ts'
-import { apiErrorOfQueryError } from './query-errors.ts'
+import { apiErrorOfQueryError, withHttpAdvice } from './query-errors.ts'
 import type { SqlMetrics } from './sql-metrics.ts'
 
 export type SqlRequest = OperationInput<(typeof sqlOperations)['sql']>['body']
@@ -73,7 +73,7 @@ export class CallerQuery {
       // The query may have computed for a long time since its last fetch.
       this.#checkCaller()
       const { rowCount: _, elapsedMs, ...rest } = summary
-      return { ...rest, rows, elapsedMs: Math.round(elapsedMs) }
+      return { ...rest, rows, warnings: rest.warnings.map(withHttpAdvice), elapsedMs: Math.round(elapsedMs) }
     } catch (error) {
       if (!(error instanceof QueryError)) throw apiErrorOfClientError(error) ?? error
       throw apiErrorOfQueryError(error, { wasSchemaDenied: this.#schemas.wasDenied })

@@ -28,10 +28,24 @@ const MAPPINGS: Readonly<Record<QueryErrorCode, Mapping>> = {
 const SCHEMA_DENIED =
   '\nSome fields are missing, because records use a schema that you may not read; ask for the ACL operation read on its subject.'
 
+/** The option as `columnOption` writes it: bare, or quoted for a shell. */
+const COLUMN_OPTION = /--column (?:'((?:[^']|'\\'')*)'(?!\\)|([\w.]+=\w+))/g
+
+/** The engine's messages advise the command line's `--column`, which has other names here. */
+export function withHttpAdvice(message: string): string {
+  return message.replaceAll(COLUMN_OPTION, (_, quoted: string | undefined, bare: string) => {
+    const setting = quoted?.replaceAll("'\\''", "'") ?? bare
+    return `${setting} in "Column types" (the API's "columns")`
+  })
+}
+
 export function apiErrorOfQueryError(error: QueryError, { wasSchemaDenied }: { wasSchemaDenied: boolean }): ApiError {
   const { code, limit } = MAPPINGS[error.code]
   if (limit === undefined) {
-    return new ApiError(code, error.message + (code === 'INVALID_QUERY' && wasSchemaDenied ? SCHEMA_DENIED : ''))
+    return new ApiError(
+      code,
+      withHttpAdvice(error.message) + (code === 'INVALID_QUERY' && wasSchemaDenied ? SCHEMA_DENIED : ''),
+    )
   }
   const [name, config] = limit
   const message = `${error.message}\nThe node's config ${config} sets this limit, which does not apply to chronik sql.`

@@ -12,8 +12,8 @@ export interface ScanState {
   bytesBeforeRow: number
   /** Called for a field of a record that its struct lacks. */
   onUnknownField(parent: ColumnBuffer, name: string): void
-  /** Called for a number in a JSON column that the user did not choose. */
-  onNumberAsJson(buffer: ColumnBuffer, text: string): void
+  /** Called for a number or string in a JSON column that the user did not choose. */
+  onScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void
 }
 
 /** The buffers of a struct's fields, by their names in the records. A field that the query does not use is null. */
@@ -129,9 +129,9 @@ export class ColumnBuffer {
     }
   }
 
-  /** SQL compares a JSON number with an integer by rounding it, and with other JSON as text. So the user must hear of it. */
-  reportNumberAsJson(text: string): void {
-    this.#state.onNumberAsJson(this, text)
+  /** SQL compares a JSON number with an integer by rounding it, and matches a JSON string with its quotes. So the user must hear of it. */
+  reportScalarAsJson(kind: 'number' | 'string'): void {
+    this.#state.onScalarAsJson(this, kind)
   }
 
   /** Makes room for `rows` rows. */

@@ -22,7 +22,7 @@ function excerpt(text: string, length: number): string {
 }
 
 /** Quotes the option for a shell, because field names come from the records. */
-function columnOption(path: string, type: string): string {
+export function columnOption(path: string, type: string): string {
   const argument = `${excerpt(path, PATH_CHARACTERS_MAX)}=${type}`
   return `--column ${/^[\w.=]+$/.test(argument) ? argument : `'${argument.replaceAll("'", "'\\''")}'`}`
 }
@@ -57,6 +57,14 @@ export function numberAsJsonMessage(buffer: ColumnBuffer, position: RecordPositi
     `The field ${quoteExcerpt(buffer.place.path)} is JSON of mixed types, with a number in ${recordPositionText(position)}. ` +
     'SQL rounds such a number to compare it with an integer, and sorts it as text, so use TRY_CAST(… AS DOUBLE). ' +
     `To end this warning, give ${remedyOption(buffer, 'JSON')}`
+  )
+}
+
+export function stringAsJsonMessage(buffer: ColumnBuffer, position: RecordPosition): string {
+  return (
+    `The field ${quoteExcerpt(buffer.place.path)} is JSON of mixed types, with a string in ${recordPositionText(position)}. ` +
+    "LIKE and text functions see such a string with its quotes, and so miss it. Use (… ->> '$'), " +
+    `or read the field as text with ${remedyOption(buffer, 'VARCHAR')}`
   )
 }
 

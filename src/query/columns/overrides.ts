@@ -72,30 +72,32 @@ export function withOverride(columns: readonly Column[], { name, type }: Declare
       `Cannot set the type of the column ${quoteExcerpt(name)}: names that begin with _kafka_ are reserved. Use CAST in the query.`,
     )
   }
-  return withField(columns, name, type)
+  return withField(columns, name, { type, isDeclared: true, declaredAs: name })
 }
 
-function withField(fields: readonly Column[], path: string, type: ColumnType): Column[] {
+type Declaration = Pick<Column, 'type' | 'isDeclared' | 'declaredAs'>
+
+function withField(fields: readonly Column[], path: string, declaration: Declaration): Column[] {
   const find = (name: string): Column | undefined =>
     fields.find((field) => field.name === name) ??
     fields.find((field) => field.source === name) ??
     fields.find((field) => field.name.toLowerCase() === name.toLowerCase())
   const whole = find(path)
-  if (whole !== undefined) return fields.with(fields.indexOf(whole), { ...whole, type, isDeclared: true })
+  if (whole !== undefined) return fields.with(fields.indexOf(whole), { ...whole, ...declaration })
   for (const parent of fields) {
     const { length } = parent.name
     if (path[length] !== '.' || path.length === length + 1 || find(path.slice(0, length)) !== parent) continue
-    const changed = withNestedField(parent.type, path.slice(length + 1), type)
+    const changed = withNestedField(parent.type, path.slice(length + 1), declaration)
     if (changed !== undefined) return fields.with(fields.indexOf(parent), { ...parent, type: changed })
   }
-  return [...fields, { name: path, source: path, type, isDeclared: true }]
+  return [...fields, { name: path, source: path, ...declaration, isAdded: true }]
 }
 
 /** A path passes through lists and maps to the structs in them. Returns undefined if there is no struct. */
-function withNestedField(parent: ColumnType, path: string, type: ColumnType): ColumnType | undefined {
-  if (parent === UNKNOWN_TYPE) return { kind: 'STRUCT', fields: withField([], path, type) }
-  if (parent.kind === 'STRUCT') return { kind: 'STRUCT', fields: withField(parent.fields, path, type) }
+function withNestedField(parent: ColumnType, path: string, declaration: Declaration): ColumnType | undefined {
+  if (parent === UNKNOWN_TYPE) return { kind: 'STRUCT', fields: withField([], path, declaration) }
+  if (parent.kind === 'STRUCT') return { kind: 'STRUCT', fields: withField(parent.fields, path, declaration) }
   if (parent.kind !== 'LIST' && parent.kind !== 'MAP') return undefined
-  const element = withNestedField(parent.element, path, type)
+  const element = withNestedField(parent.element, path, declaration)
   return element && { kind: parent.kind, element }
 }

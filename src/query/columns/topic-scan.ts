@@ -6,7 +6,6 @@ import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { frameOf } from '../../schemas/records/framing.ts'
 import { QueryError } from '../result.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
-import { remedyFor } from './json/convert.ts'
 import { isJson, JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
 import { setKeyText, setSearchableText } from './json/text.ts'
@@ -17,10 +16,12 @@ import {
   type RecordPosition,
   recordPositionText,
   sameNameMessages,
+  stringAsJsonMessage,
   unknownFieldMessage,
 } from './messages.ts'
+import type { OverrideUsage } from './override-usage.ts'
 import type { RecordSchemas } from './record-schemas.ts'
-import { type Column, UNKNOWN_TYPE } from './types.ts'
+import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
 export interface TopicScanOptions {
@@ -31,6 +32,7 @@ export interface TopicScanOptions {
   readonly projection: readonly (Column | undefined)[]
   readonly keySchemas: RecordSchemas
   readonly valueSchemas: RecordSchemas
+  readonly overrideUsage: OverrideUsage
   readonly warn: (subject: string, message: () => string) => void
 }
 
@@ -65,7 +67,7 @@ export class TopicScan {
       bytes: 0,
       bytesBeforeRow: 0,
       onUnknownField: (parent, name) => this.#warnOfField(`${parent.place.path}.${name}`),
-      onNumberAsJson: (buffer, text) => this.#reportNumberAsJson(buffer, text),
+      onScalarAsJson: (buffer, kind) => this.#warnOfScalarAsJson(buffer, kind),
     }
     const buffers = new Map<Column | undefined, ColumnBuffer>()
     for (const column of new Set(projection)) {
@@ -90,6 +92,7 @@ export class TopicScan {
     }
     this.#kafka = Object.fromEntries(KAFKA_COLUMNS.map((column) => [column.name, buffers.get(column)]))
     this.#readJsonObject = jsonObjectReader(this.#fields)
+    this.#noteOverrides()
   }
 
   get isFull(): boolean {
@@ -120,6 +123,7 @@ export class TopicScan {
 
   /** Empties the chunk. */
   reset(): void {
+    this.#noteOverrides()
     for (const buffer of this.#distinctBuffers) buffer.reset(this.rowCount)
     this.rowCount = 0
     this.#state.bytes = 0
@@ -223,9 +227,17 @@ export class TopicScan {
     }
   }
 
-  #reportNumberAsJson(buffer: ColumnBuffer, text: string): void {
-    if (buffer.type === UNKNOWN_TYPE) throw new MisfitError(buffer, text, remedyFor({ kind: 'BIGINT' }, text))
-    this.#options.warn(`number ${buffer.place.path}`, () => numberAsJsonMessage(buffer, this.#position()))
+  #warnOfScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void {
+    const message = kind === 'number' ? numberAsJsonMessage : stringAsJsonMessage
+    this.#options.warn(`${kind} ${buffer.place.path}`, () => message(buffer, this.#position()))
+  }
+
+  #noteOverrides(): void {
+    const { projection, overrideUsage } = this.#options
+    overrideUsage.hasScan = true
+    for (const [i, column] of projection.entries()) {
+      if (column !== undefined) overrideUsage.note(column, this.buffers[i]!)
+    }
   }
 
   #warnOfField(path: string): void {

@@ -7,6 +7,7 @@ import type { SchemaWithReferences } from '../../schemas/schema.ts'
 import type { ColumnOverride } from '../query.ts'
 import { inferJsonFields } from './json/infer.ts'
 import { KAFKA_COLUMNS } from './kafka-columns.ts'
+import { OverrideUsage } from './override-usage.ts'
 import { parseOverrides, withOverride } from './overrides.ts'
 import { formatOf, RecordSchemas, type SchemaLookUp } from './record-schemas.ts'
 import { Shape } from './shape.ts'
@@ -28,16 +29,20 @@ export interface TopicTableOptions {
 }
 
 const WARNINGS_MAX = 10
+const REASON_CHARACTERS_MAX = 500
 
 export class TopicTable {
   /** The value's fields, followed by the `_kafka_` columns. */
   readonly columns: readonly Column[]
+  readonly overrideUsage: OverrideUsage = new OverrideUsage()
   readonly #topic: string
   readonly #fields: readonly Column[]
   readonly #keySchemas: RecordSchemas
   readonly #valueSchemas: RecordSchemas
   /** By subject, so that each is reported once. */
   readonly #warnings = new Map<string, string>()
+  #sampledRecords = 0
+  #undecodableInSample: { count: number; readonly firstReason: string } | undefined
 
   /** Throws QueryError if an override is invalid. */
   constructor({ topic, versions, sample, overrides, schemaById }: TopicTableOptions) {
@@ -54,6 +59,18 @@ export class TopicTable {
     return [...this.#warnings.values()]
   }
 
+  /** Says why the sample may have missed fields, if that is known. `isCertain` means that it could not show any. */
+  sampleProblem(): { readonly message: string; readonly isCertain: boolean } | undefined {
+    if (this.#sampledRecords === 0 && this.#fields.length === 0) {
+      return { message: `The topic ${this.#topic} is empty, so it has only the _kafka_ columns.`, isCertain: true }
+    }
+    if (this.#undecodableInSample === undefined) return undefined
+    const { count, firstReason } = this.#undecodableInSample
+    const isCertain = count === this.#sampledRecords
+    const which = `${isCertain ? 'The' : 'Some'} sampled records of ${this.#topic}`
+    return { message: `${which} add no columns, because they ${firstReason}.`, isCertain }
+  }
+
   /** Starts a scan of the columns with these indexes. Several scans may run at once. */
   scan(projection: readonly number[]): TopicScan {
     return new TopicScan({
@@ -62,6 +79,7 @@ export class TopicTable {
       projection: projection.map((index) => this.columns[index]),
       keySchemas: this.#keySchemas,
       valueSchemas: this.#valueSchemas,
+      overrideUsage: this.overrideUsage,
       warn: (subject, message) => this.#warn(subject, message),
     })
   }
@@ -79,15 +97,19 @@ export class TopicTable {
     }
     describeVersions(({ type }) => type !== 'PROTOBUF')
     for (const record of sample) {
+      this.#sampledRecords++
       const frame = frameOf(record, 'value')
       if (frame === undefined) {
-        if (record.value !== null) inferJsonFields(record.value, root)
+        if (record.value !== null) this.#inferFromJson(record.value, root)
         continue
       }
       const format = this.#valueSchemas.get(frame.schemaId)
-      if (typeof format === 'string') continue
+      if (typeof format === 'string') {
+        this.#noteUndecodable(`name a schema that cannot be read: ${format}`)
+        continue
+      }
       sampled.add(format)
-      if (format.isJson) inferJsonFields(frame.payload, root)
+      if (format.isJson) this.#inferFromJson(frame.payload, root)
       try {
         if (format.messageOf !== undefined) messages.add(format.messageOf(frame.payload))
       } catch (error) {
@@ -102,6 +124,16 @@ export class TopicTable {
       this.#warn('', () => message)
     }
     return root.columns()
+  }
+
+  #inferFromJson(bytes: Uint8Array, root: Shape): void {
+    const error = inferJsonFields(bytes, root)
+    if (error !== undefined) this.#noteUndecodable(`do not parse: ${error}`)
+  }
+
+  #noteUndecodable(reason: string): void {
+    this.#undecodableInSample ??= { count: 0, firstReason: reason.slice(0, REASON_CHARACTERS_MAX) }
+    this.#undecodableInSample.count++
   }
 
   #warn(subject: string, message: () => string): void {

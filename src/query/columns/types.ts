@@ -45,8 +45,8 @@ export interface DecimalType {
   readonly scale: number
 }
 
-/** The type of a field of which nothing is known, as when the sample has only nulls. It holds everything but numbers. */
-export const UNKNOWN_TYPE = { kind: 'JSON' } as const
+/** The type of a field of which nothing is known, as when the sample has only nulls. It holds only strings. */
+export const UNKNOWN_TYPE = { kind: 'VARCHAR' } as const
 
 export type ScalarColumnType = { readonly kind: ScalarColumnKind } | DecimalType
 
@@ -64,6 +64,10 @@ export interface Column {
   readonly type: ColumnType
   /** True if the user chose the type. Values are then converted to it where possible. */
   readonly isDeclared?: boolean
+  /** The name in the override that chose the type. */
+  readonly declaredAs?: string
+  /** True if only an override says that the field exists. */
+  readonly isAdded?: boolean
 }
 
 export const isIntegerKind = (kind: ColumnType['kind']): boolean =>

@@ -2,7 +2,20 @@
 
 import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
 import type { EngineJob } from '../engine-messages.ts'
-import { quoteString } from '../sql-text.ts'
+import { quoteIdentifier, quoteString } from '../sql-text.ts'
+
+/**
+ * DuckDB takes these names for calls without arguments if no column has them, so `WHERE user = 'bob'` would silently match nothing.
+ * A macro that needs an argument hides each function, and the query then fails when it is bound.
+ */
+export const SESSION_KEYWORDS: readonly string[] = [
+  'user',
+  'current_user',
+  'session_user',
+  'current_role',
+  'current_schema',
+  'current_catalog',
+]
 
 export async function openLockedDatabase(
   job: Pick<EngineJob, 'memoryBytes' | 'threads' | 'scratchDirectory' | 'parquetFile'>,
@@ -25,6 +38,7 @@ export async function openLockedDatabase(
     "SET streaming_buffer_size = '1B'",
     'SET enable_caching_operators = false',
     ...(job.parquetFile === undefined ? [] : [`SET allowed_paths = [${quoteString(job.parquetFile)}]`]),
+    ...SESSION_KEYWORDS.map((name) => `CREATE TEMPORARY MACRO ${quoteIdentifier(name)}(hidden) AS hidden`),
     'SET enable_external_access = false',
     'SET lock_configuration = true',
     // `now()` is the start of the transaction, so a pushed-down bound and the query itself see the same time.

@@ -27,7 +27,7 @@ export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promis
   const job = pipe.receive().body as EngineJob
   const link = new RunnerLink(pipe)
   const views = new TopicViews(link)
-  const report = (): EngineReport => ({ counts: link.counts, warnings: views.warnings() })
+  const report = (): EngineReport => ({ counts: link.counts, warnings: views.warnings(job) })
   try {
     const connection = await openLockedDatabase(job)
     const statement = await parseStatement(connection, job.sql)
@@ -49,7 +49,7 @@ export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promis
     if (views.failure !== undefined) throw views.failure.error
     pipe.send({ kind: 'done', rowsInFile, report: report() })
   } catch (error) {
-    const { code, message } = explainEngineError(views.failure?.error ?? error, job, views.columnNames())
+    const { code, message } = explainEngineError(views.failure?.error ?? error, job, [...views.tables.values()])
     pipe.send({ kind: 'failed', code, message })
   }
 }
@@ -97,12 +97,27 @@ async function writeParquet(
   file: string,
 ): Promise<number> {
   const names = distinctNames(columns)
+  const wide: string[] = []
   const selected = columns.map(({ type }, i) => {
     const exact = type.replaceAll(/"[^"]*"|'[^']*'|\w+/g, (word) => EXACT_PARQUET_TYPES.get(word) ?? word)
+    if (exact !== type && type.includes('HUGEINT')) wide.push(quoteIdentifier(names[i]!))
     return `#${i + 1}${exact === type ? '' : `::${exact}`} AS ${quoteIdentifier(names[i]!)}`
   })
   const source = `SELECT ${selected.join()} FROM query(${quoteString(sql)})`
   const options = 'FORMAT parquet, COMPRESSION zstd, USE_TMP_FILE false'
-  const result = await connection.runAndReadAll(`COPY (${source}) TO ${quoteString(file)} (${options})`)
-  return Number(result.value(0, 0))
+  try {
+    const result = await connection.runAndReadAll(`COPY (${source}) TO ${quoteString(file)} (${options})`)
+    return Number(result.value(0, 0))
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    const value = /Could not cast value (-?\d{39}) to DECIMAL\(38,0\)/.exec(error.message)?.[1]
+    // The position in DuckDB's message is one in the COPY statement, which the user did not write.
+    if (value === undefined || wide.length === 0)
+      throw new Error(error.message.replace(/\n+LINE \d+:[^]*/, ''), { cause: error })
+    throw new QueryError(
+      'query-failed',
+      `The value ${value} in the column ${wide.join(' or ')} has 39 digits, but Parquet's numbers hold 38. ` +
+        `Select it as text, as in CAST(${wide[0]} AS VARCHAR).`,
+    )
+  }
 }

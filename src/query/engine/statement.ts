@@ -138,6 +138,12 @@ function syntaxError(sql: string, { error_message: message = 'syntax error', pos
     const start = `LINE ${earlier.length}: ${earlier.at(-1)!.slice(-EXCERPT_CHARACTERS)}`
     const rest = sql.slice(before.length, before.length + EXCERPT_CHARACTERS).split('\n')[0]!
     lines.push('', start + rest, `${' '.repeat(start.length)}^`)
+    const word = /^\w[\w.]*(?![\w.-])/.exec(rest)?.[0]
+    if (word !== undefined && /\b(?:from|join|describe|summarize)$/i.test(before.trimEnd())) {
+      lines.push(
+        `A topic name that is an SQL keyword or begins with a digit needs double quotes: ${quoteIdentifier(word)}`,
+      )
+    }
   }
   const dashed = /\b(?:from|join|describe|summarize)\s+([\w.]+-[\w.-]+)/i.exec(sql)?.[1]
   if (dashed !== undefined) lines.push(`A topic name with dashes needs double quotes: ${quoteIdentifier(dashed)}`)

@@ -2,6 +2,7 @@
 
 import { type DuckDBConnection, type DuckDBDataChunk, DuckDBTableFunction } from '@duckdb/node-api'
 import { duckDbTypeOf, writeChunk } from '../columns/duckdb.ts'
+import { overrideWarnings } from '../columns/override-usage.ts'
 import { type TopicScan, TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
 import { quoteIdentifier } from '../sql-text.ts'
@@ -56,8 +57,10 @@ export class TopicViews {
     return [...this.tables.values()].flatMap(({ columns }) => columns.map(({ name }) => name))
   }
 
-  warnings(): string[] {
-    return [...this.tables.values()].flatMap((table) => table.warnings())
+  warnings({ overrides }: EngineJob): string[] {
+    const tables = [...this.tables.values()]
+    const names = overrides.map(({ name }) => name)
+    return [...tables.flatMap((table) => table.warnings()), ...overrideWarnings(names, tables)]
   }
 
   #tableFunction(name: string, topic: string, table: TopicTable): DuckDBTableFunction {

@@ -4,7 +4,7 @@ import { parseIsoDate, parseIsoTime, parseIsoTimestamp } from '../../../schemas/
 import { isJsonNumberText } from '../../../schemas/exact-json.ts'
 import type { ColumnBuffer } from '../buffer.ts'
 import { NumberRange, scaledInteger, survivesDouble } from '../numbers.ts'
-import { type ColumnType, DECIMAL_DIGITS_MAX, isIntegerKind, typeText } from '../types.ts'
+import { type ColumnType, DECIMAL_DIGITS_MAX, isIntegerKind, typeText, UNKNOWN_TYPE } from '../types.ts'
 
 /** Returns false if the column cannot hold the number exactly. Only a FLOAT or DOUBLE that the user chose rounds. */
 export function trySetNumber(buffer: ColumnBuffer, row: number, text: string): boolean {
@@ -56,6 +56,8 @@ function parseAsInteger(kind: ColumnType['kind'], text: string): bigint | undefi
 
 /** Returns a type that holds both the column's values and this JSON value. */
 export function remedyFor(type: ColumnType, json: string): string {
+  if (type === UNKNOWN_TYPE)
+    return json === 'true' || json === 'false' ? 'BOOLEAN' : remedyFor({ kind: 'BIGINT' }, json)
   if ('element' in type || type.kind === 'STRUCT' || /^[[{]/.test(json)) return 'JSON'
   const isNumeric = isIntegerKind(type.kind) || ['DECIMAL', 'DOUBLE', 'FLOAT'].includes(type.kind)
   if (!isNumeric || !isJsonNumberText(json)) return 'VARCHAR'

@@ -1,10 +1,10 @@
 // Infers the fields of sampled JSON values.
 
+import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import type { Shape } from '../shape.ts'
 import {
   CLOSE_BRACE,
   CLOSE_BRACKET,
-  isJson,
   JsonCursor,
   LETTER_N,
   OPEN_BRACE,
@@ -13,10 +13,19 @@ import {
   startsNumber,
 } from './cursor.ts'
 
-/** Adds the fields of a JSON object to the shape. Any other input adds nothing. */
-export function inferJsonFields(bytes: Uint8Array, root: Shape): void {
+/** Adds the fields of a JSON object to the shape. Any other input adds nothing. Returns the error if it only begins like an object. */
+export function inferJsonFields(bytes: Uint8Array, root: Shape): string | undefined {
   const cursor = new JsonCursor().start(bytes)
-  if (cursor.peek() === OPEN_BRACE && isJson(bytes)) infer(cursor, root)
+  if (cursor.peek() !== OPEN_BRACE) return undefined
+  try {
+    cursor.skipValue()
+    cursor.finish()
+  } catch (error) {
+    if (error instanceof InvalidRecordError) return error.message
+    throw error
+  }
+  infer(cursor.start(bytes), root)
+  return undefined
 }
 
 function infer(cursor: JsonCursor, shape: Shape | undefined): void {

@@ -18,7 +18,7 @@ test('plain JSON becomes typed columns, and a field of mixed types is JSON', asy
     tags: 'VARCHAR[]',
     at: 'STRUCT(x BIGINT, y STRUCT(z BOOLEAN)[])',
     any: 'JSON',
-    none: 'JSON',
+    none: 'VARCHAR',
   })
   assert.deepEqual(await table.rows('SELECT id, price, ok, name, tags, "at", "any", "none" FROM t'), [
     ['9223372036854775807', '1.0', 'true', 'a longer name than 12', '[a, NULL]', "{'x': 1, 'y': NULL}", '1', null],
@@ -68,7 +68,7 @@ test('a value that does not fit fails the query, and the suggested --column make
   assert.deepEqual(await new TestTable(['{"a":1,"z":1}', '{"a":"x","z":2}'], { sample: 1 }).column('z'), ['1', '2'])
 })
 
-test('a number in a column of mixed types is reported, unless the user chose JSON', async () => {
+test('a number or string in a column of mixed types is reported, unless the user chose JSON', async () => {
   const warnings = async (column: string, columns = {}): Promise<string> => {
     const table = new TestTable(['{"v":"x","w":"x","n":null}', '{"v":1.5,"w":true}', '{"n":"late"}'], {
       sample: 2,
@@ -77,8 +77,17 @@ test('a number in a column of mixed types is reported, unless the user chose JSO
     await table.column(column)
     return table.table.warnings().join()
   }
-  assert.match(await warnings('v'), /^The field "v" is JSON .* offset 1\. SQL rounds .* --column v=JSON$/)
-  assert.deepEqual([await warnings('w'), await warnings('n'), await warnings('v', { v: 'JSON' })], ['', '', ''])
+  assert.match(await warnings('v'), /The field "v" is JSON .* offset 1\. SQL rounds .* --column v=JSON$/)
+  assert.match(await warnings('w'), /^The field "w" is JSON .* offset 0\. LIKE .* --column w=VARCHAR$/)
+  assert.deepEqual([await warnings('n'), await warnings('v', { v: 'JSON' })], ['', ''])
+})
+
+test('a field that was always null in the sample is text, and any other value does not fit', async () => {
+  const late = (value: string) => new TestTable(['{"n":null}', `{"n":${value}}`], { sample: 1 })
+  assert.deepEqual(await late('"hello"').column("n LIKE 'hel%' AND n = 'hello'"), [null, 'true'])
+  for (const [value, type] of Object.entries({ '1.5': 'DOUBLE', true: 'BOOLEAN', '{}': 'JSON', '[1]': 'JSON' })) {
+    await assert.rejects(late(value).column('n'), new RegExp(`type is unknown.* --column n=${type}$`))
+  }
 })
 
 test('a malformed value is a row with an error and no fields, whichever columns are selected', async () => {

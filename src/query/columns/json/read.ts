@@ -139,8 +139,9 @@ function readOther(cursor: JsonCursor, buffer: ColumnBuffer, row: number, isFrom
   cursor.skipValue()
   if (first === LETTER_N) return
   const { type, place } = buffer
-  if (type.kind === 'JSON' && !place.isDeclared && startsNumber(first))
-    buffer.reportNumberAsJson(cursor.textFrom(start))
+  if (type.kind === 'JSON' && !place.isDeclared && (first === QUOTE || startsNumber(first))) {
+    buffer.reportScalarAsJson(first === QUOTE ? 'string' : 'number')
+  }
   if (type.kind === 'JSON' || (type.kind === 'VARCHAR' && place.isDeclared)) {
     return setSearchableText(buffer, row, cursor.bytes.subarray(start, cursor.at))
   }
