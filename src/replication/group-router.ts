@@ -31,6 +31,8 @@ export class GroupRouter {
 
   delete(group: RaftGroup): void {
     this.#index.delete(group)
+    const { leader, self, term } = group.raft
+    if (leader !== undefined && leader !== self) this.#unknown.closed(group.id, leader, term)
   }
 
   /** Notifies the peers whose messages arrived too early that the group is now open. */

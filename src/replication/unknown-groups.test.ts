@@ -62,3 +62,13 @@ test('the oldest of many thousands of unknown groups are forgotten, but every le
   const here = ['g1 is here, to 2', 'g20000 is here, to 2', 'g20000 is here, to 3']
   assert.deepEqual(told.take(), here)
 })
+
+test('the leader of a closed replica is told once to start over when the replica is created again', () => {
+  const told = new Told()
+  told.groups.closed(A, two, term)
+  assert.deepEqual(told.take(), [])
+  told.groups.opened(A)
+  assert.deepEqual(told.take(), ['deferred of a in 3, to 2', 'a is here, to 2'])
+  told.groups.opened(A)
+  assert.deepEqual(told.take(), [])
+})

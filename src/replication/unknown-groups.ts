@@ -12,6 +12,8 @@ export class UncreatedRaftGroupTracker {
   readonly #send: (to: NodeId, frame: readonly Uint8Array[]) => void
   /** The peers that are waiting for each unknown group. */
   readonly #wanted = new Map<LogId, Set<NodeId>>()
+  /** The leader that each closed group last followed. */
+  readonly #leaders = new Map<LogId, { readonly node: NodeId; readonly term: LeaderEpoch }>()
 
   constructor(send: (to: NodeId, frame: readonly Uint8Array[]) => void) {
     this.#send = send
@@ -35,8 +37,22 @@ export class UncreatedRaftGroupTracker {
     this.#send(from, frame)
   }
 
+  /**
+   * Remembers the leader of a replica that was closed, possibly before it had answered. If a reassignment creates the replica again,
+   * that leader may still be waiting for the answer, and would send nothing more.
+   */
+  closed(group: LogId, leader: NodeId, term: LeaderEpoch): void {
+    const [oldest] = this.#leaders.keys()
+    if (this.#leaders.size >= WANTED_MAX && oldest !== undefined) this.#leaders.delete(oldest)
+    this.#leaders.set(group, { node: leader, term })
+  }
+
   /** Notifies the waiting peers that the group is open. */
   opened(group: LogId): void {
+    const leader = this.#leaders.get(group)
+    this.#leaders.delete(group)
+    // Answer in place of the closed replica. The leader then forgets what it has in flight, and probes the new one.
+    if (leader !== undefined) this.onMessage(leader.node, group, { kind: 'append', term: leader.term })
     const wanting = this.#wanted.get(group)
     this.#wanted.delete(group)
     for (const node of wanting ?? []) {
