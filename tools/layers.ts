@@ -12,7 +12,7 @@ export const layers: readonly (readonly string[])[] = [
   ['partition', 'controller', 'groups', 'transactions', 'share', 'schema-registry', 'tiering'],
   ['broker', 'backup', 'query'],
   ['restore'],
-  ['link'],
+  ['link', 'iceberg'],
   ['admin'],
   ['server'],
   ['chaos'],
