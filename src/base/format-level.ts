@@ -66,9 +66,11 @@ export const FeatureLevel = {
   WIDE_BATCH_HEADERS: 15,
   /** During a record's last delivery attempt, a node can make the other nodes pause their deliveries to the same share group member. */
   SHARE_PAUSES: 15,
+  /** Topics may have the Iceberg configs; the metadata holds Iceberg tables, their writers and the warehouse lease. */
+  ICEBERG: 16,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.LINK_REPORTS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.ICEBERG }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

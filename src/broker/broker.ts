@@ -19,6 +19,7 @@ import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ShareManager } from '../share/share.ts'
 import { servedApis } from './api-table.ts'
+import { icebergApis } from './api-tables/iceberg.ts'
 import { linkApis } from './api-tables/link.ts'
 import { ClientListener } from './connection/client-listener.ts'
 import { ClusterView } from './cluster-view.ts'
@@ -69,6 +70,8 @@ export interface BrokerOptions {
   readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: RemoteLogFactory | undefined
+  /** Whether the data directory is a file-level copy, for Iceberg writers. Absent: it is not. */
+  readonly runsOnCopy?: (() => Promise<boolean>) | undefined
   /** Absent: no metrics are collected. */
   readonly metrics?: Metrics | undefined
 }
@@ -118,7 +121,11 @@ export class Broker {
     this.#balance = new LeaderBalancer({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     this.#budgets = createRequestBudgets(config['chronik.inflight.bytes.max'])
-    const apis = [...servedApis(this.#services), ...linkApis(this.#services)]
+    const apis = [
+      ...servedApis(this.#services),
+      ...linkApis(this.#services),
+      ...icebergApis(this.#services, options.runsOnCopy),
+    ]
     const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
     const dispatcher = new Dispatcher({ apis, authorizer, log: env.log, metrics: counting })
     this.#throttling = new Throttling(env, controller, options.metrics)

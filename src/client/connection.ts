@@ -8,7 +8,7 @@ import type { Connection, NetAddress } from '../env/network.ts'
 import type { Timer } from '../env/env.ts'
 import type { ConnectTls } from '../env/tls.ts'
 import { VERSION } from '../base/version.ts'
-import { LINK_API_KEYS } from '../protocol/api-keys.ts'
+import { ICEBERG_API_KEYS, LINK_API_KEYS } from '../protocol/api-keys.ts'
 import { ErrorCode, errorMessage, errorName } from '../protocol/error-codes.ts'
 import { FrameSplitter } from '../protocol/frames.ts'
 import { peekCorrelationId } from '../protocol/headers.ts'
@@ -263,7 +263,11 @@ export class BrokerConnection {
       throw new Error(`ApiVersions: ${errorName(body.errorCode)}: ${errorMessage(body.errorCode)}`)
     }
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
-    const unlisted = (levels?.maxVersion ?? 0) >= FeatureLevel.LINK ? Object.values(LINK_API_KEYS) : []
+    const level = levels?.maxVersion ?? 0
+    const unlisted = [
+      ...(level >= FeatureLevel.LINK ? Object.values(LINK_API_KEYS) : []),
+      ...(level >= FeatureLevel.ICEBERG ? Object.values(ICEBERG_API_KEYS) : []),
+    ]
     this.#versions = new Map<number, { min: number; max: number }>([
       ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
       ...unlisted.map(({ key }) => [key, { min: 0, max: 0 }] as const),

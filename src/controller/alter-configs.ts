@@ -28,6 +28,7 @@ import {
 import { configEntryJson } from './create-topics.ts'
 import { deadLetterNameProblem, checkConfiguredGroupLimit, checkConfigurableGroupId } from './group-config-rules.ts'
 import { type BatchCommandContext, defineBatchCommand } from './batch-command.ts'
+import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
 import { whyTopicConfigIsImmutable } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
@@ -242,6 +243,7 @@ function resourceOf(
         (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? compactionLagProblem(after) : undefined) ??
         restoreConfigProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
+        icebergConfigProblem(state, { ...topic, before: topic.configs, after }, broker) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
       record: (name, value) => ({ type: 'topicConfig', topicId: topic.id, name, value }),
     }

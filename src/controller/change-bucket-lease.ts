@@ -1,6 +1,6 @@
 // Decides renewals of the cluster's lease on the tiered storage bucket. If several nodes renew the same lease, only one succeeds.
 
-import type { ObjectStoreLeaseChange } from '../base/bucket-lease.ts'
+import type { ObjectStoreLease, ObjectStoreLeaseChange } from '../base/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
 import { json } from '../protocol/json.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
@@ -12,11 +12,17 @@ import type { MetadataRecord } from './metadata/metadata-records.ts'
 const IDS_MAX = 8
 const TOO_EARLY = `The bucket lease needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.BUCKET_LEASE}: run "chronik cluster upgrade".`
 
+export const leaseChangeJson = json.object({
+  replaces: json.nullable(json.string),
+  generation: json.integer,
+  id: json.string,
+})
+
 export const bucketLeaseCommands = {
   /** Returns INVALID_UPDATE_VERSION if the active lease is not the one named in `replaces`. */
   changeBucketLease: defineCommand({
     since: FeatureLevel.BUCKET_LEASE,
-    args: json.tuple(json.object({ replaces: json.nullable(json.string), generation: json.integer, id: json.string })),
+    args: json.tuple(leaseChangeJson),
     result: commandResult,
     refuse: (error) => error,
     decide: (state, [change]) => decideBucketLease(state, change),
@@ -25,16 +31,25 @@ export const bucketLeaseCommands = {
 
 function decideBucketLease(
   state: Pick<MetadataImage, 'bucketLease' | 'features'>,
-  { replaces, generation, id }: ObjectStoreLeaseChange,
+  change: ObjectStoreLeaseChange,
 ): CommandDecision<MetadataRecord, CommandResult> {
   if (activeFeatureLevelOf(state) < FeatureLevel.BUCKET_LEASE) {
     return { changes: [], response: commandError('UNSUPPORTED_VERSION', TOO_EARLY) }
   }
-  const { generation: current = 0, ids: known = [] } = state.bucketLease ?? {}
-  if ((known[0] ?? null) !== replaces || generation <= current) {
+  const lease = leaseAfter(state.bucketLease, change)
+  if (lease === undefined) {
     const response = commandError('INVALID_UPDATE_VERSION', 'Another node has renewed the bucket lease.')
     return { changes: [], response }
   }
-  const ids = generation === current + 1 ? [id, ...known].slice(0, IDS_MAX) : [id]
-  return { changes: [{ type: 'bucketLease', generation, ids }], response: COMMAND_OK }
+  return { changes: [{ type: 'bucketLease', ...lease }], response: COMMAND_OK }
+}
+
+/** Returns the renewed lease, or undefined if the change does not follow the active one. */
+export function leaseAfter(
+  active: ObjectStoreLease | undefined,
+  { replaces, generation, id }: ObjectStoreLeaseChange,
+): ObjectStoreLease | undefined {
+  const { generation: current = 0, ids: known = [] } = active ?? {}
+  if ((known[0] ?? null) !== replaces || generation <= current) return undefined
+  return { generation, ids: generation === current + 1 ? [id, ...known].slice(0, IDS_MAX) : [id] }
 }

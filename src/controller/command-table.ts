@@ -12,6 +12,8 @@ import { tierCommands } from './change-tiers.ts'
 import type { Command } from './commands.ts'
 import { topicCreationCommands } from './create-topics.ts'
 import { topicChangeCommands } from './delete-topics.ts'
+import { icebergLeaseCommands } from './iceberg/lease-commands.ts'
+import { icebergTableCommands } from './iceberg/table-commands.ts'
 import { featureCommands } from './levels.ts'
 import { memberCommands } from './members/member-commands.ts'
 import { nodeCommands } from './node-commands.ts'
@@ -33,6 +35,8 @@ const TABLE = {
   ...tierCommands,
   ...bucketLeaseCommands,
   ...linkCommands,
+  ...icebergLeaseCommands,
+  ...icebergTableCommands,
 }
 
 type Table = typeof TABLE

@@ -22,6 +22,7 @@ import {
   type PlacementNode,
 } from './placement.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
+import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem } from './tiering-rules.ts'
 import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
@@ -167,7 +168,8 @@ function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchC
   if (tieringError !== undefined) return refused(topic, commandError('INVALID_CONFIG', tieringError))
   const ruleError =
     restoreConfigProblem(state, { name: topic.name, isInternal }, undefined, after) ??
-    schemaValidationProblem(state, after)
+    schemaValidationProblem(state, after) ??
+    icebergConfigProblem(state, asked, context.broker)
   if (ruleError !== undefined) return refused(topic, commandError('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)
   if (!placed.ok) return refused(topic, placed.error)

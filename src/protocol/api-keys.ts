@@ -111,7 +111,13 @@ export const LINK_API_KEYS = {
   CommitLinkedOffsets: { key: 25_003, flexibleSince: 0 },
 } as const satisfies Readonly<Record<string, ApiInfo>>
 
-export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS }
+/** Unlisted too. A node serves them if it supports `FeatureLevel.ICEBERG`. */
+export const ICEBERG_API_KEYS = {
+  DescribeIceberg: { key: 25_004, flexibleSince: 0 },
+  AlterIceberg: { key: 25_005, flexibleSince: 0 },
+} as const satisfies Readonly<Record<string, ApiInfo>>
+
+export const ALL_API_KEYS = { ...API_KEYS, ...LINK_API_KEYS, ...ICEBERG_API_KEYS }
 
 export type ApiName = keyof typeof ALL_API_KEYS
 

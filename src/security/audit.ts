@@ -31,6 +31,7 @@ export type AuditAction =
   | 'partitions.reassign'
   | 'link.update'
   | 'link.promote'
+  | 'iceberg.drop'
   | 'cluster.balance'
   | 'feature.upgrade'
   | 'loss.accept'

@@ -51,6 +51,7 @@ import { makeFirstUser } from './first-user.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
+import { openWarehouseCopyMark } from './warehouse-copy-mark.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -286,7 +287,8 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
   const { calls } = node.cluster
-  const broker = newBroker(options, certificates.listeners, { ...shared, calls })
+  const runsOnCopy = openWarehouseCopyMark(env, { dataDir, controller, closing })
+  const broker = newBroker(options, certificates.listeners, { ...shared, calls, runsOnCopy })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     nodeId,

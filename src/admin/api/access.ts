@@ -1,8 +1,9 @@
 // Authorizes HTTP API requests with the same ACLs and the same authorizer as Kafka protocol requests.
 
+import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { aclOperationName } from '../../security/acl-binding.ts'
 import { type Requester, type Authorizer, withoutDenialLogging } from '../../security/authorizer.ts'
-import { type AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { RequestIdentity } from '../callers/request-identity.ts'
 import { ApiError } from '../errors.ts'
 import type { IsAuthorized, Operation } from './operation.ts'
@@ -72,6 +73,14 @@ export function authorizationError(operation: AclOperation, resource: AclResourc
       return new ApiError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message(`transactional id ${name}`))
     default:
       return new ApiError('CLUSTER_AUTHORIZATION_FAILED', message('the cluster'))
+  }
+}
+
+/** Throws ApiError if the configs turn a topic's Iceberg table on, and the caller may not read the topic. */
+export function requireReadForIceberg(may: IsAuthorized, topic: string, configs: Iterable<[string, string]>): void {
+  const isEnabled = [...configs].some(([name, value]) => enablesIceberg({ name, value }))
+  if (isEnabled && !may(AclOperation.read, AclResource.topic, topic)) {
+    throw authorizationError(AclOperation.read, AclResource.topic, topic)
   }
 }
 

@@ -26,6 +26,7 @@ import { superusersProblem } from './superusers.ts'
 import { tieredUploadConfigs } from './tier-copying-configs.ts'
 import { tieredReadConfigs } from './tier-reading-configs.ts'
 import { topicConfigs } from './topic-configs.ts'
+import { icebergBrokerConfigs } from './iceberg-configs.ts'
 import { internalTopicConfigs } from './internal-topic-configs.ts'
 import { transactionConfigs } from './transaction-configs.ts'
 import { consumerGroupConfigs } from './consumer-group-configs.ts'
@@ -375,6 +376,7 @@ export const brokerConfigs = {
   ...sharePartitionConfigs,
   ...schemaRegistryConfigs,
   ...sqlConfigs,
+  ...icebergBrokerConfigs,
   ...balanceConfigs,
   'chronik.groups.max': intConfig({
     default: 20_000,

@@ -174,10 +174,12 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
     return text !== '' && text !== objectStoreConfigs[name].defaultText
   }
   const names = Object.keys(objectStoreConfigs) as Name[]
-  const address = texts.get('chronik.object.store')?.trim() ?? ''
-  if (parseObjectStoreUrl(address)?.kind !== 's3') {
+  const user = ['chronik.object.store', 'chronik.iceberg.warehouse'].find(
+    (name) => parseObjectStoreUrl(texts.get(name)?.trim() ?? '')?.kind === 's3',
+  )
+  if (user === undefined) {
     const idle = names.find((name) => name.startsWith('chronik.s3.') && isSet(name))
-    return idle && `${idle} has no effect without chronik.object.store=s3://…`
+    return idle && `${idle} has no effect without chronik.object.store=s3://… or chronik.iceberg.warehouse=s3://…`
   }
   const isFixed = isSet('chronik.s3.access.key.id')
   if (isFixed !== isSet('chronik.s3.secret.access.key')) {
@@ -187,7 +189,7 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
   const sources = (isFixed ? 1 : 0) + fromElsewhere.filter(isSet).length
   if (sources !== 1) {
     return (
-      `chronik.object.store needs ${sources === 0 ? 'credentials' : 'exactly one source of credentials'}: set ` +
+      `${user} needs ${sources === 0 ? 'credentials' : 'exactly one source of credentials'}: set ` +
       `chronik.s3.access.key.id with its secret, or ${fromElsewhere.join(', or ')}`
     )
   }

@@ -13,6 +13,7 @@ import {
   rejectNonDefault,
   stringConfig,
 } from './definition.ts'
+import { icebergTopicConfigs } from './iceberg-configs.ts'
 import { throttledReplicasConfig } from './reassignment-configs.ts'
 import { schemaValidationConfigs } from './schema-registry-configs.ts'
 
@@ -272,6 +273,7 @@ export const topicConfigs = {
     refuse: rejectNonDefault(false, 'an unclean election could lose acknowledged records'),
   }),
   ...schemaValidationConfigs,
+  ...icebergTopicConfigs,
   'chronik.restored.from': stringConfig({
     default: '',
     documentation:

@@ -3,6 +3,7 @@
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
 import { groupDefaultConfigs, type GroupDefaultConfigName, groupDefaultsProblem } from './group-default-configs.ts'
+import { warehouseProblem } from './iceberg-configs.ts'
 import { findKafkaOnlyConfig } from './kafka-configs.ts'
 import { staticConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
@@ -46,6 +47,7 @@ export function validateBrokerConfigs(
   return (
     validate(staticConfigDefinition, 'broker', all) ??
     objectStoreProblem(given) ??
+    warehouseProblem(given) ??
     groupDefaultsProblem((name) => Number(given.get(name) ?? inherited?.[name] ?? groupDefaultConfigs[name].default))
   )
 }

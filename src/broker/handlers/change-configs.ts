@@ -1,12 +1,13 @@
 // What AlterConfigs and IncrementalAlterConfigs share: authorization per resource, the audit log, and the response.
 
-import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import { ResourceType } from '../../controller/commands.ts'
+import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { handleAuthorizedItems } from './authorized-items.ts'
-import { alterConfigsAuthorizationError } from './config-authorization.ts'
+import { alterConfigsAuthorizationError, ICEBERG_NEEDS_READ, maySetIcebergMode } from './config-authorization.ts'
 import { auditConfigChange } from './log-change.ts'
 
 type Request = RequestOf<typeof alterConfigs>
@@ -23,7 +24,12 @@ export async function changeConfigs<Changed extends Resource>(
   const results = await handleAuthorizedItems(resources, {
     refusalOf: (resource) => {
       const error = alterConfigsAuthorizationError(services.authorizer, context, resource)
-      return error === undefined ? undefined : refused(resource, error)
+      if (error !== undefined) return refused(resource, error)
+      const { resourceType, resourceName, configs } = resource
+      return resourceType !== ResourceType.topic ||
+        maySetIcebergMode(services.authorizer, context, resourceName, configs)
+        ? undefined
+        : { ...refused(resource, ErrorCode.TOPIC_AUTHORIZATION_FAILED), errorMessage: ICEBERG_NEEDS_READ }
     },
     act: (allowed) => change(allowed, { validateOnly }),
   })

@@ -1,5 +1,6 @@
 // Authorization for describing and altering configs. Broker and client metrics configs are authorized against the cluster resource.
 
+import { enablesIceberg } from '../../base/config/iceberg-configs.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
@@ -56,4 +57,19 @@ export function alterConfigsAuthorizationError(
     .map(({ value }) => value?.trim() ?? '')
     .every((topic) => topic === '' || authorizer.allows(requester, AclOperation.write, AclResource.topic, topic))
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
+}
+
+export const ICEBERG_NEEDS_READ = 'Setting chronik.iceberg.mode to raw or schema needs the Read ACL on the topic.'
+
+/**
+ * A table copies the topic's records to where Chronik's ACLs do not reach. An unchanged mode needs the ACL too, because this node's
+ * metadata may be stale.
+ */
+export function maySetIcebergMode(
+  authorizer: Authorizer,
+  requester: Requester,
+  topic: string,
+  configs: AlteredResource['configs'],
+): boolean {
+  return !configs.some(enablesIceberg) || authorizer.allows(requester, AclOperation.read, AclResource.topic, topic)
 }

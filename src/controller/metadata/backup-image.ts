@@ -36,6 +36,10 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     // Omit the links, so that a linked topic is restored as an ordinary topic.
     links: new Map(),
     linkReports: new Map(),
+    // A restored topic has another id, and may reuse offsets, so it must not continue the table.
+    icebergTables: new Map(),
+    icebergWriters: new Map(),
+    warehouseLease: undefined,
     features: new Map([...image.features, [CHRONIK_FEATURE_NAME, Math.min(activeFeatureLevelOf(image), BACKUP_LEVEL)]]),
   }
 }

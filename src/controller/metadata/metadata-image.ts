@@ -5,6 +5,7 @@ import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.
 import type { ObjectStoreLease } from '../../base/bucket-lease.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../base/format-level.ts'
 import type { TierState } from '../../base/tier-state.ts'
+import type { IcebergTableState, IcebergWriterLease } from '../../base/iceberg-table.ts'
 import type { LinkReport } from '../../base/link-report.ts'
 import type { TopicLink } from '../../base/topic-link.ts'
 import type { AclIndex } from '../../security/acl-index.ts'
@@ -61,6 +62,12 @@ export interface MetadataImage extends MembersImage {
   readonly links: ReadonlyMap<string, TopicLink>
   /** By `linkReportKey`: what each link process could not copy. */
   readonly linkReports: ReadonlyMap<string, LinkReport>
+  /** By topic id. Includes the tables of deleted topics. */
+  readonly icebergTables: ReadonlyMap<string, IcebergTableState>
+  /** By writer id. May include expired leases. */
+  readonly icebergWriters: ReadonlyMap<string, IcebergWriterLease>
+  /** Undefined until an Iceberg writer first takes it. */
+  readonly warehouseLease: ObjectStoreLease | undefined
 }
 
 /** The quotas of one user, client id or IP address, or the default for such entities. Never empty. */

@@ -5,6 +5,13 @@
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
+import {
+  icebergReport,
+  icebergTable,
+  icebergTableDropped,
+  icebergWriter,
+  warehouseLease,
+} from '../iceberg/iceberg-records.ts'
 import { member, memberRemoved } from '../members/member-records.ts'
 import { aclRecord } from '../records/acl.ts'
 import { broker } from '../records/broker.ts'
@@ -59,6 +66,11 @@ const KINDS = {
   topicConfig,
   topicLink,
   linkReport,
+  icebergTable,
+  icebergReport,
+  icebergTableDropped,
+  icebergWriter,
+  warehouseLease,
   topicDeleted,
 }
 

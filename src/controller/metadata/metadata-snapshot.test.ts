@@ -63,6 +63,8 @@ function plain(state: MetadataState): unknown {
     delegationTokens: sorted(delegationTokens),
     clientQuotas: sorted(clientQuotas),
     tiers: sorted(tiers),
+    icebergTables: sorted(state.icebergTables),
+    icebergWriters: sorted(state.icebergWriters),
     formerManifests: sorted(formerManifests),
     namesByCollision: sorted(namesByCollision),
     accessRules: Array.from(accessRules, (rule) => JSON.stringify(rule)).toSorted(),
@@ -244,6 +246,40 @@ const LINK_REPORTS: readonly MetadataRecord[] = [
   { ...LINK_REPORT, selection: 'gone', isRemoved: true },
 ]
 
+const ICEBERG_TABLE = {
+  type: 'icebergTable',
+  tableId: ID(20),
+  topicId: ID(21),
+  topic: 'deleted.topic',
+  catalog: null,
+  warehouse: 's3://lake/chronik',
+  folder: 'cluster/deleted.topic/table',
+  generation: 3,
+  writerId: 'writer-1',
+  metadata: 'metadata/1.metadata.json',
+  createdAtMs: 4,
+  committedAtMs: 5,
+  offsets: [{ partition: 1, offset: 2 ** 40 }],
+} as const
+const ICEBERG_REPORT = {
+  problem: { isStopped: true, kind: 'diverged', message: 'ü', remedy: 'drop it' },
+  undecodableRecords: 6,
+  gaps: [{ partition: 1, from: 7, to: 9 }],
+  gapCount: 10,
+  missedOffsets: 11,
+}
+const ICEBERG: readonly MetadataRecord[] = [
+  { type: 'level', level: 16 },
+  ICEBERG_TABLE,
+  { ...ICEBERG_TABLE, metadata: 'metadata/2.metadata.json', offsets: [{ partition: 0, offset: 12 }] },
+  { ...ICEBERG_TABLE, topicId: ID(22), catalog: 'https://catalog', writerId: null, metadata: null, offsets: [] },
+  { type: 'icebergReport', topicId: ID(22), report: { ...ICEBERG_REPORT, externalLocation: 's3://other' } },
+  { ...ICEBERG_TABLE, topicId: ID(23) },
+  { type: 'icebergTableDropped', topicId: ID(23) },
+  { type: 'icebergWriter', writerId: 'writer-1', renewedAtMs: 13, leaseMs: 14 },
+  { type: 'warehouseLease', generation: 15, ids: ['b', 'a'] },
+]
+
 /** Keyed by feature level. */
 const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-v1': STATE,
@@ -258,6 +294,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-links': LINKS.reduce(applyRecord, STATE),
   'metadata-snapshot-promoted-link': PROMOTED_LINK.reduce(applyRecord, STATE),
   'metadata-snapshot-link-reports': LINK_REPORTS.reduce(applyRecord, STATE),
+  'metadata-snapshot-iceberg': ICEBERG.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)
 

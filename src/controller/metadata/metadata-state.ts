@@ -20,6 +20,8 @@ export interface MetadataState extends MetadataImage {
   readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
   readonly links: MapOf<MetadataImage['links']>
   readonly linkReports: MapOf<MetadataImage['linkReports']>
+  readonly icebergTables: MapOf<MetadataImage['icebergTables']>
+  readonly icebergWriters: MapOf<MetadataImage['icebergWriters']>
   readonly tiers: PersistentMap<TierState, LogId>
   readonly formerManifests: PersistentMap<string, LogId>
   readonly reassignments: PersistentMap<PartitionKey, LogId>
@@ -56,6 +58,9 @@ export const EMPTY_METADATA: MetadataState = {
   bucketLease: undefined,
   links: PersistentMap.empty(),
   linkReports: PersistentMap.empty(),
+  icebergTables: PersistentMap.empty(),
+  icebergWriters: PersistentMap.empty(),
+  warehouseLease: undefined,
 }
 
 /** The state after one batch; `next` is the offset after it. */

@@ -10,9 +10,11 @@ export const COPY_DETECTION_FILE = 'bucket-lease.json'
 export class DirectoryCopyDetector {
   readonly #disk: Disk
   readonly #directory: string
+  readonly #file: string
   #state: 'absent' | 'own' | 'copied' | undefined
 
-  constructor(disk: Disk, directory: string) {
+  constructor(disk: Disk, directory: string, file = COPY_DETECTION_FILE) {
+    this.#file = file
     this.#disk = disk
     this.#directory = directory
   }
@@ -29,8 +31,8 @@ export class DirectoryCopyDetector {
     if (this.#state === 'own') return
     const disk = this.#disk
     // The inode number is known only once the file exists, and the rename preserves it.
-    await writeFileAtomically(disk, this.#directory, COPY_DETECTION_FILE, new Uint8Array(), async () => {
-      const temporary = `${this.#directory}/${COPY_DETECTION_FILE}.tmp`
+    await writeFileAtomically(disk, this.#directory, this.#file, new Uint8Array(), async () => {
+      const temporary = `${this.#directory}/${this.#file}.tmp`
       const content = contentOf(await disk.fileId(temporary))
       const file = await disk.open(temporary, 'write')
       try {
@@ -43,7 +45,7 @@ export class DirectoryCopyDetector {
   }
 
   async #read(): Promise<'absent' | 'own' | 'copied'> {
-    const path = `${this.#directory}/${COPY_DETECTION_FILE}`
+    const path = `${this.#directory}/${this.#file}`
     const bytes = await readFileIfExists(this.#disk, path)
     if (bytes === undefined) return 'absent'
     const isOwn = new TextDecoder().decode(bytes) === contentOf(await this.#disk.fileId(path))

@@ -72,6 +72,8 @@ type Later =
   | 'bucketLease'
   | 'topicLink'
   | 'linkReport'
+  | `iceberg${string}`
+  | 'warehouseLease'
   | 'groupConfig'
 
 /** Samples keyed by record type, so that the compiler reports a missing one. */
@@ -133,6 +135,9 @@ const laterParts: readonly string[] = [
   'removedMembers',
   'links',
   'linkReports',
+  'icebergTables',
+  'icebergWriters',
+  'warehouseLease',
   'tiers',
   'formerManifests',
   'bucketLease',

@@ -37,6 +37,15 @@ const parties = { owner: alice, requester: { ...alice, name: 'bob' }, renewers: 
 const token = { id: 'k', ...parties, madeMs: 1, expiresMs: 2, endsMs: LARGE }
 const credential = { iterations: 4096, salt: 'AQ==', storedKey: 'Ag==', serverKey: 'Aw==' }
 const tiered = { manifest: 'm2', start: asOffset(1), end: { epoch, offset }, segments: 2, bytes: 9 }
+const icebergClaim = { topicId: 't', tableId: 'i', generation: 1 }
+const icebergReport = {
+  problem: { isStopped: true, kind: 'k', message: 'm', remedy: 'r' },
+  undecodableRecords: 2,
+  gaps: [{ partition: 3, from: 4, to: 5 }],
+  gapCount: 6,
+  missedOffsets: 7,
+  externalLocation: 'l',
+}
 const linkedPartition = {
   index: 7,
   end: 9,
@@ -130,6 +139,15 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
     ],
   ],
   changeBucketLease: [[[{ replaces: 'a', generation: 2, id: 'b' }], COMMAND_OK]],
+  renewIcebergLease: [[[{ writerId: 'w', leaseMs: 1 }], COMMAND_OK]],
+  changeWarehouseLease: [[[{ replaces: 'a', generation: 2, id: 'b' }], COMMAND_OK]],
+  claimIcebergTable: [[[{ writerId: 'w', topicId: 't', generation: 1, catalog: 'c' }], COMMAND_OK]],
+  commitIcebergTable: [
+    [[{ ...icebergClaim, replaces: 'a', metadata: 'b', offsets: [{ partition: 2, offset: 3 }] }], COMMAND_OK],
+  ],
+  reportIcebergTable: [[[{ ...icebergClaim, report: icebergReport }], COMMAND_OK]],
+  releaseIcebergTable: [[[icebergClaim], COMMAND_OK]],
+  dropIcebergTable: [[[{ topicId: 't', tableId: 'i' }], COMMAND_OK]],
   alterLinks: [
     [
       [

@@ -9,6 +9,7 @@ import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
 import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
+import { maySetIcebergMode } from '../config-authorization.ts'
 import { auditRequestItems } from '../log-change.ts'
 
 type Request = RequestOf<typeof alterLinksApi>
@@ -47,10 +48,11 @@ export function alterLinksHandler(services: Services): ApiHandler<Request, Respo
   }
 }
 
-function isAllowed({ authorizer }: Services, context: RequestContext, { action, name }: LinkChange): boolean {
+function isAllowed({ authorizer }: Services, context: RequestContext, { action, name, configs }: LinkChange): boolean {
   const { write, create } = AclOperation
   if (action === LinkAction.reportProblems) return true
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false
+  if (!maySetIcebergMode(authorizer, context, name, configs)) return false
   return (
     action !== LinkAction.create ||
     allowsOnCluster(withoutDenialLogging(authorizer), context, create) ||

@@ -1,0 +1,122 @@
+// What the cluster's metadata knows about Iceberg tables and their writers (decision 0076). The table's own properties are the
+// writer's checkpoint; the offsets here are a copy, for the retention hold and the status.
+
+export const ICEBERG_NAMESPACE = 'chronik'
+/** The namespace of the tables whose topics were deleted. */
+export const ICEBERG_DELETED_NAMESPACE = 'chronik_deleted'
+
+/** Includes the tables of deleted topics. */
+export const ICEBERG_TABLES_MAX = 10_000
+export const ICEBERG_WRITERS_MAX = 64
+export const ICEBERG_LEASE_MS_MIN = 1000
+export const ICEBERG_LEASE_MS_MAX = 600_000
+/** The most gaps that a report lists. It counts the others. */
+export const ICEBERG_GAPS_MAX = 256
+/** The longest message, remedy, URL or location. */
+export const ICEBERG_TEXT_LENGTH_MAX = 1000
+/** The longest writer id or kind of problem. */
+export const ICEBERG_ID_LENGTH_MAX = 128
+/** The largest metadata file that the built-in catalog serves. */
+export const ICEBERG_METADATA_BYTES_MAX = 16 * 1024 * 1024
+/** The built-in catalog serves a metadata file only if the table's location appears within this many bytes from its start. */
+export const ICEBERG_METADATA_HEAD_BYTES = 4096
+
+export interface IcebergTableRecord {
+  /** Assigned by the controller. A table that is dropped and created again gets another id. */
+  readonly tableId: string
+  readonly topicId: string
+  /** The topic's name, which the table keeps when the topic is deleted. */
+  readonly topic: string
+  /** The URL of the external catalog that has the table, or null for the built-in one. */
+  readonly catalog: string | null
+  /** `s3://bucket[/prefix]` or `file:///path`, without a trailing slash. It never changes. */
+  readonly warehouse: string
+  /** The table's folder in the warehouse, without a trailing slash. */
+  readonly folder: string
+  /** Grows with every claim, and fences the earlier writers. */
+  readonly generation: number
+  /** The writer that made the latest claim, or null if it has released the table. */
+  readonly writerId: string | null
+  /** The current metadata file, relative to `folder`. Null before the first commit, and with an external catalog. */
+  readonly metadata: string | null
+  readonly createdAtMs: number
+  /** When the latest commit was recorded, or -1. */
+  readonly committedAtMs: number
+}
+
+export interface IcebergOffset {
+  readonly partition: number
+  /** The first offset that the table does not cover yet. */
+  readonly offset: number
+}
+
+/** Offsets that were deleted before the writer read them. */
+export interface IcebergGap {
+  readonly partition: number
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+}
+
+export interface IcebergProblem {
+  /** True if the table needs an operator, and false if the writer keeps trying. */
+  readonly isStopped: boolean
+  /** A stable word for programs, such as `diverged`. */
+  readonly kind: string
+  readonly message: string
+  readonly remedy: string
+}
+
+/** A writer's account of one table. The counts cover the table's whole life. */
+export interface IcebergReport {
+  readonly problem: IcebergProblem | null
+  readonly undecodableRecords: number
+  /** The latest gaps, oldest first. */
+  readonly gaps: readonly IcebergGap[]
+  readonly gapCount: number
+  /** The total length of all gaps. */
+  readonly missedOffsets: number
+  /** Where an external catalog keeps the table. It is only displayed. */
+  readonly externalLocation: string | null
+}
+
+export const EMPTY_ICEBERG_REPORT: IcebergReport = {
+  problem: null,
+  undecodableRecords: 0,
+  gaps: [],
+  gapCount: 0,
+  missedOffsets: 0,
+  externalLocation: null,
+}
+
+export interface IcebergTableState extends IcebergTableRecord {
+  /** The first offset that the table does not cover yet, by partition. A partition that is missing has not been read. */
+  readonly offsets: ReadonlyMap<number, number>
+  readonly report: IcebergReport
+}
+
+/** One lease covers all of a writer's tables, so an idle table adds nothing to the metadata log. */
+export interface IcebergWriterLease {
+  readonly writerId: string
+  /** The controller's wall clock. */
+  readonly renewedAtMs: number
+  readonly leaseMs: number
+}
+
+/** A lease from the far future has expired too, so that a clock which was set back keeps no table from its next writer. */
+export const isWriterLive = (lease: IcebergWriterLease | undefined, nowMs: number): boolean =>
+  lease !== undefined && Math.abs(nowMs - lease.renewedAtMs) < lease.leaseMs
+
+/** The URL of the table's folder. */
+export const icebergLocationOf = ({ warehouse, folder }: Pick<IcebergTableRecord, 'warehouse' | 'folder'>): string =>
+  `${warehouse}/${folder}`
+
+export const isIcebergMetadataName = (name: string): boolean => /^metadata\/\w[\w.-]{0,200}\.metadata\.json$/.test(name)
+
+export function liveWriterIds(writers: ReadonlyMap<string, IcebergWriterLease>, nowMs: number): string[] {
+  return [...writers.keys()].filter((writerId) => isWriterLive(writers.get(writerId), nowMs)).toSorted()
+}
+
+export function icebergOffsetsOf({ offsets }: Pick<IcebergTableState, 'offsets'>): IcebergOffset[] {
+  return Array.from(offsets, ([partition, offset]) => ({ partition, offset }))
+}

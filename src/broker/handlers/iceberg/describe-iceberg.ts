@@ -1,0 +1,83 @@
+// DescribeIceberg: the topics that writers should copy, the tables, and the live writers.
+
+import { warehouseUrlOf } from '../../../base/config/iceberg-configs.ts'
+import { icebergOffsetsOf, liveWriterIds } from '../../../base/iceberg-table.ts'
+import { isReadyForIceberg } from '../../../controller/iceberg/iceberg-rules.ts'
+import type { TopicImage } from '../../../controller/metadata/metadata-image.ts'
+import { ErrorCode } from '../../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
+import type { describeIcebergApi } from '../../../protocol/messages/iceberg.ts'
+import { ZERO_UUID } from '../../../protocol/schema.ts'
+import { AclOperation, AclResource } from '../../../security/acl-operations.ts'
+import { allowsOnCluster, withoutDenialLogging } from '../../../security/authorizer.ts'
+import type { ApiHandler } from '../../dispatcher.ts'
+import type { Services } from '../../services.ts'
+
+type Request = RequestOf<typeof describeIcebergApi>
+type Response = ResponseInputOf<typeof describeIcebergApi>
+
+const NOTHING = {
+  clusterId: '',
+  warehouse: null,
+  topics: [],
+  tables: [],
+  writers: [],
+  warehouseLease: null,
+  isCopy: false,
+}
+
+export function describeIcebergHandler(
+  services: Services,
+  catchUp: () => Promise<boolean>,
+  runsOnCopy: () => Promise<boolean>,
+): ApiHandler<Request, Response> {
+  const failed = (_request: Request, errorCode: ErrorCode): Response => ({ ...NOTHING, errorCode })
+  return {
+    notes:
+      'A linearizable read of the topics that the client may describe. Tables of deleted topics need Alter on the cluster.',
+    failed,
+    async handle(context, request) {
+      if (!(await catchUp())) return failed(request, ErrorCode.REQUEST_TIMED_OUT)
+      const isCopy = await runsOnCopy()
+      const { image } = services.controller
+      const authorizer = withoutDenialLogging(services.authorizer)
+      const mayDescribe = (topic: string): boolean =>
+        authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
+      const seesDeleted = allowsOnCluster(authorizer, context, AclOperation.alter)
+      const isDetailed = request.topicId !== ZERO_UUID
+      const asked = <T extends object>(byTopicId: ReadonlyMap<string, T>): T[] =>
+        isDetailed ? [byTopicId.get(request.topicId)].filter((one) => one !== undefined) : [...byTopicId.values()]
+      return {
+        errorCode: ErrorCode.NONE,
+        clusterId: image.clusterId,
+        warehouse: warehouseUrlOf(services.config['chronik.iceberg.warehouse']) ?? null,
+        topics: asked(image.topicsById)
+          .filter((topic) => isReadyForIceberg(topic) && mayDescribe(topic.name))
+          .map((topic) => describeTopic(services, topic)),
+        tables: asked(image.icebergTables)
+          .filter(({ topic, topicId }) => (image.topicsById.has(topicId) ? mayDescribe(topic) : seesDeleted))
+          .map((table) => ({
+            ...table,
+            offsets: isDetailed ? icebergOffsetsOf(table) : [],
+            report: isDetailed ? table.report : { ...table.report, gaps: [] },
+          })),
+        writers: liveWriterIds(image.icebergWriters, services.env.clock.nowMs()),
+        warehouseLease: image.warehouseLease ?? null,
+        isCopy,
+      }
+    },
+  }
+}
+
+function describeTopic({ controller }: Services, topic: TopicImage): Response['topics'][number] {
+  const config = controller.topicConfigs(topic)
+  return {
+    name: topic.name,
+    topicId: topic.id,
+    partitionCount: topic.partitions.length,
+    mode: config['chronik.iceberg.mode'],
+    commitMs: config['chronik.iceberg.commit.ms'],
+    snapshotRetentionMs: config['chronik.iceberg.snapshot.retention.ms'],
+    retentionMs: config['chronik.iceberg.retention.ms'],
+  }
+}

@@ -1,0 +1,43 @@
+// What the commands for Iceberg tables share: one argument, a plain result, and the feature level.
+
+import { FeatureLevel } from '../../base/format-level.ts'
+import { json } from '../../protocol/json.ts'
+import {
+  type Command,
+  COMMAND_OK,
+  type CommandContext,
+  commandError,
+  type CommandResult,
+  commandResult,
+  defineCommand,
+  type MetadataDecision,
+} from '../commands.ts'
+import { activeFeatureLevelOf } from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
+import type { MetadataState } from '../metadata/metadata-state.ts'
+import { ICEBERG_LEVEL_NEEDED } from './iceberg-rules.ts'
+
+export type IcebergDecision = MetadataDecision<CommandResult>
+
+export function defineIcebergCommand<Change>(
+  change: json.Type<Change>,
+  decide: (state: MetadataState, change: Change, context: CommandContext) => IcebergDecision,
+): Command<readonly [Change], CommandResult> {
+  return defineCommand({
+    since: FeatureLevel.ICEBERG,
+    args: json.tuple(change) as json.Type<readonly [Change]>,
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, [asked], context) =>
+      activeFeatureLevelOf(state) < FeatureLevel.ICEBERG
+        ? refused('UNSUPPORTED_VERSION', `An Iceberg writer ${ICEBERG_LEVEL_NEEDED}.`)
+        : decide(state, asked, context),
+  })
+}
+
+export const changed = (changes: readonly MetadataRecord[]): IcebergDecision => ({ changes, response: COMMAND_OK })
+
+export const refused = (...error: Parameters<typeof commandError>): IcebergDecision => ({
+  changes: [],
+  response: commandError(...error),
+})

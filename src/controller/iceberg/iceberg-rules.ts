@@ -1,0 +1,41 @@
+// Which topics may have an Iceberg table, and where it is stored.
+
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import { icebergModeOf, icebergTopicConfigs } from '../../base/config/iceberg-configs.ts'
+import { CHRONIK_FEATURE_NAME, FeatureLevel } from '../../base/format-level.ts'
+import { activeFeatureLevelOf, type MetadataImage, type TopicImage } from '../metadata/metadata-image.ts'
+import type { ConfigsChange } from '../tiering-rules.ts'
+
+export const ICEBERG_LEVEL_NEEDED = `needs ${CHRONIK_FEATURE_NAME} ${FeatureLevel.ICEBERG}: run "chronik cluster upgrade"`
+export const WAREHOUSE_NEEDED = 'needs a warehouse: set chronik.iceberg.warehouse on every node, and restart them'
+
+/** Returns why the topic may not have these configs. An older node would not know them, and would delete records that a table lacks. */
+export function icebergConfigProblem(
+  state: Pick<MetadataImage, 'features'>,
+  { isInternal, before, after }: ConfigsChange,
+  broker: Pick<BrokerConfigs, 'chronik.iceberg.warehouse'>,
+): string | undefined {
+  const set = Object.keys(icebergTopicConfigs).find((name) => (after.get(name) ?? null) !== null)
+  if (set === undefined) return undefined
+  if (isInternal) return `${set}: internal topics cannot be Iceberg tables`
+  if (activeFeatureLevelOf(state) < FeatureLevel.ICEBERG) return `${set} ${ICEBERG_LEVEL_NEEDED}`
+  const isTurnedOn = icebergModeOf(before) === 'off' && icebergModeOf(after) !== 'off'
+  return isTurnedOn && broker['chronik.iceberg.warehouse'] === '' ? `${set} ${WAREHOUSE_NEEDED}` : undefined
+}
+
+/** Whether a writer should copy the topic. The log of a topic that is being restored may still be discarded. */
+export const isReadyForIceberg = ({ configs }: Pick<TopicImage, 'configs'>): boolean =>
+  icebergModeOf(configs) !== 'off' && configs.get('chronik.restoring')?.trim().toLowerCase() !== 'true'
+
+/**
+ * The folder of a new table. The topic's name is there for people and bucket policies, and the table's id makes it unique. An object
+ * name can't begin with a dot, and `lease` holds the markers of the warehouse lease.
+ */
+export function icebergFolderOf(ids: {
+  readonly clusterId: string
+  readonly topic: string
+  readonly tableId: string
+}): string {
+  const word = ids.topic.startsWith('.') || ids.topic === 'lease' ? `_${ids.topic}` : ids.topic
+  return `${ids.clusterId}/${word}/${ids.tableId}`
+}

@@ -1,0 +1,182 @@
+// Decides the changes of Iceberg tables. Every command may be repeated after a lost response. FENCED_STATE_EPOCH means that the table
+// is not, or no longer, the writer's.
+
+import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
+import {
+  ICEBERG_GAPS_MAX,
+  ICEBERG_ID_LENGTH_MAX,
+  ICEBERG_TABLES_MAX,
+  ICEBERG_TEXT_LENGTH_MAX,
+  type IcebergOffset,
+  type IcebergReport,
+  type IcebergTableRecord,
+  type IcebergTableState,
+  isIcebergMetadataName,
+  isWriterLive,
+} from '../../base/iceberg-table.ts'
+import { json } from '../../protocol/json.ts'
+import type { CommandContext } from '../commands.ts'
+import type { TopicImage } from '../metadata/metadata-image.ts'
+import type { MetadataState } from '../metadata/metadata-state.ts'
+import { changed, defineIcebergCommand, type IcebergDecision, refused } from './iceberg-command.ts'
+import { icebergReport, splitIntoTableRecords } from './iceberg-records.ts'
+import { icebergFolderOf, isReadyForIceberg, WAREHOUSE_NEEDED } from './iceberg-rules.ts'
+
+const optionalText = json.nullable(json.string)
+const TABLE = { topicId: json.string, tableId: json.string }
+const CLAIM = { ...TABLE, generation: json.integer }
+
+const claimJson = json.object({
+  writerId: json.string,
+  topicId: json.string,
+  generation: json.integer,
+  catalog: optionalText,
+})
+const commitJson = json.object({
+  ...CLAIM,
+  replaces: optionalText,
+  /** Null with an external catalog, which has made the commit already. */
+  metadata: optionalText,
+  offsets: json.array(json.object({ partition: json.integer, offset: json.integer })),
+})
+const reportJson = json.object({
+  problem: json.nullable(
+    json.object({ isStopped: json.boolean, kind: json.string, message: json.string, remedy: json.string }),
+  ),
+  undecodableRecords: json.integer,
+  gaps: json.array(json.object({ partition: json.integer, from: json.integer, to: json.integer })),
+  gapCount: json.integer,
+  missedOffsets: json.integer,
+  externalLocation: optionalText,
+})
+
+const FENCED = refused('FENCED_STATE_EPOCH', 'Another writer has the table, or the table or its topic is gone.')
+
+export const icebergTableCommands = {
+  /** Gives the table to a writer under a higher generation. The first claim creates the table. */
+  claimIcebergTable: defineIcebergCommand(claimJson, decideClaim),
+
+  /** Returns INVALID_UPDATE_VERSION if the current metadata is not the one named in `replaces`. */
+  commitIcebergTable: defineIcebergCommand(commitJson, decideCommit),
+
+  reportIcebergTable: defineIcebergCommand(json.object({ ...CLAIM, report: reportJson }), (state, asked) => {
+    const table = claimedTable(state, asked)
+    if (table === undefined) return FENCED
+    const { topicId, report } = asked
+    if (!isWithinBounds(report)) return refused('INVALID_REQUEST', "The writer's report is out of bounds.")
+    const encoded = (one: IcebergReport): Uint8Array => icebergReport.form.encode({ topicId, report: one })
+    const isSame = Buffer.compare(encoded(report), encoded(table.report)) === 0
+    return changed(isSame ? [] : [{ type: 'icebergReport', topicId, report }])
+  }),
+
+  /** Does nothing if the claim is no longer the table's. */
+  releaseIcebergTable: defineIcebergCommand(json.object(CLAIM), (state, claim) => {
+    const table = claimedTable(state, claim)
+    return table === undefined ? changed([]) : stored({ ...table, writerId: null })
+  }),
+
+  /** Forgets the table, and leaves its files. Does nothing if the topic has no table with this id. */
+  dropIcebergTable: defineIcebergCommand(json.object(TABLE), (state, { topicId, tableId }) =>
+    changed(state.icebergTables.get(topicId)?.tableId === tableId ? [{ type: 'icebergTableDropped', topicId }] : []),
+  ),
+}
+
+/** Returns the table if the claim is its current one. An expired lease alone fences nobody, so no clock decides about a commit. */
+function claimedTable(state: MetadataState, claim: json.ObjectOf<typeof CLAIM>): IcebergTableState | undefined {
+  const table = state.icebergTables.get(claim.topicId)
+  const isCurrent = table?.tableId === claim.tableId && table.generation === claim.generation && table.writerId !== null
+  return isCurrent && state.topicsById.has(claim.topicId) ? table : undefined
+}
+
+function decideClaim(
+  state: MetadataState,
+  { writerId, topicId, generation, catalog }: json.Infer<typeof claimJson>,
+  context: CommandContext,
+): IcebergDecision {
+  const isLive = (id: string): boolean => isWriterLive(state.icebergWriters.get(id), context.nowMs)
+  const topic = state.topicsById.get(topicId)
+  const table = state.icebergTables.get(topicId)
+  if (catalog !== null && !isCatalogUrl(catalog)) {
+    return refused(
+      'INVALID_REQUEST',
+      "A catalog's URL begins with http:// or https://, and has no credentials or query.",
+    )
+  }
+  if (topic === undefined || !isReadyForIceberg(topic) || !isLive(writerId) || generation < 1) return FENCED
+  if (table === undefined) return create(state, topic, { writerId, generation, catalog }, context)
+  if (table.catalog !== catalog) {
+    const owner = table.catalog === null ? 'the built-in catalog' : `the catalog ${table.catalog}`
+    const remedy = 'use a writer for that catalog, or start a new table with "chronik iceberg drop"'
+    return refused('INVALID_CONFIG', `The table of '${topic.name}' is in ${owner}: ${remedy}.`)
+  }
+  if (table.writerId === writerId && table.generation === generation) return changed([])
+  const isTaken = table.writerId !== null && table.writerId !== writerId && isLive(table.writerId)
+  return isTaken || generation <= table.generation ? FENCED : stored({ ...table, writerId, generation })
+}
+
+/** The URL is shown to everybody who may describe the topic. */
+const isCatalogUrl = (text: string): boolean =>
+  text.length <= ICEBERG_TEXT_LENGTH_MAX && /^https?:\/\/[^\s\p{Cc}@?#/]+(\/[^\s\p{Cc}?#]*)?$/u.test(text)
+
+/** The controller chooses the location, so that a writer cannot point the catalog at other objects. */
+function create(
+  state: MetadataState,
+  { id: topicId, name: topic }: TopicImage,
+  claim: Pick<IcebergTableRecord, 'writerId' | 'generation' | 'catalog'>,
+  { broker, newId, nowMs }: CommandContext,
+): IcebergDecision {
+  const warehouse = warehouseUrlOf(broker['chronik.iceberg.warehouse'])
+  if (warehouse === undefined) return refused('INVALID_CONFIG', `An Iceberg table ${WAREHOUSE_NEEDED}.`)
+  if (state.icebergTables.size >= ICEBERG_TABLES_MAX) {
+    const remedy = 'remove those of deleted topics with "chronik iceberg drop"'
+    return refused('POLICY_VIOLATION', `A cluster has at most ${ICEBERG_TABLES_MAX} Iceberg tables: ${remedy}.`)
+  }
+  const tableId = newId()
+  const folder = icebergFolderOf({ clusterId: state.clusterId, topic, tableId })
+  const times = { createdAtMs: Math.floor(nowMs), committedAtMs: -1 }
+  return stored({ ...claim, ...times, tableId, topicId, topic, warehouse, folder, metadata: null })
+}
+
+function decideCommit(
+  state: MetadataState,
+  commit: json.Infer<typeof commitJson>,
+  { nowMs }: CommandContext,
+): IcebergDecision {
+  const table = claimedTable(state, commit)
+  if (table === undefined) return FENCED
+  const { replaces, metadata, offsets } = commit
+  if (table.catalog === null ? metadata === null || !isIcebergMetadataName(metadata) : metadata !== null) {
+    return refused(
+      'INVALID_REQUEST',
+      'A table of the built-in catalog, and no other, names metadata/NAME.metadata.json.',
+    )
+  }
+  const { length } = state.topicsById.get(table.topicId)!.partitions
+  if (
+    new Set(offsets.map(({ partition }) => partition)).size !== offsets.length ||
+    offsets.some(({ partition, offset }) => partition < 0 || partition >= length || offset < 0)
+  ) {
+    return refused('INVALID_REQUEST', `An offset of '${table.topic}' is repeated or out of bounds.`)
+  }
+  const moved = offsets.filter(({ partition, offset }) => table.offsets.get(partition) !== offset)
+  // Names are never reused, so this is a repetition of the current commit.
+  if (metadata === null ? moved.length === 0 : metadata === table.metadata) return changed([])
+  if (replaces !== table.metadata) return refused('INVALID_UPDATE_VERSION', 'The table has a later commit.')
+  return stored({ ...table, metadata, committedAtMs: Math.floor(nowMs) }, moved)
+}
+
+function isWithinBounds({ problem, gaps, externalLocation, ...counts }: IcebergReport): boolean {
+  return (
+    (problem?.kind.length ?? 0) <= ICEBERG_ID_LENGTH_MAX &&
+    [problem?.message, problem?.remedy, externalLocation].every(
+      (text) => (text?.length ?? 0) <= ICEBERG_TEXT_LENGTH_MAX,
+    ) &&
+    gaps.length <= Math.min(ICEBERG_GAPS_MAX, counts.gapCount) &&
+    gaps.every(({ partition, from, to }) => partition >= 0 && from >= 0 && to > from) &&
+    counts.undecodableRecords >= 0 &&
+    counts.missedOffsets >= 0
+  )
+}
+
+const stored = (table: IcebergTableRecord, moved: readonly IcebergOffset[] = []): IcebergDecision =>
+  changed(splitIntoTableRecords(table, moved).map((fields) => ({ type: 'icebergTable', ...fields })))

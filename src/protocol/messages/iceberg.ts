@@ -1,0 +1,107 @@
+// Chronik's own APIs for the Iceberg writer (decision 0076). The metadata log stores some of these fields too, so none may change.
+
+import { defineApi } from '../message.ts'
+import { array, bool, field, int8, int16, int32, int64, nullable, string, struct, uuid, ZERO_UUID } from '../schema.ts'
+
+const offsets = array(struct([field('partition', int32), field('offset', int64)]))
+
+/** The wire format of an `IcebergTableRecord` with some or all of its offsets. */
+export const ICEBERG_TABLE_FIELDS = [
+  field('tableId', uuid),
+  field('topicId', uuid),
+  field('topic', string),
+  field('catalog', nullable(string)),
+  field('warehouse', string),
+  field('folder', string),
+  field('generation', int32),
+  field('writerId', nullable(string)),
+  field('metadata', nullable(string)),
+  field('createdAtMs', int64),
+  field('committedAtMs', int64),
+  field('offsets', offsets),
+] as const
+
+/** The wire format of an `IcebergReport`. */
+export const icebergReportType = struct([
+  field(
+    'problem',
+    nullable(
+      struct([field('isStopped', bool), field('kind', string), field('message', string), field('remedy', string)]),
+    ),
+  ),
+  field('undecodableRecords', int64),
+  field('gaps', array(struct([field('partition', int32), field('from', int64), field('to', int64)]))),
+  field('gapCount', int64),
+  field('missedOffsets', int64),
+  field('externalLocation', nullable(string)),
+])
+
+const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
+
+const enabledTopic = struct([
+  field('name', string),
+  field('topicId', uuid),
+  field('partitionCount', int32),
+  field('mode', string),
+  field('commitMs', int64),
+  field('snapshotRetentionMs', int64),
+  field('retentionMs', int64),
+])
+
+export const describeIcebergApi = defineApi({
+  name: 'DescribeIceberg',
+  versions: [0, 0],
+  /** The zero id asks for all topics and tables, without their offsets and gaps. */
+  request: struct([field('topicId', uuid)]),
+  response: struct([
+    THROTTLE,
+    field('errorCode', int16),
+    field('clusterId', string),
+    field('warehouse', nullable(string)),
+    field('topics', array(enabledTopic)),
+    field('tables', array(struct([...ICEBERG_TABLE_FIELDS, field('report', icebergReportType)]))),
+    field('writers', array(string)),
+    field('isCopy', bool),
+    field('warehouseLease', nullable(struct([field('generation', int64), field('ids', array(string))]))),
+  ]),
+})
+
+/** Each action reads only the fields that its comment names. A claim is `topicId`, `tableId` and `generation`. */
+export const IcebergAction = {
+  /** `writerId`, `leaseMs`. */
+  renewLease: 0,
+  /** `writerId`, `topicId`, `generation`, `catalog`. */
+  claim: 1,
+  /** The claim, `replaces`, `metadata`, `offsets`. */
+  commit: 2,
+  /** The claim, `report`. */
+  report: 3,
+  /** The claim. */
+  release: 4,
+  /** `topicId`, `tableId`. */
+  drop: 5,
+  /** `warehouseLease`. */
+  changeWarehouseLease: 6,
+} as const
+
+const leaseChange = struct([field('replaces', nullable(string)), field('generation', int64), field('id', string)])
+
+export const alterIcebergApi = defineApi({
+  name: 'AlterIceberg',
+  versions: [0, 0],
+  request: struct([
+    field('action', int8),
+    field('writerId', string, { default: '' }),
+    field('leaseMs', int32, { default: 0 }),
+    field('topicId', uuid, { default: ZERO_UUID }),
+    field('tableId', uuid, { default: ZERO_UUID }),
+    field('generation', int32, { default: 0 }),
+    field('catalog', nullable(string), { default: null }),
+    field('replaces', nullable(string), { default: null }),
+    field('metadata', nullable(string), { default: null }),
+    field('offsets', offsets, { default: [] }),
+    field('report', nullable(icebergReportType), { default: null }),
+    field('warehouseLease', nullable(leaseChange), { default: null }),
+  ]),
+  response: struct([THROTTLE, field('errorCode', int16), field('errorMessage', nullable(string))]),
+})
