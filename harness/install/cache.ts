@@ -1,7 +1,7 @@
 // Caches third-party and compiled programs between runs.
 
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { cachePath } from '../paths.ts'
 
@@ -31,4 +31,24 @@ export async function createCacheEntryIfMissing(
     rmSync(staging, { recursive: true, force: true })
   }
   return target
+}
+
+/**
+ * Returns a cache directory named by a hash of `pins`, which `fill` populates unless an earlier run already did. It is filled in place,
+ * for programs that can't be moved after their installation.
+ */
+export async function fillCacheDirectory(
+  what: string,
+  pins: string,
+  fill: (directory: string) => Promise<void>,
+): Promise<string> {
+  const hash = createHash('sha256').update(pins).digest('hex').slice(0, 12)
+  const directory = path.join(cacheDirectory, `${what}-${hash}`)
+  const marker = path.join(directory, 'installed')
+  if (existsSync(marker)) return directory
+  rmSync(directory, { recursive: true, force: true })
+  mkdirSync(directory, { recursive: true })
+  await fill(directory)
+  writeFileSync(marker, pins)
+  return directory
 }

@@ -10,9 +10,11 @@ const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${n
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
 const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
+const iceberg = (name: string, version = '1.12.0'): string => `org.apache.iceberg:iceberg-${name}:${version}`
+const HADOOP = ['api', 'runtime'].map((name) => `org.apache.hadoop:hadoop-client-${name}:3.4.2`)
 const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
 
-/** Maven coordinates. docs/guides/ecosystem.md names these versions. */
+/** Maven coordinates, with an optional classifier. docs/guides/ecosystem.md and iceberg.md name these versions. */
 const libraries = {
   streams: [kafka('kafka-clients'), kafka('kafka-streams'), ...LOG4J],
   // The file connectors work only with the Connect of their own version.
@@ -27,6 +29,21 @@ const libraries = {
   spring: [kafka('kafka-clients'), 'org.springframework.kafka:spring-kafka:4.2.0', 'org.slf4j:slf4j-simple:2.0.17'],
   debezium: ['debezium-embedded', 'debezium-connector-postgres'].map(debezium),
   spark: ['spark-sql', 'spark-sql-kafka-0-10'].map(spark),
+  'iceberg-spark': ['spark-runtime-4.1_2.13', 'aws-bundle'].map((name) => iceberg(name)),
+  'iceberg-catalog': [
+    ...['1.10.1', '1.10.1:tests'].map((version) => iceberg('core', version)),
+    iceberg('open-api', '1.10.1:test-fixtures'),
+    ...['server', 'servlet'].map((name) => `org.eclipse.jetty:jetty-${name}:11.0.26`),
+    'org.xerial:sqlite-jdbc:3.50.3.0',
+    'org.slf4j:slf4j-simple:2.0.17',
+    ...HADOOP,
+  ],
+  'iceberg-connect': [
+    ...['kafka-clients', 'connect-runtime'].map((name) => kafka(name, '4.3.1')),
+    ...LOG4J,
+    ...['kafka-connect', 'parquet'].map((name) => iceberg(name)),
+    ...HADOOP,
+  ],
 }
 
 export type Library = keyof typeof libraries
@@ -40,8 +57,9 @@ export async function jarsOf(library: Library): Promise<string> {
   const directory = path.join(cacheDirectory, `ecosystem-${library}-${hash}`)
   if (existsSync(directory)) return directory
   const dependencies = libraries[library].map((coordinates) => {
-    const [group, artifact, version] = coordinates.split(':')
-    return `<dependency><groupId>${group}</groupId><artifactId>${artifact}</artifactId><version>${version}</version></dependency>`
+    const names = ['groupId', 'artifactId', 'version', 'classifier']
+    const elements = coordinates.split(':').map((value, i) => `<${names[i]}>${value}</${names[i]}>`)
+    return `<dependency>${elements.join('')}</dependency>`
   })
   const pom = `${directory}.xml`
   mkdirSync(cacheDirectory, { recursive: true })

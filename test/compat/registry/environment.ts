@@ -1,12 +1,10 @@
 // Installs pinned versions of the registry suite's third-party programs into the cache.
 
-import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { goProgram } from '../../../harness/install/compile.ts'
-import { cacheDirectory } from '../../../harness/install/cache.ts'
+import { fillCacheDirectory } from '../../../harness/install/cache.ts'
 import { runOrThrow } from '../../../src/chaos/processes/process.ts'
-import { aptInstallIfMissing, runsSuccessfully, throwIfInstallFailed } from '../../../harness/install/provide.ts'
+import { installPythonPackages } from '../../../harness/install/python.ts'
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
@@ -22,33 +20,12 @@ const TESTS_REPOSITORY = 'https://github.com/confluentinc/confluent-kafka-python
 const TESTS_COMMIT = '8b1c7a613434eee3d0e1287d624d7af04932f410'
 const patient = { timeoutMs: 600_000 }
 
-/** Returns a cache directory named by a hash of `pins`. Calls `fill` to populate it, unless an earlier run already did. */
-async function cached(pins: string, fill: (directory: string) => Promise<void>): Promise<string> {
-  const hash = createHash('sha256').update(pins).digest('hex').slice(0, 12)
-  const directory = path.join(cacheDirectory, `registry-${hash}`)
-  const marker = path.join(directory, 'installed')
-  if (existsSync(marker)) return directory
-  rmSync(directory, { recursive: true, force: true })
-  mkdirSync(directory, { recursive: true })
-  await fill(directory)
-  writeFileSync(marker, pins)
-  return directory
-}
-
 /** Installs the Python packages, and returns the interpreter's path. */
-export async function installPython(): Promise<string> {
-  const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
-    const hasVenv = () => runsSuccessfully('python3', ['-c', 'import ensurepip, venv'])
-    throwIfInstallFailed(await aptInstallIfMissing(hasVenv, ['python3-venv']))
-    await runOrThrow('python3', ['-m', 'venv', directory], patient)
-    await runOrThrow(path.join(directory, 'bin/pip'), ['install', '-q', ...PYTHON_PACKAGES], patient)
-  })
-  return path.join(environment, 'bin/python3')
-}
+export const installPython = (): Promise<string> => installPythonPackages('registry', PYTHON_PACKAGES)
 
 /** Installs the Node client package, and returns the directory to use as NODE_PATH. */
 export async function installJavaScript(): Promise<string> {
-  const prefix = await cached(NODE_PACKAGE, async (directory) => {
+  const prefix = await fillCacheDirectory('registry', NODE_PACKAGE, async (directory) => {
     const options = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund']
     await runOrThrow('npm', ['install', ...options, NODE_PACKAGE], patient)
   })
@@ -60,7 +37,7 @@ export const installGo = (): Promise<string> => goProgram('registry-go', path.jo
 
 /** Fetches confluent-kafka-python's tests and returns their directory. CONFLUENT_KAFKA_PYTHON_GIT overrides the repository URL. */
 export function installConfluentTests(): Promise<string> {
-  return cached(TESTS_COMMIT, async (cwd) => {
+  return fillCacheDirectory('registry', TESTS_COMMIT, async (cwd) => {
     const repository = process.env['CONFLUENT_KAFKA_PYTHON_GIT'] ?? TESTS_REPOSITORY
     await runOrThrow('git', ['init', '-q'], { cwd })
     await runOrThrow('git', ['fetch', '-q', '--depth=1', repository, TESTS_COMMIT], { cwd, ...patient })
