@@ -14,12 +14,16 @@ export interface ScanState {
   onUnknownField(parent: ColumnBuffer, name: string): void
   /** Called for a number or string in a JSON column that the user did not choose. */
   onScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void
+  /** Called if the buffers may not hold all of the current row's value. Text is checked for this only if it is set. */
+  readonly onLoss?: (() => void) | undefined
 }
 
 /** The buffers of a struct's fields, by their names in the records. A field that the query does not use is null. */
 export interface FieldBuffers {
   readonly byName: ReadonlyMap<string, ColumnBuffer | null>
   onUnknown(name: string): void
+  /** Called for a payload that has data which its schema does not declare. */
+  readonly onUndeclaredData?: () => void
 }
 
 /** Where a buffer lies in its table, for messages. */
@@ -52,11 +56,12 @@ export const INLINE_STRING_BYTES_MAX = 12
 const ROWS_INITIAL = 64
 const HEAP_BYTES_INITIAL = 1024
 const HEAP_BYTES_SPARE = 64 * 1024
+const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 const TWO_TO_32 = 2 ** 32
 /** DuckDB reserves the ends of the 64-bit range for infinite and invalid timestamps. */
-const TIMESTAMP_MAX = 9_223_372_022_400_000_000n
+export const TIMESTAMP_MAX = 9_223_372_022_400_000_000n
 
-function widthOf(type: ColumnType): number {
+export function widthOf(type: ColumnType): number {
   if (type.kind === 'DECIMAL') return type.precision <= 4 ? 2 : type.precision <= 9 ? 4 : type.precision <= 18 ? 8 : 16
   if (type.kind === 'STRUCT') return 0
   if (type.kind === 'BOOLEAN') return 1
@@ -100,6 +105,7 @@ export class ColumnBuffer {
   readonly #max: number
   /** The bytes that one row takes here and in a struct's fields. */
   readonly #rowBytes: number
+  readonly #checksText: boolean
   #heapBytes = 0
   #mayHaveInvalidText = false
   /** The indexes of the entries of the map that is being written. */
@@ -113,6 +119,7 @@ export class ColumnBuffer {
     this.view = new DataView(this.data.buffer)
     this.children = childrenOf(type, place, state)
     this.#state = state
+    this.#checksText = state.onLoss !== undefined && type.kind !== 'BLOB'
     this.#range = rangeOf(type)
     this.#min = Number(this.#range[0])
     this.#max = Number(this.#range[1])
@@ -132,6 +139,10 @@ export class ColumnBuffer {
   /** SQL compares a JSON number with an integer by rounding it, and matches a JSON string with its quotes. So the user must hear of it. */
   reportScalarAsJson(kind: 'number' | 'string'): void {
     this.#state.onScalarAsJson(this, kind)
+  }
+
+  reportLoss(): void {
+    this.#state.onLoss?.()
   }
 
   /** Makes room for `rows` rows. */
@@ -192,6 +203,7 @@ export class ColumnBuffer {
     const length = end - start
     const { data, view } = this
     const slot = row * 16
+    if (this.#checksText && mayBeRepairedText(bytes, start, end)) this.reportLoss()
     view.setUint32(slot, length, true)
     this.valid[row] = 1
     if (length <= INLINE_STRING_BYTES_MAX) {
@@ -282,7 +294,10 @@ export class ColumnBuffer {
     if (index === undefined) {
       this.#entries.set(key, (index = this.addElement(row)))
       this.children[0]!.setText(index, key)
-    } else this.children[1]!.setNull(index)
+    } else {
+      this.children[1]!.setNull(index)
+      this.reportLoss()
+    }
     return index
   }
 
@@ -304,6 +319,15 @@ export class ColumnBuffer {
     this.#heapBytes = 0
     this.#mayHaveInvalidText = false
   }
+}
+
+/** Whether the text is invalid, or has a U+FFFD, which a decoder may have put in the place of invalid bytes. */
+function mayBeRepairedText(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = start
+  while (at < end && bytes[at]! < 0x80) at++
+  if (at === end) return false
+  const rest = Buffer.from(bytes.buffer, bytes.byteOffset + at, end - at)
+  return !isUtf8(rest) || rest.includes(REPLACEMENT_CHARACTER)
 }
 
 function childrenOf(type: ColumnType, place: BufferPlace, state: ScanState): ColumnBuffer[] {

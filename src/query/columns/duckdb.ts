@@ -1,11 +1,11 @@
-// Translates column types to DuckDB's, and copies a scan's buffers into a data chunk. Only the engine process may load this file.
+// Translates column types to DuckDB's, and copies a scan's buffers into a data chunk. A node must never load this file.
 
 import * as api from '@duckdb/node-api'
 import duckdb from '@duckdb/node-bindings'
 import { assert } from '../../base/assert.ts'
-import { type ColumnBuffer, INLINE_STRING_BYTES_MAX } from './buffer.ts'
+import { type ColumnBuffer, INLINE_STRING_BYTES_MAX, widthOf } from './buffer.ts'
 import type { TopicScan } from './topic-scan.ts'
-import type { ColumnType } from './types.ts'
+import type { Column, ColumnType } from './types.ts'
 
 export function duckDbTypeOf(type: ColumnType): api.DuckDBType {
   if (type.kind === 'DECIMAL') return api.DECIMAL(type.precision, type.scale)
@@ -28,18 +28,41 @@ export function writeChunk(scan: TopicScan, output: api.DuckDBDataChunk): void {
   for (const [i, buffer] of scan.buffers.entries()) {
     const vector = duckdb.data_chunk_get_vector(output.chunk, i)
     if (buffer === undefined) writeValidity(vector, new Uint8Array(rows), rows)
-    else writeVector(vector, buffer, rows)
+    else writeVector(vector, buffer.type, buffer, rows)
   }
   output.rowCount = rows
   scan.reset()
 }
 
-function writeVector(vector: duckdb.Vector, buffer: ColumnBuffer, rows: number): void {
+/** Copies buffers to the chunk's columns. Buffers and their fields are matched by name, and a column or field without one is NULL. */
+export function writeColumns(
+  output: api.DuckDBDataChunk,
+  columns: readonly Column[],
+  buffers: ReadonlyMap<string, ColumnBuffer>,
+  rows: number,
+): void {
+  assert(output.columnCount === columns.length, 'the chunk has these columns')
+  for (const [i, { name, type }] of columns.entries()) {
+    writeVector(duckdb.data_chunk_get_vector(output.chunk, i), type, buffers.get(name), rows)
+  }
+  output.rowCount = rows
+}
+
+/** `type` is the vector's. */
+function writeVector(vector: duckdb.Vector, type: ColumnType, buffer: ColumnBuffer | undefined, rows: number): void {
   if (rows === 0) return
+  if (buffer === undefined) {
+    writeValidity(vector, new Uint8Array(rows), rows)
+    if (type.kind === 'STRUCT') writeFields(vector, type.fields, undefined, rows)
+    // DuckDB may read the bounds of a NULL list.
+    else if ('element' in type) duckdb.copy_data_to_vector(vector, 0, new ArrayBuffer(rows * 16), 0, rows * 16)
+    return
+  }
   const { kind } = buffer.type
+  assert(buffer.width === widthOf(type), 'the buffer has the layout of the vector')
   assert(rows <= buffer.valid.length, 'the buffer has every row that is copied')
   writeValidity(vector, buffer.valid, rows)
-  if (kind === 'STRUCT') return writeFields(vector, buffer, rows)
+  if (type.kind === 'STRUCT') return writeFields(vector, type.fields, buffer, rows)
   if (kind === 'VARCHAR' || kind === 'JSON') buffer.repairText(rows)
   duckdb.copy_data_to_vector(vector, 0, buffer.data.buffer, 0, rows * buffer.width)
   if (kind === 'VARCHAR' || kind === 'JSON' || kind === 'BLOB') {
@@ -47,20 +70,30 @@ function writeVector(vector: duckdb.Vector, buffer: ColumnBuffer, rows: number):
       if (buffer.view.getUint32(row * 16, true) <= INLINE_STRING_BYTES_MAX) continue
       duckdb.vector_assign_string_element_len(vector, row, buffer.bytesAt(row))
     }
-  } else if (kind === 'LIST' || kind === 'MAP') {
+  } else if ('element' in type) {
     duckdb.list_vector_reserve(vector, buffer.elementCount)
     duckdb.list_vector_set_size(vector, buffer.elementCount)
     // The copies below are unchecked, and the bindings do not report a failed allocation.
     assert(duckdb.list_vector_get_size(vector) === buffer.elementCount, 'DuckDB has allocated the elements')
     const elements = duckdb.list_vector_get_child(vector)
-    if (kind === 'MAP') writeFields(elements, buffer, buffer.elementCount)
-    else writeVector(elements, buffer.children[0]!, buffer.elementCount)
+    const { children, elementCount } = buffer
+    if (kind === 'LIST') return writeVector(elements, type.element, children[0], elementCount)
+    writeVector(duckdb.struct_vector_get_child(elements, 0), children[0]!.type, children[0], elementCount)
+    writeVector(duckdb.struct_vector_get_child(elements, 1), type.element, children[1], elementCount)
   }
 }
 
-function writeFields(struct: duckdb.Vector, buffer: ColumnBuffer, rows: number): void {
-  for (const [i, child] of buffer.children.entries())
-    writeVector(duckdb.struct_vector_get_child(struct, i), child, rows)
+function writeFields(
+  struct: duckdb.Vector,
+  fields: readonly Column[],
+  buffer: ColumnBuffer | undefined,
+  rows: number,
+): void {
+  const own = buffer?.type.kind === 'STRUCT' ? buffer.type.fields : []
+  for (const [i, { name, type }] of fields.entries()) {
+    const index = own === fields ? i : own.findIndex((field) => field.name === name)
+    writeVector(duckdb.struct_vector_get_child(struct, i), type, buffer?.children[index], rows)
+  }
 }
 
 function writeValidity(vector: duckdb.Vector, valid: Uint8Array, rows: number): void {

@@ -5,6 +5,7 @@ import {
   type Column,
   COLUMN_LIMITS,
   type ColumnType,
+  type ProtoFieldId,
   type ScalarColumnType,
   UNKNOWN_TYPE,
   withDistinctNames,
@@ -25,6 +26,7 @@ export class Shape {
   readonly #kinds = new Set<Exclude<ColumnType['kind'], 'DECIMAL'>>()
   readonly #fields = new Map<string, Shape>()
   #element: Shape | undefined
+  #protoField: ProtoFieldId | undefined
 
   /** Without a parent, the shape is that of a record's whole value. */
   constructor(parent?: Shape) {
@@ -45,14 +47,16 @@ export class Shape {
   }
 
   /** Returns the shape of one of the struct's fields. */
-  field(name: string): Shape | undefined {
+  field(name: string, protoField?: ProtoFieldId): Shape | undefined {
     this.addStruct()
     let field = this.#fields.get(name)
     if (field !== undefined) return field
     if (this.#depth > 0) field = this.#child(this.#fields.size < COLUMN_LIMITS.structFieldsMax)
     else if (this.#fields.size < COLUMN_LIMITS.columnsMax) field = new Shape(this)
     else this.hasOmittedFields = true
-    if (field !== undefined) this.#fields.set(name, field)
+    if (field === undefined) return undefined
+    field.#protoField = protoField
+    this.#fields.set(name, field)
     return field
   }
 
@@ -63,7 +67,12 @@ export class Shape {
   }
 
   columns(): Column[] {
-    const fields = [...this.#fields].map(([name, shape]) => ({ name, source: name, type: shape.type() }))
+    const fields = [...this.#fields].map(([name, shape]) => ({
+      name,
+      source: name,
+      type: shape.type(),
+      ...(shape.#protoField && { protoField: shape.#protoField }),
+    }))
     return withDistinctNames(fields, this.#depth === 0)
   }
 

@@ -56,12 +56,20 @@ export type ColumnType =
   | { readonly kind: 'LIST' | 'MAP'; readonly element: ColumnType }
   | { readonly kind: 'STRUCT'; readonly fields: readonly Column[] }
 
+export interface ProtoFieldId {
+  /** The full name of the message that has the field. */
+  readonly message: string
+  readonly number: number
+}
+
 /** A column, or a field of a struct. */
 export interface Column {
   readonly name: string
   /** The field's name in the records. It differs from `name` if SQL could not tell it from another column. */
   readonly source: string
   readonly type: ColumnType
+  /** For a field of a Protobuf message. */
+  readonly protoField?: ProtoFieldId
   /** True if the user chose the type. Values are then converted to it where possible. */
   readonly isDeclared?: boolean
   /** The name in the override that chose the type. */

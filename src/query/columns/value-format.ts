@@ -14,6 +14,8 @@ export interface ValueFormat {
   messageOf?(payload: Uint8Array): string
   /** True if the payloads are JSON. They may then have fields that the schema does not declare. */
   readonly isJson: boolean
+  /** True if a payload is one of several records, and its fields do not tell which. */
+  readonly hasRootUnion: boolean
   /** `warn` receives the reason why a record's fields may be wrong. */
   reader(fields: FieldBuffers, warn: (reason: string) => void): RowReader
   /** Sets the row to the payload as JSON text. Throws InvalidRecordError. */

@@ -16,6 +16,7 @@ export function avroColumns(source: SchemaWithReferences): ValueFormat {
   const asJson = (payload: Uint8Array): string => (codec ??= avroCodec(source)).decode(payload).json
   return {
     isJson: false,
+    hasRootUnion: root.kind === 'union',
     describe: (shape) => describeAvroRoot(root, shape),
     reader(fields) {
       // A value of the schema "bytes" has no encoding, so every payload is valid.

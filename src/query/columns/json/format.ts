@@ -23,6 +23,7 @@ export function jsonSchemaColumns(source: SchemaWithReferences): ValueFormat {
   const graph = loadJsonSchema(source, true)
   return {
     isJson: true,
+    hasRootUnion: false,
     describe(root) {
       const schemas = alternativesOf(graph, [graph.root])
       describeProperties(graph, schemas, root, [schemas])

@@ -17,6 +17,8 @@ export class ProtoCursor {
   /** The words of the last varint or fixed-size value, as signed integers. */
   low = 0
   high = 0
+  /** True once a field that the schema lacks has been skipped. */
+  hasUnknownFields = false
   #depth = 0
   readonly #scratch = new DataView(new ArrayBuffer(8))
 
@@ -24,6 +26,7 @@ export class ProtoCursor {
     this.bytes = bytes
     this.at = at
     this.end = bytes.length
+    this.hasUnknownFields = false
     this.#depth = 0
     return this
   }

@@ -53,7 +53,7 @@ export function describeMessageFields(
   const inner = [...ancestors, message]
   shape.addStruct()
   for (const field of message.fields) {
-    let value = shape.field(field.name)
+    let value = shape.field(field.name, { message: message.typeName, number: field.number })
     if (field.fieldKind === 'list') value = value?.element('LIST')
     else if (field.fieldKind === 'map') value = value?.element('MAP')
     if (value !== undefined) describeValue(field, value, inner)

@@ -17,6 +17,7 @@ export function protobufColumns(source: SchemaWithReferences): ValueFormat {
   const readers = new ProtoReaders(schema)
   return {
     isJson: false,
+    hasRootUnion: false,
     messageOf: (payload) => messages.of(payload).type.typeName,
     describe(root, sampled) {
       const named = [...sampled].flatMap((name) => schema.registry.getMessage(name) ?? [])
@@ -34,6 +35,7 @@ export function protobufColumns(source: SchemaWithReferences): ValueFormat {
         if (read === undefined)
           byType.set(type, (read = readers.message(type, isStructMessage(type) ? fields : NO_FIELDS)))
         read(cursor.start(payload, bodyStart), row)
+        if (cursor.hasUnknownFields) fields.onUndeclaredData?.()
       }
     },
     setText(buffer, row, payload) {

@@ -181,6 +181,7 @@ export class ProtoReaders {
 /** A field of the schema with another wire type means that the record was written with another schema. */
 function skipUnknown(cursor: ProtoCursor, tag: number, name: string | undefined): void {
   if (name !== undefined) throw new InvalidRecordError(`wire type ${tag & 7} does not match the schema`, name)
+  cursor.hasUnknownFields = true
   cursor.skip(tag)
 }
 
@@ -229,7 +230,8 @@ function entryReader(
       if (tag === keyTag) {
         keyAt = cursor.at
         checkKey(cursor, row)
-      } else skipUnknown(cursor, tag, tag === valueTag || tag >>> 3 > 2 ? undefined : field.name)
+      } else if (tag === valueTag) cursor.skip(tag)
+      else skipUnknown(cursor, tag, tag >>> 3 > 2 ? undefined : field.name)
     }
     cursor.at = keyAt
     const index = map?.addEntry(row, keyAt < 0 ? defaultKey : readMapKey(cursor, field.mapKey)) ?? 0
@@ -257,6 +259,8 @@ function mergingWriter(
     if (bodies.push(body) > MERGES_MAX)
       throw new InvalidRecordError(`a message is split into more than ${MERGES_MAX} parts`)
     buffer.setNull(row)
+    // The JSON mapping omits some things, such as the unknown fields inside an Any.
+    if (buffer.type.kind === 'JSON') buffer.reportLoss()
     write(row, print(bodies.length === 1 ? body : Buffer.concat(bodies)))
   }
 }

@@ -79,7 +79,7 @@ export function protoScalarReader(type: ScalarType, isUtf8Required: boolean, buf
   const write = codecJsonWriter(buffer)
   const readInteger = INTEGERS[type]
   if (readInteger !== undefined) {
-    const isDirect = isIntegerKind(kind)
+    const isDirect = isIntegerKind(kind) || (buffer.type.kind === 'DECIMAL' && buffer.type.scale === 0)
     return (cursor, row) => {
       const value = readInteger(cursor)
       if (!isDirect || !buffer.trySetInteger(row, value)) write(row, String(value))

@@ -26,6 +26,7 @@ export function protoTimestampReader(buffer: ColumnBuffer): ProtoRead {
       else if (tag === tagOf(2, WIRE.varint)) nanos = cursor.low
     }
     const fraction = Math.floor(nanos / (1e9 / perSecond))
+    if (nanos < 0 || nanos >= 1e9 || fraction * (1e9 / perSecond) !== nanos) buffer.reportLoss()
     const whole = Number(seconds) * perSecond
     const isSafe = Number.isSafeInteger(whole) && Number.isSafeInteger(whole + fraction)
     if (buffer.trySetInteger(row, isSafe ? whole + fraction : BigInt(seconds) * BigInt(perSecond) + BigInt(fraction)))
