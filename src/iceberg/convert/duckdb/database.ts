@@ -1,0 +1,48 @@
+// Opens a DuckDB that can reach only the scratch folder, and never downloads or loads an extension.
+
+import { type DuckDBConnection, DuckDBInstance } from '@duckdb/node-api'
+import { quoteString } from '../../../query/sql-text.ts'
+
+export interface Database {
+  readonly connection: DuckDBConnection
+  close(): void
+}
+
+/**
+ * Rows stream through DuckDB, so its memory follows the size of a row group. The limit is high only so that the largest possible
+ * record cannot stop its table.
+ */
+const MEMORY_LIMIT = '2GiB'
+
+/** With `file`, tables are stored there, and a sort may spill beside it. */
+export async function openDatabase(scratchPath: string, file?: string): Promise<Database> {
+  const instance = await DuckDBInstance.create(file ?? ':memory:', {
+    memory_limit: MEMORY_LIMIT,
+    temp_directory: file === undefined ? '' : `${file}.spill`,
+    autoinstall_known_extensions: 'false',
+    autoload_known_extensions: 'false',
+    allow_community_extensions: 'false',
+    allow_persistent_secrets: 'false',
+    // One thread keeps the rows in order, although `preserve_insertion_order` must be off to limit a row group's bytes.
+    threads: '1',
+    async_threads: '0',
+    preserve_insertion_order: 'false',
+    enable_external_file_cache: 'false',
+  })
+  try {
+    const connection = await instance.connect()
+    await connection.run(
+      `SET TimeZone = 'UTC'; SET allowed_directories = [${quoteString(scratchPath)}]; SET enable_external_access = false`,
+    )
+    return {
+      connection,
+      close() {
+        connection.closeSync()
+        instance.closeSync()
+      },
+    }
+  } catch (error) {
+    instance.closeSync()
+    throw error
+  }
+}

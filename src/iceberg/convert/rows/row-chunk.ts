@@ -1,0 +1,118 @@
+// Decodes rows that share a schema into column buffers, one chunk at a time.
+
+import { ColumnBuffer, MisfitError, type ScanState } from '../../../query/columns/buffer.ts'
+import { type Column, typeText } from '../../../query/columns/types.ts'
+import type { RowReader } from '../../../query/columns/value-format.ts'
+import { NO_TIMESTAMP } from '../../../records/batch-header.ts'
+import { InvalidRecordError } from '../../../schemas/records/codec.ts'
+import { BASE_SCHEMA } from '../base-schema.ts'
+import { storedTypeOf } from '../columns/iceberg-types.ts'
+import type { RowRecord } from './batch-records.ts'
+import type { PlannedRow, RowSet } from './conversion-plan.ts'
+
+/** The capacity of a DuckDB vector. */
+const CHUNK_ROWS_MAX = 2048
+const CHUNK_BYTES_MAX = 4 * 1024 * 1024
+const ERROR_CHARACTERS_MAX = 1000
+const MISFIT_CHARACTERS_MAX = 100
+
+type KafkaBuffers = Readonly<
+  Record<'partition' | 'offset' | 'timestamp' | 'key' | 'value' | 'headers' | 'error' | 'schema_id', ColumnBuffer>
+>
+
+export class RowChunk {
+  /** By column name. A column without a buffer is null in these rows. */
+  readonly buffers: ReadonlyMap<string, ColumnBuffer>
+  rowCount = 0
+  readonly #set: RowSet
+  readonly #state: ScanState
+  readonly #kafka: KafkaBuffers
+  readonly #fields: readonly ColumnBuffer[]
+  readonly #read: RowReader | undefined
+  #keepsValue = false
+
+  constructor(set: RowSet) {
+    const keepValue = (): void => void (this.#keepsValue = true)
+    const ignore = (): void => {}
+    const onLoss = set.keepsValues ? undefined : keepValue
+    this.#set = set
+    this.#state = { bytes: 0, bytesBeforeRow: 0, onUnknownField: ignore, onScalarAsJson: ignore, onLoss }
+    const create = ({ name, type }: Pick<Column, 'name' | 'type'>): [string, ColumnBuffer] => {
+      const buffer = new ColumnBuffer(type, { path: name, containers: [], isDeclared: false }, this.#state)
+      buffer.reserve(Math.min(CHUNK_ROWS_MAX, set.rows.length))
+      return [name, buffer]
+    }
+    const kafka = BASE_SCHEMA.fields.map(({ name, type }) => create({ name, type: storedTypeOf(type) }))
+    const fields = set.binding.fields.map(create)
+    this.buffers = new Map([...kafka, ...fields])
+    this.#kafka = Object.fromEntries(
+      kafka.map(([name, buffer]) => [name.replace('_kafka_', ''), buffer]),
+    ) as KafkaBuffers
+    this.#fields = fields.map(([, buffer]) => buffer)
+    const byName = new Map(set.binding.fields.map(({ source }, i) => [source, this.#fields[i]!]))
+    this.#read = set.source?.format.reader({ byName, onUnknown: ignore, onUndeclaredData: keepValue }, keepValue)
+  }
+
+  get isFull(): boolean {
+    return this.rowCount >= CHUNK_ROWS_MAX || this.#state.bytes >= CHUNK_BYTES_MAX
+  }
+
+  /** Adds a row, and returns its `_kafka_error`. */
+  append({ partition, record, payload, error: known }: PlannedRow): string | undefined {
+    const row = this.rowCount++
+    const kafka = this.#kafka
+    const { key, value } = record
+    this.#keepsValue = this.#set.keepsValues
+    this.#state.bytesBeforeRow = this.#state.bytes
+    let error = payload === undefined ? known : this.#decode(payload, row)
+    // The limit on a row's lists is for its fields. The number of headers has its own.
+    this.#state.bytesBeforeRow = Infinity
+    const keepsValue = this.#keepsValue || error !== undefined
+    if (value !== null && keepsValue) kafka.value.setBytes(row, value, 0, value.length)
+    if (key !== null) kafka.key.setBytes(row, key, 0, key.length)
+    kafka.partition.trySetInteger(row, partition)
+    kafka.offset.trySetInteger(row, record.offset)
+    setHeaders(kafka.headers, row, record)
+    const timestamp = record.exactTimestamp ?? record.timestampMs
+    if (timestamp !== NO_TIMESTAMP && !kafka.timestamp.trySetScaled(row, timestamp, 1000)) {
+      error = `the timestamp ${timestamp} does not fit _kafka_timestamp${error === undefined ? '' : `; ${error}`}`
+    }
+    if (error !== undefined) kafka.error.setText(row, error.slice(0, ERROR_CHARACTERS_MAX))
+    return error
+  }
+
+  reset(): void {
+    for (const buffer of this.buffers.values()) buffer.reset(this.rowCount)
+    this.rowCount = 0
+    this.#state.bytes = 0
+  }
+
+  #decode(payload: Uint8Array, row: number): string | undefined {
+    try {
+      this.#read!(payload, row)
+    } catch (error) {
+      if (!(error instanceof InvalidRecordError || error instanceof MisfitError)) throw error
+      for (const buffer of this.#fields) buffer.setNull(row)
+      return error instanceof MisfitError ? misfitText(error) : error.message
+    }
+    const id = this.#set.source?.id
+    if (id !== undefined) this.#kafka.schema_id.trySetInteger(row, id)
+    return undefined
+  }
+}
+
+function misfitText({ buffer, value }: MisfitError): string {
+  const shown = value.length > MISFIT_CHARACTERS_MAX ? `${value.slice(0, MISFIT_CHARACTERS_MAX)}…` : value
+  return `column ${buffer.place.path}: the value ${shown} does not fit the type ${typeText(buffer.type)}`
+}
+
+function setHeaders(list: ColumnBuffer, row: number, { headers }: RowRecord): void {
+  const struct = list.children[0]!
+  list.open(row)
+  for (const { key, value } of headers) {
+    const index = list.addElement(row)
+    struct.valid[index] = 1
+    struct.children[0]!.setBytes(index, key, 0, key.length)
+    if (value !== null) struct.children[1]!.setBytes(index, value, 0, value.length)
+  }
+}
