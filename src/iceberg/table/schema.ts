@@ -79,3 +79,14 @@ export function icebergFieldsById(fields: readonly IcebergField[]): Map<number, 
   for (const field of fields) visit(field.id, field.type, false)
   return found
 }
+
+/** Ignores the order of JSON keys, which a catalog may change. */
+export function isSameIcebergSchema(a: IcebergSchema, b: IcebergSchema): boolean {
+  if (a.lastColumnId !== b.lastColumnId) return false
+  return a.fields === b.fields || JSON.stringify(a.fields, SCHEMA_KEYS) === JSON.stringify(b.fields, SCHEMA_KEYS)
+}
+
+const SCHEMA_KEYS =
+  'id name required type doc fields element-id element-required element key-id key value-id value-required value'.split(
+    ' ',
+  )

@@ -1,0 +1,160 @@
+// The built-in catalog. A commit writes a new metadata file to the warehouse, and then swaps the name that the controller holds. So
+// the store needs no conditional writes.
+
+import { getOrInsert } from '../../base/get-or-insert.ts'
+import type { Random } from '../../env/env.ts'
+import { objectBody } from '../../objects/object-body.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import type { TableCheckpoint } from '../table/checkpoint.ts'
+import { TableLayout } from '../table/layout.ts'
+import {
+  checkIcebergMetadata,
+  type IcebergMetadata,
+  type IcebergSnapshot,
+  parseIcebergJson,
+  printIcebergJson,
+} from '../table/metadata.ts'
+import { IcebergTableError } from '../table/table-error.ts'
+import type { Warehouse } from '../table/warehouse.ts'
+import type { CatalogOutcome, TableCatalog, TableDefinition, TableUpdate, TableVersion } from './catalog.ts'
+
+/** The name of a table's current metadata file in the warehouse, which the controller holds. */
+export interface MetadataPointer {
+  /** The result must reflect every swap that was committed before the call. */
+  read(): Promise<string | undefined>
+  /** A compare-and-swap. It is also a conflict if a newer writer has taken over. */
+  swap(change: {
+    readonly replaces: string | undefined
+    readonly metadataName: string
+    readonly checkpoint: TableCheckpoint
+  }): Promise<CatalogOutcome['kind']>
+}
+
+export interface BuiltInCatalogOptions {
+  readonly warehouse: Warehouse
+  /** The table's folder in the warehouse. No other table may ever use it. */
+  readonly folder: string
+  readonly pointer: MetadataPointer
+  readonly random: Random
+}
+
+/** Older schemas are dropped. Columns are never removed or renamed, so the current schema also reads the snapshots that used them. */
+const SCHEMAS_MAX = 16
+/** The largest metadata file that nodes serve. */
+const METADATA_BYTES_MAX = 16 * 1024 * 1024
+
+export class BuiltInCatalog implements TableCatalog {
+  readonly isExclusive = true
+  readonly #options: BuiltInCatalogOptions
+  readonly #layout: TableLayout
+  /** Every commit prints all retained snapshots, and only one of them is new. */
+  readonly #printed = new WeakMap<IcebergSnapshot, { readonly snapshot: string; readonly logEntry: string }>()
+
+  constructor(options: BuiltInCatalogOptions) {
+    this.#options = options
+    this.#layout = new TableLayout(options.folder, options.random)
+  }
+
+  async load(): Promise<TableVersion | undefined> {
+    const { warehouse, pointer } = this.#options
+    const name = await pointer.read()
+    if (name === undefined) return undefined
+    const metadataUrl = warehouse.urlOf(name)
+    try {
+      const parsed = parseIcebergJson(await warehouse.store.get(name), metadataUrl)
+      return { metadata: checkIcebergMetadata(parsed, metadataUrl), metadataUrl }
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
+      // This process may have been paused for so long that a newer writer has replaced and deleted the file.
+      if ((await pointer.read()) !== name)
+        throw new IcebergTableError('unavailable', 'The table changed while it was loaded.')
+      throw new IcebergTableError(
+        'refused',
+        `The table's metadata file ${metadataUrl} does not exist. Check that this writer sees the same warehouse as the others. ` +
+          'If the file is lost, or the cluster was rolled back, start a new table with "chronik iceberg drop".',
+      )
+    }
+  }
+
+  create(definition: TableDefinition): Promise<CatalogOutcome> {
+    const { warehouse, folder, random } = this.#options
+    const metadata = {
+      'format-version': 2 as const,
+      'table-uuid': randomUuid(random),
+      // Nodes look for the location near the start of the file.
+      location: warehouse.urlOf(folder),
+      'last-sequence-number': 0,
+      'last-updated-ms': definition.timestampMs,
+      'last-column-id': definition.lastColumnId,
+      'current-schema-id': definition.schema['schema-id'],
+      schemas: [definition.schema],
+      'default-spec-id': definition.spec['spec-id'],
+      'partition-specs': [definition.spec],
+      'last-partition-id': definition.spec.fields[0]!['field-id'],
+      'default-sort-order-id': 0,
+      'sort-orders': [{ 'order-id': 0, fields: [] }],
+      // An engine with write access to the warehouse then refuses to purge the table or remove its orphans.
+      properties: { 'gc.enabled': 'false', ...definition.properties },
+    }
+    return this.#publish(metadata, { replaces: undefined, commitCount: 0, checkpoint: definition.checkpoint })
+  }
+
+  commit({ metadata: base, metadataUrl }: TableVersion, update: TableUpdate): Promise<CatalogOutcome> {
+    const { snapshot, schema, commitCount, checkpoint } = update
+    const expired = new Set(update.expiredSnapshotIds)
+    const schemas = schema === undefined ? base.schemas : [...base.schemas, schema].slice(-SCHEMAS_MAX)
+    const oldestSchemaId = schemas[0]!['schema-id']
+    const retained = (base.snapshots ?? [])
+      .filter((one) => expired.size === 0 || !expired.has(one['snapshot-id']))
+      .map((one) => ((one['schema-id'] ?? Infinity) < oldestSchemaId ? { ...one, 'schema-id': undefined } : one))
+    const metadata: IcebergMetadata = {
+      ...base,
+      'last-sequence-number': snapshot['sequence-number'],
+      'last-updated-ms': snapshot['timestamp-ms'],
+      'last-column-id': update.lastColumnId,
+      'current-schema-id': schema?.['schema-id'] ?? base['current-schema-id'],
+      schemas,
+      properties: { ...base.properties, ...update.properties },
+      'current-snapshot-id': snapshot['snapshot-id'],
+      refs: { main: { 'snapshot-id': snapshot['snapshot-id'], type: 'branch' } },
+      snapshots: [...retained, snapshot],
+    }
+    return this.#publish(metadata, { replaces: this.#options.warehouse.nameOf(metadataUrl), commitCount, checkpoint })
+  }
+
+  async #publish(
+    metadata: IcebergMetadata,
+    change: { replaces: string | undefined; commitCount: number; checkpoint: TableCheckpoint },
+  ): Promise<CatalogOutcome> {
+    const { warehouse, pointer } = this.#options
+    const bytes = Buffer.from(this.#print(metadata))
+    if (bytes.length > METADATA_BYTES_MAX) {
+      const remedy = 'Lower chronik.iceberg.snapshot.retention.ms, or start a new table in mode raw.'
+      throw new IcebergTableError('refused', `The table's metadata would exceed ${METADATA_BYTES_MAX} bytes. ${remedy}`)
+    }
+    const metadataName = this.#layout.newName('metadata', change.commitCount)
+    await warehouse.store.put(metadataName, objectBody(bytes))
+    const kind = await pointer.swap({ replaces: change.replaces, metadataName, checkpoint: change.checkpoint })
+    return kind === 'committed' ? { kind, version: { metadata, metadataUrl: warehouse.urlOf(metadataName) } } : { kind }
+  }
+
+  /** The history is linear, so the snapshot log follows from the snapshots. */
+  #print(metadata: IcebergMetadata): string {
+    const printed = (metadata.snapshots ?? []).map((one) =>
+      getOrInsert(this.#printed, one, () => ({
+        snapshot: printIcebergJson(one),
+        logEntry: `{"snapshot-id":${one['snapshot-id']},"timestamp-ms":${one['timestamp-ms']}}`,
+      })),
+    )
+    const head = printIcebergJson({ ...metadata, snapshots: undefined, 'snapshot-log': undefined }).slice(0, -1)
+    const snapshots = printed.map(({ snapshot }) => snapshot).join()
+    return `${head},"snapshots":[${snapshots}],"snapshot-log":[${printed.map(({ logEntry }) => logEntry).join()}]}`
+  }
+}
+
+function randomUuid(random: Random): string {
+  const bytes = Buffer.from(random.bytes(16))
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80
+  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}

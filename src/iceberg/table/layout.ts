@@ -1,0 +1,64 @@
+// The names of a table's objects. Each name holds the number of the commit for which the object was written, and a random part, so
+// no name is used twice. Maintenance deletes only objects with such names, and its proofs rest on the number.
+
+import type { Random } from '../../env/env.ts'
+import { isoTimeOf } from '../../objects/iso-time.ts'
+
+export const TABLE_DAY_MS = 86_400_000
+const COMMIT_DIGITS = 12
+const RANDOM_BYTES = 8
+/** 9999-12-31. */
+const DATED_DAY_MAX = 2_932_896
+
+const SUFFIXES = { metadata: '.metadata.json', list: '.list.avro', manifest: '.avro', data: '.parquet' } as const
+const NAME = /^(metadata|manifests|data\/[\w-]+)\/(\d{12})-[0-9a-f]{16}(\.[a-z.]+)$/
+
+export type TableObjectKind = keyof typeof SUFFIXES
+
+export interface TableObject {
+  readonly kind: TableObjectKind
+  /** The number of the next commit at the time when the object was named. A data file may become part of a later commit. */
+  readonly commit: number
+}
+
+export class TableLayout {
+  /** The table's folder in the warehouse, with a trailing slash. */
+  readonly prefix: string
+  readonly #random: Random
+
+  constructor(folder: string, random: Random) {
+    this.prefix = `${folder}/`
+    this.#random = random
+  }
+
+  newName(kind: Exclude<TableObjectKind, 'data'>, commit: number): string {
+    return this.folderOf(kind) + this.#newFileName(kind, commit)
+  }
+
+  newDataName(day: number | null, commit: number): string {
+    return `${this.folderOf('data')}${dayFolderOf(day)}/${this.#newFileName('data', commit)}`
+  }
+
+  folderOf(kind: TableObjectKind): string {
+    return `${this.prefix}${kind === 'list' || kind === 'manifest' ? 'manifests' : kind}/`
+  }
+
+  /** Returns undefined unless Chronik gave the name to an object of this table. */
+  parse(name: string | undefined): TableObject | undefined {
+    if (!name?.startsWith(this.prefix)) return undefined
+    const [, , commit, suffix] = NAME.exec(name.slice(this.prefix.length)) ?? []
+    const kind = (Object.keys(SUFFIXES) as TableObjectKind[]).find((one) => SUFFIXES[one] === suffix)
+    return kind !== undefined && name.startsWith(this.folderOf(kind)) ? { kind, commit: Number(commit) } : undefined
+  }
+
+  #newFileName(kind: TableObjectKind, commit: number): string {
+    const random = Buffer.from(this.#random.bytes(RANDOM_BYTES)).toString('hex')
+    return `${String(commit).padStart(COMMIT_DIGITS, '0')}-${random}${SUFFIXES[kind]}`
+  }
+}
+
+/** The folder has no `=`, because some readers would take it for a Hive partition and add a column. */
+function dayFolderOf(day: number | null): string {
+  if (day === null) return 'undated'
+  return day >= 0 && day <= DATED_DAY_MAX ? isoTimeOf(day * TABLE_DAY_MS).slice(0, 10) : `day_${day}`
+}

@@ -1,0 +1,148 @@
+// Writes the manifests and the manifest list of a new snapshot, and summarizes it. Nothing refers to them until the commit.
+
+import { assert } from '../../base/assert.ts'
+import { COMMIT_COUNT_PROPERTY } from './checkpoint.ts'
+import type { DataFile } from './data-file.ts'
+import { columnMetricsOf } from './manifests/column-metrics.ts'
+import {
+  isLiveEntry,
+  liveFileCountOf,
+  MANIFEST_DATA_CONTENT,
+  MANIFEST_ENTRY_STATUS,
+  type ManifestFile,
+  type ManifestFileEntry,
+} from './manifests/manifest-schemas.ts'
+import type { ManifestStore, PendingSnapshot } from './manifests/manifest-store.ts'
+import type { IcebergSnapshot } from './metadata.ts'
+import { icebergFieldsById } from './schema.ts'
+import type { Warehouse } from './warehouse.ts'
+
+export interface SnapshotChange {
+  readonly operation: 'append' | 'replace' | 'delete'
+  readonly addedFiles: readonly DataFile[]
+  /** The names of live files. Their manifests must be among `rewrittenManifests`. */
+  readonly removedFiles: ReadonlySet<string>
+  /** The URLs of manifests that Chronik wrote. Their remaining entries move to new manifests. */
+  readonly rewrittenManifests: ReadonlySet<string>
+}
+
+export interface SnapshotBase {
+  readonly warehouse: Warehouse
+  readonly manifestStore: ManifestStore
+  readonly parent: IcebergSnapshot | undefined
+  readonly manifests: readonly ManifestFile[]
+  readonly isExclusive: boolean
+}
+
+/** The most entries in a manifest that Chronik writes, which bounds the memory for rewriting one. */
+export const MANIFEST_ENTRIES_MAX = 2000
+
+export async function buildSnapshot(
+  base: SnapshotBase,
+  pending: PendingSnapshot & { readonly timestampMs: number },
+  change: SnapshotChange,
+): Promise<{ readonly snapshot: IcebergSnapshot; readonly manifests: readonly ManifestFile[] }> {
+  const { manifestStore } = base
+  const kept: ManifestFile[] = []
+  const written: ManifestFile[] = []
+  const live = addedEntriesOf(base.warehouse, pending, change.addedFiles)
+  const removed: ManifestFileEntry[] = []
+  const flush = async (entries: ManifestFileEntry[], countMin: number): Promise<void> => {
+    while (entries.length >= countMin) {
+      written.push(await manifestStore.writeManifest(pending, entries.splice(0, MANIFEST_ENTRIES_MAX)))
+    }
+  }
+  for (const manifest of base.manifests) {
+    const isOwn = manifestStore.ownNameOf(manifest.manifest_path) !== undefined
+    if (!change.rewrittenManifests.has(manifest.manifest_path)) {
+      if (!isOwn || liveFileCountOf(manifest) > 0) kept.push(manifest)
+      continue
+    }
+    assert(isOwn, "another writer's manifest is rewritten")
+    for (const entry of (await manifestStore.readEntries(manifest)).filter(isLiveEntry)) {
+      if (change.removedFiles.has(manifestStore.fileOf(entry).name)) {
+        removed.push({ ...entry, status: MANIFEST_ENTRY_STATUS.deleted, snapshot_id: pending.id })
+      } else live.push({ ...entry, status: MANIFEST_ENTRY_STATUS.existing })
+    }
+    await flush(live, MANIFEST_ENTRIES_MAX)
+  }
+  assert(removed.length === change.removedFiles.size, 'a removed file is not live exactly once')
+  const addedRows = change.addedFiles.reduce((sum, file) => sum + BigInt(file.recordCount), 0n)
+  const removedRows = removed.reduce((sum, entry) => sum + entry.data_file.record_count, 0n)
+  assert(change.operation !== 'replace' || addedRows === removedRows, 'a replace snapshot changes the number of rows')
+  assert(change.operation !== 'append' || removedRows === 0n, 'an append snapshot removes rows')
+  await flush(live, 1)
+  // Removed files get manifests of their own, which the next snapshot drops.
+  await flush(removed, 1)
+  const manifests = [...written, ...kept]
+  assert(
+    liveRowsOf(manifests) === liveRowsOf(base.manifests) + addedRows - removedRows,
+    'rewriting the manifests changed the number of rows',
+  )
+  const snapshot: IcebergSnapshot = {
+    'snapshot-id': pending.id,
+    'parent-snapshot-id': pending.parentId,
+    'sequence-number': pending.sequenceNumber,
+    'timestamp-ms': pending.timestampMs,
+    'manifest-list': await manifestStore.writeList(pending, manifests),
+    summary: {
+      operation: change.operation,
+      [COMMIT_COUNT_PROPERTY]: String(pending.commit),
+      ...(addedRows > 0n && { 'added-records': String(addedRows) }),
+      ...(removedRows > 0n && { 'deleted-records': String(removedRows) }),
+      'total-records': String(liveRowsOf(manifests)),
+      ...(!base.isExclusive && runningTotalsOf(base.parent, change)),
+    },
+    'schema-id': pending.schema['schema-id'],
+  }
+  return { snapshot, manifests }
+}
+
+/** The entries inherit their sequence numbers from the manifest list. */
+function addedEntriesOf(
+  warehouse: Warehouse,
+  pending: PendingSnapshot,
+  files: readonly DataFile[],
+): ManifestFileEntry[] {
+  const fields = icebergFieldsById(pending.schema.fields)
+  return files.map((file) => ({
+    status: MANIFEST_ENTRY_STATUS.added,
+    snapshot_id: pending.id,
+    data_file: {
+      content: MANIFEST_DATA_CONTENT,
+      file_path: warehouse.urlOf(file.name),
+      file_format: 'PARQUET',
+      partition: { _kafka_timestamp_day: file.day },
+      record_count: BigInt(file.recordCount),
+      file_size_in_bytes: BigInt(file.bytes),
+      ...columnMetricsOf(file, fields),
+    },
+  }))
+}
+
+const liveRowsOf = (manifests: readonly ManifestFile[]): bigint =>
+  manifests
+    .filter(({ content }) => content === MANIFEST_DATA_CONTENT)
+    .reduce((sum, manifest) => sum + manifest.added_rows_count + manifest.existing_rows_count, 0n)
+
+/**
+ * Other writers continue these totals from the parent snapshot, so a table that they share needs them. In the built-in catalog, they
+ * would only enlarge the metadata.
+ */
+function runningTotalsOf(parent: IcebergSnapshot | undefined, change: SnapshotChange): Record<string, string> {
+  assert(change.removedFiles.size === 0, 'a data file is removed from a table that others may change')
+  const addedBytes = change.addedFiles.reduce((sum, file) => sum + file.bytes, 0)
+  const increments = {
+    'total-data-files': change.addedFiles.length,
+    'total-files-size': addedBytes,
+    'total-delete-files': 0,
+    'total-position-deletes': 0,
+    'total-equality-deletes': 0,
+  }
+  const totals: Record<string, string> = { 'added-data-files': String(change.addedFiles.length) }
+  for (const [name, increment] of Object.entries(increments)) {
+    const before = parent === undefined ? '0' : (parent.summary[name] ?? '')
+    if (/^\d+$/.test(before)) totals[name] = String(BigInt(before) + BigInt(increment))
+  }
+  return totals
+}
