@@ -7,6 +7,7 @@ import { columnMetricsOf } from './manifests/column-metrics.ts'
 import {
   isLiveEntry,
   liveFileCountOf,
+  liveRowsOf,
   MANIFEST_DATA_CONTENT,
   MANIFEST_ENTRY_STATUS,
   type ManifestFile,
@@ -119,11 +120,6 @@ function addedEntriesOf(
     },
   }))
 }
-
-const liveRowsOf = (manifests: readonly ManifestFile[]): bigint =>
-  manifests
-    .filter(({ content }) => content === MANIFEST_DATA_CONTENT)
-    .reduce((sum, manifest) => sum + manifest.added_rows_count + manifest.existing_rows_count, 0n)
 
 /**
  * Other writers continue these totals from the parent snapshot, so a table that they share needs them. In the built-in catalog, they

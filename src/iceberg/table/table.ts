@@ -27,6 +27,8 @@ import { buildSnapshot, type SnapshotChange } from './snapshot-builder.ts'
 import { checkNotRolledBack, currentSchemaOf, findDaySpec } from './table-checks.ts'
 import type { Warehouse } from './warehouse.ts'
 
+export const DROPPED_BEFORE_DAY_PROPERTY = 'chronik.dropped-before-day'
+
 export interface TableContext {
   readonly catalog: TableCatalog
   readonly warehouse: Warehouse
@@ -147,6 +149,12 @@ export class IcebergTable {
   /** The rows in the current snapshot's data files, or undefined if another writer's summary omits the count. */
   get recordCount(): number | undefined {
     const text = this.ancestry.length === 0 ? '0' : this.ancestry.at(-1)!.summary['total-records']
+    return text === undefined ? undefined : Number(text)
+  }
+
+  /** Retention has dropped days before this one, or undefined if it has dropped none. */
+  get droppedBeforeDay(): number | undefined {
+    const text = this.properties[DROPPED_BEFORE_DAY_PROPERTY]
     return text === undefined ? undefined : Number(text)
   }
 

@@ -26,7 +26,7 @@ export interface AvroFileSchema {
 
 export function avroFileSchema(schema: object): AvroFileSchema {
   const text = JSON.stringify(schema)
-  return { text, root: parseAvro({ text, references: [] }, { lenient: true }).root }
+  return { text, root: parseAvro({ type: 'AVRO', text, references: [] }, { lenient: true }).root }
 }
 
 export function encodeAvroFile(file: {
@@ -167,7 +167,11 @@ export class AvroFileReader {
     }
     const text = header.get('avro.schema') ?? ''
     if (this.#last?.text !== text) {
-      this.#last = { text, root: parseAvro({ text, references: [] }, { lenient: true }).root, names: new Map() }
+      this.#last = {
+        text,
+        root: parseAvro({ type: 'AVRO', text, references: [] }, { lenient: true }).root,
+        names: new Map(),
+      }
     }
     const sync = take(file, SYNC_BYTES)
     const records: unknown[] = []

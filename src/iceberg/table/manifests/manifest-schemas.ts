@@ -143,3 +143,9 @@ export const liveFileCountOf = (manifest: ManifestFile): number =>
   manifest.added_files_count + manifest.existing_files_count
 
 export const isLiveEntry = (entry: ManifestFileEntry): boolean => entry.status !== MANIFEST_ENTRY_STATUS.deleted
+
+/** The rows in the manifests' live data files, before row-level deletes. */
+export const liveRowsOf = (manifests: readonly ManifestFile[]): bigint =>
+  manifests
+    .filter(({ content }) => content === MANIFEST_DATA_CONTENT)
+    .reduce((sum, manifest) => sum + manifest.added_rows_count + manifest.existing_rows_count, 0n)

@@ -5,6 +5,7 @@ import type { Random } from '../../../env/env.ts'
 import { objectBody } from '../../../objects/object-body.ts'
 import { ProtocolError } from '../../../protocol/errors.ts'
 import { json } from '../../../protocol/json.ts'
+import { COMMIT_COUNT_PROPERTY } from '../checkpoint.ts'
 import type { DataFileRef } from '../data-file.ts'
 import { TableLayout } from '../layout.ts'
 import type { IcebergPartitionSpec, IcebergSnapshot, StoredIcebergSchema } from '../metadata.ts'
@@ -14,6 +15,7 @@ import { AvroFileReader, type AvroFileSchema, encodeAvroFile } from './avro-file
 import { encodeIntegerBound } from './column-metrics.ts'
 import {
   isLiveEntry,
+  liveRowsOf,
   MANIFEST_DATA_CONTENT,
   MANIFEST_ENTRY_STATUS,
   manifestAvroSchema,
@@ -69,7 +71,16 @@ export class ManifestStore {
 
   async readList(snapshot: IcebergSnapshot): Promise<readonly ManifestFile[]> {
     const name = this.#warehouse.nameOf(snapshot['manifest-list'])
-    return checked(manifestFileType, this.#listReader.read(await this.#warehouse.store.get(name), name), name)
+    const manifests = checked(
+      manifestFileType,
+      this.#listReader.read(await this.#warehouse.store.get(name), name),
+      name,
+    )
+    const expected = COMMIT_COUNT_PROPERTY in snapshot.summary ? snapshot.summary['total-records'] : undefined
+    if (expected !== undefined && expected !== String(liveRowsOf(manifests))) {
+      throw new IcebergTableError('invalid', `${name} has ${liveRowsOf(manifests)} rows instead of ${expected}.`)
+    }
+    return manifests
   }
 
   /** Returns the entries with their snapshot ids and sequence numbers filled in, so that they can move to another manifest. */
