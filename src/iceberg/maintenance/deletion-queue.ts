@@ -1,0 +1,112 @@
+// The only place where a table's objects are deleted. An object enters with the committed version that proves it garbage, and waits
+// for the queries in flight. The wait runs on the monotonic clock, so no wall clock can shorten it. The queue is only in memory: after
+// a restart, the search for orphans finds its objects again.
+
+import { assert } from '../../base/assert.ts'
+import type { Clock } from '../../env/env.ts'
+import type { IcebergTable } from '../table/table.ts'
+
+/** Keeps a copy of the cluster from deleting the original's files. */
+export interface DeletionFence {
+  /** Checks now whether this cluster holds the warehouse's lease. */
+  mayDelete(): Promise<boolean>
+}
+
+/** A committed version that does not refer to the object, and that no successor can make refer to it. */
+interface Proof {
+  readonly uuid: string
+  readonly commitCount: number
+  readonly snapshotId: bigint | undefined
+  readonly sequenceNumber: number
+  readonly atMs: number
+}
+
+/** Further objects are left to the search for orphans. */
+const QUEUED_MAX = 200_000
+const DELETED_PER_RUN_MAX = 5000
+
+export class DeletionQueue {
+  readonly #clock: Clock
+  readonly #fence: DeletionFence
+  readonly #delayMs: number
+  /** Oldest first. */
+  readonly #proofs = new Map<string, Proof>()
+
+  constructor(options: { clock: Clock; fence: DeletionFence; delayMs: number }) {
+    this.#clock = options.clock
+    this.#fence = options.fence
+    this.#delayMs = options.delayMs
+  }
+
+  has(name: string): boolean {
+    return this.#proofs.has(name)
+  }
+
+  add(names: readonly string[], table: IcebergTable): void {
+    const { uuid, commitCount, snapshotId } = table
+    const { sequenceNumber } = table.state
+    const proof = { uuid, commitCount, snapshotId, sequenceNumber, atMs: this.#clock.monotonicMs() }
+    for (const name of names) {
+      if (this.#proofs.size < QUEUED_MAX && !this.#proofs.has(name)) this.#proofs.set(name, proof)
+    }
+  }
+
+  /** Returns the number of objects that it deleted, or undefined if the fence forbids it. */
+  async deleteDue(known: IcebergTable): Promise<number | undefined> {
+    const due = this.#due()
+    if (due.length === 0) return 0
+    // `known` may be old: this process may have been paused, or the table dropped or rolled back.
+    const table = await known.reload()
+    const proven = table === undefined ? [] : due.filter(([, proof]) => descendsFrom(table, proof))
+    if (table !== undefined && proven.length > 0) {
+      await this.#assertGarbage(table, proven)
+      if (!(await this.#fence.mayDelete())) return undefined
+      await table.context.warehouse.store.delete(proven.map(([name]) => name))
+    }
+    for (const [name] of due) this.#proofs.delete(name)
+    return proven.length
+  }
+
+  #due(): [string, Proof][] {
+    const due: [string, Proof][] = []
+    for (const entry of this.#proofs) {
+      if (due.length === DELETED_PER_RUN_MAX || this.#clock.monotonicMs() - entry[1].atMs < this.#delayMs) break
+      due.push(entry)
+    }
+    return due
+  }
+
+  /** Checks the proofs again, and independently of them, that the oldest and the current snapshot need none of the objects. */
+  async #assertGarbage(table: IcebergTable, objects: readonly [string, Proof][]): Promise<void> {
+    const { manifestStore, version, context } = table
+    const [oldest] = table.ancestry
+    const manifests =
+      oldest === undefined ? [] : [...(await table.manifests()), ...(await manifestStore.readList(oldest))]
+    const urls = [
+      version.metadataUrl,
+      ...(version.metadata.snapshots ?? []).map((snapshot) => snapshot['manifest-list']),
+      ...manifests.map((manifest) => manifest.manifest_path),
+    ]
+    const needed = new Set(urls.map((url) => context.warehouse.findName(url)))
+    if (objects.some(([name]) => manifestStore.layout.parse(name)?.kind === 'data')) {
+      assert(context.catalog.isExclusive, 'a data file is deleted from a table that others may change')
+      for (const id of new Set([oldest?.['snapshot-id'], table.snapshotId])) {
+        for (const { name } of (await table.dataFiles(id)).files) needed.add(name)
+      }
+    }
+    for (const [name, proof] of objects) {
+      const commit = manifestStore.layout.parse(name)?.commit
+      assert(commit !== undefined, () => `${name} is deleted, but is not Chronik's`)
+      assert(commit <= proof.commitCount, () => `${name} is deleted, but a commit in flight may add it`)
+      assert(!needed.has(name), () => `${name} is deleted, but the table refers to it`)
+      assert(this.#clock.monotonicMs() - proof.atMs >= this.#delayMs, () => `${name} is deleted too early`)
+    }
+  }
+}
+
+function descendsFrom(table: IcebergTable, proof: Proof): boolean {
+  if (table.uuid !== proof.uuid || table.commitCount < proof.commitCount) return false
+  const oldestSequenceNumber = table.ancestry[0]?.['sequence-number'] ?? Infinity
+  const hasExpired = oldestSequenceNumber > proof.sequenceNumber
+  return hasExpired || table.ancestry.some((snapshot) => snapshot['snapshot-id'] === proof.snapshotId)
+}

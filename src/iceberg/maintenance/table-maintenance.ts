@@ -1,0 +1,243 @@
+// Maintains one table: merges small files and manifests, drops old days, expires snapshots, and deletes what nothing refers to. A run
+// makes at most one commit, which changes neither the offsets nor the schema. docs/internals/iceberg.md has the rules.
+
+import { assert, AssertionError } from '../../base/assert.ts'
+import { messageOfError } from '../../base/error-text.ts'
+import type { Env } from '../../env/env.ts'
+import type { DataFile, DataFileRef } from '../table/data-file.ts'
+import { TABLE_DAY_MS } from '../table/layout.ts'
+import { liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
+import { MANIFEST_ENTRIES_MAX } from '../table/snapshot-builder.ts'
+import { DROPPED_BEFORE_DAY_PROPERTY, type IcebergTable } from '../table/table.ts'
+import { type DeletionFence, DeletionQueue } from './deletion-queue.ts'
+import { chooseExpiredSnapshots, findExpiredObjects } from './expiry.ts'
+import { DataFileIndex, type IndexedFile, type IndexedManifest, readLiveFiles } from './file-index.ts'
+import { MAINTENANCE_LIMITS, type MaintenanceLimits } from './limits.ts'
+import { chooseFilesToMerge } from './merge-plan.ts'
+import { findOrphans, findSupersededMetadata, type OrphanObject } from './orphans.ts'
+
+export interface TableMaintenanceOptions {
+  readonly env: Pick<Env, 'clock' | 'log'>
+  /** Rewrites files of one day as one, checks its rows against theirs, and uploads it under `table.newDataFileName`. */
+  readonly mergeFiles: (table: IcebergTable, inputs: readonly DataFileRef[]) => Promise<DataFile>
+  readonly fence: DeletionFence
+  readonly limits?: Partial<MaintenanceLimits>
+}
+
+export interface MaintenanceSettings {
+  /** The writer's generation. */
+  readonly generation: number
+  readonly snapshotRetentionMs: number
+  /** A day is dropped once it ended this long ago. -1 keeps all. */
+  readonly retentionMs: number
+}
+
+export interface MaintenanceResult {
+  /** The version to continue with, or undefined if the table must be reloaded. */
+  readonly table: IcebergTable | undefined
+  readonly mergedFiles: number
+  readonly expiredSnapshots: number
+  readonly deletedObjects: number
+  readonly droppedRecords: number
+}
+
+interface FileChange {
+  readonly operation: 'replace' | 'delete'
+  readonly added: readonly DataFile[]
+  readonly removed: readonly IndexedFile[]
+  readonly properties?: Readonly<Record<string, string>>
+}
+
+const NO_FILE_CHANGE: FileChange = { operation: 'replace', added: [], removed: [] }
+/** These limits bound one run, because the table's appends wait for it. */
+const MERGES_PER_RUN_MAX = 16
+const TARGET_FILES_PER_RUN_MAX = 2
+const MANIFESTS_PER_DROP_MAX = 100
+/** How many times per deletion delay the superseded metadata files are listed. */
+const METADATA_SWEEPS_PER_DELAY = 6
+
+export class TableMaintenance {
+  readonly #options: TableMaintenanceOptions
+  readonly #limits: MaintenanceLimits
+  readonly #index: DataFileIndex
+  readonly #deletions: DeletionQueue
+  /** The steps that must wait, with the monotonic time at which each may run again. */
+  readonly #pausedUntilMs = new Map<string, number>()
+  /** The commit count at the latest search for superseded metadata files. */
+  #sweptCommitCount = -1
+
+  constructor(options: TableMaintenanceOptions) {
+    this.#options = options
+    this.#limits = { ...MAINTENANCE_LIMITS, ...options.limits }
+    const { targetFileBytes, deletionDelayMs } = this.#limits
+    this.#index = new DataFileIndex(targetFileBytes / 2)
+    this.#deletions = new DeletionQueue({ clock: options.env.clock, fence: options.fence, delayMs: deletionDelayMs })
+    // The search reads every manifest, which a process that keeps restarting should not repeat.
+    this.#pause('find orphans', deletionDelayMs)
+  }
+
+  /** Must not run concurrently with an append. If it throws, reload the table. */
+  async run(table: IcebergTable, settings: MaintenanceSettings): Promise<MaintenanceResult> {
+    const deletedObjects = (await this.#attempt('delete files', () => this.#deleteDue(table))) ?? 0
+    await this.#attempt('find old metadata', () => this.#sweepMetadata(table))
+    const orphans = (await this.#attempt('find orphans', () => this.#findOrphans(table))) ?? []
+    const files = table.context.catalog.isExclusive ? await this.#changeFiles(table, settings) : NO_FILE_CHANGE
+    const manifests = [...(await this.#manifestsToMerge(table)), ...files.removed.map((file) => file.manifestUrl)]
+    const expired = chooseExpiredSnapshots(table, {
+      nowMs: this.#options.env.clock.nowMs(),
+      retentionMs: settings.snapshotRetentionMs,
+      snapshotsMax: this.#limits.snapshotsMax,
+    })
+    // A paused writer could still commit an orphaned data file. This commit rules that out before the file is deleted.
+    const oldestPendingCommit = orphans
+      .filter(({ kind }) => kind === 'data')
+      .reduce((oldest, { commit }) => Math.max(oldest, commit + 1), table.state.oldestPendingCommit)
+    const unchanged = { table, mergedFiles: 0, expiredSnapshots: 0, deletedObjects, droppedRecords: 0 }
+    if (manifests.length + expired.length === 0 && oldestPendingCommit === table.state.oldestPendingCommit) {
+      this.#queueOrphans(orphans, table)
+      return unchanged
+    }
+    const outcome = await table.commit({
+      operation: files.operation,
+      addedFiles: files.added,
+      removedFiles: new Set(files.removed.map(({ name }) => name)),
+      rewrittenManifests: new Set(manifests),
+      expiredSnapshotIds: expired.map((snapshot) => snapshot['snapshot-id']),
+      oldestPendingCommit,
+      schema: table.schema,
+      checkpoint: { ...table.checkpoint, generation: settings.generation },
+      properties: files.properties ?? {},
+    })
+    // An unknown outcome proves nothing. Whatever it leaves behind, a later search finds as orphans.
+    if (outcome.kind !== 'committed') return { ...unchanged, table: undefined }
+    this.#queueOrphans(orphans, outcome.table)
+    if (expired.length > 0) {
+      await this.#attempt('find expired files', async () => {
+        this.#deletions.add(await findExpiredObjects(outcome.table, expired), outcome.table)
+      })
+    }
+    return {
+      table: outcome.table,
+      mergedFiles: files.operation === 'replace' ? files.removed.length : 0,
+      expiredSnapshots: expired.length,
+      deletedObjects,
+      droppedRecords: files.operation === 'delete' ? rowsIn(files.removed) : 0,
+    }
+  }
+
+  async #deleteDue(table: IcebergTable): Promise<number | undefined> {
+    const count = await this.#deletions.deleteDue(table)
+    if (count === undefined) this.#pause('delete files', this.#limits.retryMs)
+    return count
+  }
+
+  /** An external catalog writes and deletes its metadata files itself. */
+  async #sweepMetadata(table: IcebergTable): Promise<void> {
+    if (!table.context.catalog.isExclusive || table.commitCount === this.#sweptCommitCount) return
+    this.#deletions.add(await findSupersededMetadata(table), table)
+    this.#sweptCommitCount = table.commitCount
+    this.#pause('find old metadata', this.#limits.deletionDelayMs / METADATA_SWEEPS_PER_DELAY)
+  }
+
+  async #findOrphans(table: IcebergTable): Promise<readonly OrphanObject[]> {
+    const orphans = await findOrphans(table, this.#options.env.clock.nowMs() - this.#limits.orphanAgeMs)
+    this.#pause('find orphans', this.#limits.orphanSweepIntervalMs)
+    return orphans.filter(({ name }) => !this.#deletions.has(name))
+  }
+
+  #queueOrphans(orphans: readonly OrphanObject[], table: IcebergTable): void {
+    for (const { kind, commit, name } of orphans) {
+      assert(kind !== 'data' || commit < table.state.oldestPendingCommit, () => `the orphan ${name} can be committed`)
+    }
+    this.#deletions.add(
+      orphans.map(({ name }) => name),
+      table,
+    )
+  }
+
+  async #changeFiles(table: IcebergTable, { retentionMs }: MaintenanceSettings): Promise<FileChange> {
+    const indexed = await this.#index.update(table)
+    const nowMs = this.#options.env.clock.nowMs()
+    const firstKeptDay = retentionMs < 0 ? -Infinity : Math.floor((nowMs - retentionMs) / TABLE_DAY_MS)
+    const outdated = indexed.filter(({ firstDay }) => firstDay < firstKeptDay).slice(0, MANIFESTS_PER_DROP_MAX)
+    if (outdated.length === 0) return this.#mergeSmallFiles(table, indexed, nowMs)
+    const removed: IndexedFile[] = []
+    for (const { manifest } of outdated) {
+      removed.push(...(await readLiveFiles(table, manifest)).filter(({ day }) => day !== null && day < firstKeptDay))
+    }
+    const droppedBefore = Math.max(firstKeptDay, table.droppedBeforeDay ?? -Infinity)
+    return {
+      operation: 'delete',
+      added: [],
+      removed,
+      properties: { [DROPPED_BEFORE_DAY_PROPERTY]: String(droppedBefore) },
+    }
+  }
+
+  async #mergeSmallFiles(table: IcebergTable, indexed: readonly IndexedManifest[], nowMs: number): Promise<FileChange> {
+    const settledAtMs = nowMs - this.#limits.settledMs
+    const firstRecent = table.ancestry.findLastIndex((snapshot) => snapshot['timestamp-ms'] <= settledAtMs) + 1
+    const recentFrom = table.ancestry[firstRecent]?.['sequence-number'] ?? Infinity
+    const days = [
+      ...Map.groupBy(
+        indexed.flatMap(({ smallFiles }) => smallFiles),
+        ({ day }) => day,
+      ),
+    ]
+    const added: DataFile[] = []
+    const removed: IndexedFile[] = []
+    let merges = 0
+    let bytes = 0
+    for (const [day, small] of days.sort((a, b) => b[1].length - a[1].length)) {
+      if (merges === MERGES_PER_RUN_MAX || bytes >= TARGET_FILES_PER_RUN_MAX * this.#limits.targetFileBytes) break
+      const hasEnded = day === null || (day + 1) * TABLE_DAY_MS <= settledAtMs
+      const isSettled = hasEnded && small.every(({ sequenceNumber }) => sequenceNumber < recentFrom)
+      const inputs = chooseFilesToMerge(small, isSettled, this.#limits)
+      if (inputs.length === 0) continue
+      // Each day is a step of its own, so that one damaged file does not keep the other days from being merged.
+      const merged = await this.#attempt(`merge the files of day ${day}`, () => {
+        merges += 1
+        bytes += inputs.reduce((sum, file) => sum + file.bytes, 0)
+        return this.#options.mergeFiles(table, inputs)
+      })
+      if (merged === undefined) continue
+      assert(merged.day === day && merged.recordCount === rowsIn(inputs), 'a merged file differs from its inputs')
+      added.push(merged)
+      removed.push(...inputs)
+    }
+    return { operation: 'replace', added, removed }
+  }
+
+  /** Other writers' manifests stay as they are. */
+  async #manifestsToMerge(table: IcebergTable): Promise<string[]> {
+    const { manifestsMax } = this.#limits
+    const manifests = await table.manifests()
+    if (manifests.length < manifestsMax) return []
+    const small = manifests
+      .filter((manifest) => liveFileCountOf(manifest) < MANIFEST_ENTRIES_MAX / 2)
+      .map((manifest) => manifest.manifest_path)
+      .filter((url) => table.manifestStore.ownNameOf(url) !== undefined)
+    return small.length < manifestsMax ? [] : small
+  }
+
+  /** Runs a step unless it is paused. A step that fails is logged and paused, so that it holds up neither appends nor other steps. */
+  async #attempt<Result>(step: string, work: () => Promise<Result>): Promise<Result | undefined> {
+    const { clock, log } = this.#options.env
+    if (clock.monotonicMs() < (this.#pausedUntilMs.get(step) ?? -Infinity)) return undefined
+    this.#pausedUntilMs.delete(step)
+    try {
+      return await work()
+    } catch (error) {
+      if (error instanceof AssertionError) throw error
+      log.warn('a step of table maintenance failed; retrying later', { step, error: messageOfError(error) })
+      this.#pause(step, this.#limits.retryMs)
+      return undefined
+    }
+  }
+
+  #pause(step: string, durationMs: number): void {
+    this.#pausedUntilMs.set(step, this.#options.env.clock.monotonicMs() + durationMs)
+  }
+}
+
+const rowsIn = (files: readonly DataFileRef[]): number => files.reduce((sum, file) => sum + file.recordCount, 0)
