@@ -3,7 +3,7 @@
 import type { TableCheckpoint } from '../table/checkpoint.ts'
 import type { IcebergMetadata, IcebergPartitionSpec, IcebergSnapshot, StoredIcebergSchema } from '../table/metadata.ts'
 
-/** One table's entry in a catalog. Its methods fail with IcebergTableError or ObjectStoreError, and have then committed nothing. */
+/** One table's entry in a catalog. Its methods fail with IcebergTableError or ObjectStoreError. Reload after any failure. */
 export interface TableCatalog {
   /** True if only Chronik changes the table. Otherwise, maintenance neither rewrites nor deletes data files. */
   readonly isExclusive: boolean
@@ -47,4 +47,4 @@ export interface TableUpdate extends CheckpointedChange {
 export type CatalogOutcome =
   | { readonly kind: 'committed'; readonly version: TableVersion }
   | { readonly kind: 'conflict' }
-  | { readonly kind: 'unknown' }
+  | { readonly kind: 'unknown'; readonly reason?: string }

@@ -54,7 +54,7 @@ export interface TableChange extends TableContents, SnapshotChange {
 export type TableCommitOutcome =
   | { readonly kind: 'committed'; readonly table: IcebergTable }
   | { readonly kind: 'conflict' }
-  | { readonly kind: 'unknown' }
+  | { readonly kind: 'unknown'; readonly reason?: string }
   | { readonly kind: 'stale' }
 
 export interface TableSnapshotInfo {
@@ -212,7 +212,7 @@ export class IcebergTable {
     })
   }
 
-  /** Makes one attempt. If it throws, the table is unchanged. */
+  /** Makes one attempt. If it throws, reload the table, as after a conflict. */
   async commit(change: TableChange): Promise<TableCommitOutcome> {
     const { catalog, warehouse, env } = this.context
     const { checkpoint, oldestPendingCommit, expiredSnapshotIds } = change
