@@ -62,7 +62,7 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
         'EXHAUSTIVE_TESTS=1',
         ...task(
           'test',
-          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide- records/scratch',
+          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide- records/scratch table-maintenance',
         ),
       ],
     ],
