@@ -34,7 +34,7 @@ export const ORDER_SCHEMA = {
   }),
 }
 
-function orderOf(n: number) {
+export function orderOf(n: number) {
   const order = {
     id: 1_000_000_000 + n,
     customer: `customer-${(n * 7919) % 100_003}@example.com`,

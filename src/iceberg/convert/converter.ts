@@ -113,4 +113,4 @@ export class UnusableTableError extends Error {
 }
 
 /** The size of the runs that one call of `convert` handles well. Fewer make small files, and more are left in `rest`. */
-export const CONVERT_BYTES_TARGET = 32 * 1024 * 1024
+export const CONVERT_BYTES_TARGET = 16 * 1024 * 1024

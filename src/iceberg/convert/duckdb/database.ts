@@ -12,12 +12,12 @@ export interface Database {
  * Rows stream through DuckDB, so its memory follows the size of a row group. The limit is high only so that the largest possible
  * record cannot stop its table.
  */
-const MEMORY_LIMIT = '2GiB'
+export const DUCKDB_MEMORY_LIMIT = '2GiB'
 
 /** With `file`, tables are stored there, and a sort may spill beside it. */
 export async function openDatabase(scratchPath: string, file?: string): Promise<Database> {
   const instance = await DuckDBInstance.create(file ?? ':memory:', {
-    memory_limit: MEMORY_LIMIT,
+    memory_limit: DUCKDB_MEMORY_LIMIT,
     temp_directory: file === undefined ? '' : `${file}.spill`,
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
@@ -28,6 +28,9 @@ export async function openDatabase(scratchPath: string, file?: string): Promise<
     async_threads: '0',
     preserve_insertion_order: 'false',
     enable_external_file_cache: 'false',
+    // By default, each thread of Node's pool would keep up to 128 MiB that it has freed.
+    allocator_flush_threshold: '8MiB',
+    allocator_bulk_deallocation_flush_threshold: '8MiB',
   })
   try {
     const connection = await instance.connect()

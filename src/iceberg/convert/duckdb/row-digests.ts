@@ -6,6 +6,7 @@ import type { IcebergField, IcebergType } from '../../table/schema.ts'
 import type { WrittenFields } from '../columns/written-fields.ts'
 import type { RowDigest } from '../converter.ts'
 import { dayOfMicroseconds } from '../rows/days.ts'
+import { DUCKDB_MEMORY_LIMIT } from './database.ts'
 import { checkFieldIds, columnAlias, parquetSource } from './parquet.ts'
 
 /** Beyond this, the digests that are waiting and the sort spill to disk. */
@@ -23,7 +24,7 @@ type DigestRow = [
   string,
 ]
 
-/** DuckDB's `hash` does not tell an empty list from null, nor 0 from -0. The text of a list tells all values apart. */
+/** Digests the values' text, because DuckDB's `hash` is the same for values that SQL takes as equal, such as 0 and -0. */
 const digestOf = (fields: readonly IcebergField[]): string =>
   `md5_number_lower([${fields.map((field) => `${columnAlias(field)}::VARCHAR`).join()}]::VARCHAR)`
 
@@ -69,6 +70,8 @@ export class DigestTable {
     const into = this.#isEmpty ? 'CREATE TABLE digests AS' : 'INSERT INTO digests'
     await this.#connection.run(`${into} SELECT ${this.#select} FROM ${parquetSource([path], this.#fields)}`)
     this.#isEmpty = false
+    // Lowering the limit evicts the digests. It can't stay low, because a file may hold a very large record.
+    await this.#connection.run(`SET memory_limit = '${SORT_MEMORY}'; SET memory_limit = '${DUCKDB_MEMORY_LIMIT}'`)
   }
 
   async *sorted(): AsyncIterable<readonly RowDigest[]> {

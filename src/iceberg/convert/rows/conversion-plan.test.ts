@@ -232,3 +232,13 @@ test('an unreadable batch becomes one row that holds it', async () => {
   assert.match(rows[0]!.error!, /offsets 0 to 1 is unreadable/)
   assert.match(rows[1]!.error!, /2 records, but declares 1/)
 })
+
+test('a record with too many headers keeps them in their encoding', async () => {
+  const headers = Array.from({ length: 100_001 }, () => ({ key: Buffer.of(), value: null }))
+  const [[row] = []] = await prefixes(new Registry().request(testBatch([{ headers }])))
+  assert.match(row!.error!, /more than 100000 headers/)
+  assert.deepEqual(
+    row!.record.headers.map(({ value }) => Buffer.from(value!)),
+    [Buffer.alloc(200_002, Buffer.of(0, 1))],
+  )
+})
