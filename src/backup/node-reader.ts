@@ -47,7 +47,7 @@ export class UnreadablePartition extends Error {
 
 export interface BrokerPartitionFetcherOptions<P extends FetchablePartition> {
   /** Names the job in log messages. */
-  readonly job: 'backup' | 'link'
+  readonly job: 'backup' | 'link' | 'Iceberg writer'
   readonly limits: Parameters<FetchSession['fetch']>[1]
   readonly cluster: Cluster
   readonly quietLog: QuietLog

@@ -8,7 +8,8 @@ import { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, ConnectionPoolKey } from '../cluster.ts'
-import type { ConsumerOptions } from './consumer-options.ts'
+import type { AbortedTransactionStart } from './aborted-batch-filter.ts'
+import { type ConsumerOptions, type Isolation, ISOLATION_CODES } from './consumer-options.ts'
 
 export interface SessionFetchPosition {
   readonly topicId: string
@@ -30,6 +31,10 @@ export interface SessionFetchResult {
   readonly place: SessionFetchPosition
   readonly errorCode: number
   readonly highWatermark: number
+  /** -1 while the leader does not know it yet. */
+  readonly lastStableOffset?: number
+  /** Under `read_committed`, the aborted transactions that have batches among `bytes`. */
+  readonly aborted?: readonly AbortedTransactionStart[]
   /** The log start offset, or -1 on error. */
   readonly logStart: number
   /** True if the leader's log diverges from the records read earlier. No records are returned then. */
@@ -49,12 +54,21 @@ export interface FetchSessionResponse {
   readonly isThrottled: boolean
 }
 
-type FetchLimits = Pick<ConsumerOptions, 'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'>
+interface FetchLimits extends Pick<
+  ConsumerOptions,
+  'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'
+> {
+  /** Default: `read_uncommitted`. */
+  readonly isolation?: Isolation
+  /** If true, every request is a full one, and the broker caches no session. It suits a reader whose partitions keep changing. */
+  readonly isSessionless?: boolean
+}
 
 const ANSWER_GRACE_MS = 10_000
 const DIVERGENCE_SINCE = 12
 const TOPIC_IDS_SINCE = 13
 const EPOCH_MAX = 0x7fff_ffff
+const SESSIONLESS_EPOCH = -1
 const SESSION_LOST_CODES: readonly number[] = [
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -131,8 +145,9 @@ export class FetchSession {
       maxWaitMs: limits.fetchWaitMs,
       minBytes: limits.fetchBytesMin,
       maxBytes: limits.fetchBytesMax,
+      isolationLevel: ISOLATION_CODES[limits.isolation ?? 'read_uncommitted'],
       sessionId: this.#id,
-      sessionEpoch: this.#epoch,
+      sessionEpoch: limits.isSessionless === true ? SESSIONLESS_EPOCH : this.#epoch,
       topics: Array.from(byTopic.values(), (places) => ({
         ...topicOf(places[0]![1]),
         partitions: places.map(([, { partition, offset, lastEpoch, leaderEpoch }]) => ({
@@ -192,6 +207,8 @@ function fetchedOf(
         place,
         errorCode,
         highWatermark,
+        lastStableOffset: more.lastStableOffset,
+        aborted: more.abortedTransactions ?? [],
         logStart: more.logStartOffset,
         isOther: more.divergingEpoch.endOffset >= 0,
         divergesAt: more.divergingEpoch.endOffset,

@@ -1,0 +1,82 @@
+// Connects a table's record in the cluster's metadata with its warehouse and its catalog.
+
+import type { IcebergTableRecord } from '../../base/iceberg-table.ts'
+import { commitIcebergTable, describeIceberg } from '../../client/admin/iceberg.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { BuiltInCatalog, type MetadataPointer } from '../catalog/built-in-catalog.ts'
+import { RestCatalog } from '../catalog/rest/rest-catalog.ts'
+import type { TableCheckpoint } from '../table/checkpoint.ts'
+import type { TableContext } from '../table/table.ts'
+import { Warehouse } from '../table/warehouse.ts'
+import type { WriterOptions } from './writer-types.ts'
+
+/** The table has been dropped, or another writer has claimed it. */
+export class ClaimLost extends Error {
+  override readonly name = 'ClaimLost'
+}
+
+export const offsetsOf = ({ partitions }: TableCheckpoint) =>
+  Array.from(partitions, ([partition, { nextOffset }]) => ({ partition, offset: nextOffset }))
+
+export class TableContexts {
+  readonly #options: Pick<WriterOptions, 'cluster' | 'openWarehouse' | 'externalCatalog'>
+  readonly #warehouses = new Map<string, Promise<Warehouse>>()
+
+  constructor(options: Pick<WriterOptions, 'cluster' | 'openWarehouse' | 'externalCatalog'>) {
+    this.#options = options
+  }
+
+  /** Commits through the result are made under the record's generation. Throws what `openWarehouse` throws. */
+  async of(record: IcebergTableRecord): Promise<TableContext> {
+    const { cluster, externalCatalog } = this.#options
+    const { env } = cluster
+    const { folder, topic } = record
+    const warehouse = await this.#warehouseAt(record.warehouse)
+    const catalog =
+      externalCatalog === undefined
+        ? new BuiltInCatalog({ warehouse, folder, pointer: new ControllerPointer(cluster, record), random: env.random })
+        : new RestCatalog({ client: externalCatalog.client, warehouse, folder, topic })
+    return { catalog, warehouse, env }
+  }
+
+  #warehouseAt(address: string): Promise<Warehouse> {
+    const known = this.#warehouses.get(address)
+    if (known !== undefined) return known
+    const opening = (async () => new Warehouse(address, await this.#options.openWarehouse(address)))()
+    this.#warehouses.set(address, opening)
+    opening.catch(() => this.#warehouses.delete(address))
+    return opening
+  }
+}
+
+/** The built-in catalog's pointer to a table's current metadata, which the controller changes by compare-and-swap. */
+export class ControllerPointer implements MetadataPointer {
+  readonly #cluster: Cluster
+  readonly #record: IcebergTableRecord
+  readonly #prefix: string
+
+  constructor(cluster: Cluster, record: IcebergTableRecord) {
+    this.#cluster = cluster
+    this.#record = record
+    this.#prefix = `${record.folder}/`
+  }
+
+  async read(): Promise<string | undefined> {
+    const { topicId, tableId, topic } = this.#record
+    const { tables } = await describeIceberg(this.#cluster, { topicId })
+    const table = tables.find((one) => one.tableId === tableId)
+    if (table === undefined) throw new ClaimLost(`the table of ${topic} has been dropped`)
+    return table.metadata === null ? undefined : this.#prefix + table.metadata
+  }
+
+  /** Throws ClaimLost, in which case nothing was committed. */
+  async swap({ replaces, metadataName, checkpoint }: Parameters<MetadataPointer['swap']>[0]) {
+    const outcome = await commitIcebergTable(this.#cluster, this.#record, {
+      replaces: replaces?.slice(this.#prefix.length) ?? null,
+      metadata: metadataName.slice(this.#prefix.length),
+      offsets: offsetsOf(checkpoint),
+    })
+    if (outcome === 'fenced') throw new ClaimLost(`the table of ${this.#record.topic} is no longer this writer's`)
+    return outcome
+  }
+}

@@ -1,0 +1,54 @@
+// What a table says about the records that it could not hold as they were: gaps and undecodable records. It is stored in the table's
+// properties, so it changes atomically with the offsets and survives snapshot expiry.
+
+import { ICEBERG_GAPS_MAX, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
+import { IcebergTableError } from '../table/table-error.ts'
+
+export type TableLedger = Pick<IcebergReport, 'gaps' | 'gapCount' | 'missedOffsets' | 'undecodableRecords'>
+
+/** A list such as `0:10-25,3:0-7` of partitions, first offsets and exclusive end offsets. */
+const GAPS = 'chronik.gaps'
+const GAP_COUNT = 'chronik.gap-count'
+const MISSED_OFFSETS = 'chronik.missed-offsets'
+const UNDECODABLE_RECORDS = 'chronik.undecodable-records'
+
+/** Throws IcebergTableError if somebody has put other text in the properties. */
+export function ledgerOf(properties: Readonly<Record<string, string>>): TableLedger {
+  const numbersOf = (name: string, text: string, pattern: RegExp): number[] => {
+    const numbers = pattern.exec(text)?.slice(1).map(Number)
+    if (numbers?.every(Number.isSafeInteger) === true) return numbers
+    throw new IcebergTableError('invalid', `the table property ${name} has been changed to a value that is not valid`)
+  }
+  const count = (name: string): number => numbersOf(name, properties[name] ?? '0', /^(\d+)$/)[0]!
+  const listed = properties[GAPS] ?? ''
+  return {
+    gaps: (listed === '' ? [] : listed.split(',').slice(-ICEBERG_GAPS_MAX)).map((text) => {
+      const [partition, from, to] = numbersOf(GAPS, text, /^(\d{1,9}):(\d+)-(\d+)$/) as [number, number, number]
+      return { partition, from, to }
+    }),
+    gapCount: count(GAP_COUNT),
+    missedOffsets: count(MISSED_OFFSETS),
+    undecodableRecords: count(UNDECODABLE_RECORDS),
+  }
+}
+
+export function ledgerProperties(ledger: TableLedger): Record<string, string> {
+  return {
+    [GAPS]: ledger.gaps.map(({ partition, from, to }) => `${partition}:${from}-${to}`).join(','),
+    [GAP_COUNT]: String(ledger.gapCount),
+    [MISSED_OFFSETS]: String(ledger.missedOffsets),
+    [UNDECODABLE_RECORDS]: String(ledger.undecodableRecords),
+  }
+}
+
+/** A gap that continues an earlier one extends it. Beyond `ICEBERG_GAPS_MAX`, the oldest gaps are only counted. */
+export function withGap(ledger: TableLedger, gap: IcebergGap): TableLedger {
+  const continued = ledger.gaps.find(({ partition, to }) => partition === gap.partition && to === gap.from)
+  const others = ledger.gaps.filter((one) => one !== continued)
+  return {
+    ...ledger,
+    gaps: [...others, { ...gap, from: continued?.from ?? gap.from }].slice(-ICEBERG_GAPS_MAX),
+    gapCount: ledger.gapCount + (continued === undefined ? 1 : 0),
+    missedOffsets: Math.min(ledger.missedOffsets + (gap.to - gap.from), Number.MAX_SAFE_INTEGER),
+  }
+}

@@ -1,0 +1,133 @@
+// The next commit of a table while it is being prepared: the uploaded files, and the offsets, schema and ledger that go with them.
+// Invariant: the files hold exactly the committed records between the table's offsets and `positions`, apart from the ledger's new gaps.
+
+import { assert } from '../../../base/assert.ts'
+import type { ObjectStore } from '../../../objects/object-store.ts'
+import { baseOffsetAt, leaderEpochAt } from '../../../records/batch-header.ts'
+import type { CommittedRun, Converter, ConvertRequest, ScratchFile } from '../../convert/converter.ts'
+import type { TablePosition } from '../../table/checkpoint.ts'
+import type { DataFile } from '../../table/data-file.ts'
+import type { IcebergSchema } from '../../table/schema.ts'
+import type { IcebergTable } from '../../table/table.ts'
+import { type FetchedRange, PARTITION_BEGINNING } from '../reading/partition-cursor.ts'
+import { ledgerOf, type TableLedger, withGap } from '../table-ledger.ts'
+
+export interface DraftOptions extends Pick<ConvertRequest, 'topic' | 'mode' | 'registry' | 'filesMax'> {
+  readonly converter: Pick<Converter, 'convert'>
+  readonly store: ObjectStore
+}
+
+/** A run that is not converted yet, with the index of its range. */
+interface PendingRun {
+  readonly run: CommittedRun
+  readonly range: number
+}
+
+export class CommitDraft {
+  /** The version of the table that the draft continues. */
+  readonly base: IcebergTable
+  readonly files: DataFile[] = []
+  readonly positions: Map<number, TablePosition>
+  schema: IcebergSchema
+  ledger: TableLedger
+  /** False until an offset has advanced, which it can do without a row. */
+  hasChanges = false
+  readonly #options: DraftOptions
+
+  constructor(base: IcebergTable, options: DraftOptions) {
+    this.base = base
+    this.positions = new Map(base.checkpoint.partitions)
+    this.schema = base.schema
+    this.ledger = ledgerOf(base.properties)
+    this.#options = options
+  }
+
+  /** A full draft may have taken only a part of its last ranges, so it must be committed before more is read. */
+  get isFull(): boolean {
+    return this.files.length >= this.#options.filesMax
+  }
+
+  /** Converts and uploads the ranges, until the draft is full. If it throws, the draft still holds the conversions before. */
+  async add(ranges: readonly FetchedRange[]): Promise<void> {
+    assert(!this.isFull, 'a full draft takes nothing more')
+    const { converter, topic, mode, registry, filesMax } = this.#options
+    let pending = ranges.flatMap(({ partition, from, batches }, range) =>
+      batches.map((bytes): PendingRun => ({ run: { partition, from, batches: bytes }, range })),
+    )
+    let covered = 0
+    while (pending.length > 0 && !this.isFull) {
+      const { schema, files, undecodableRows, rest } = await converter.convert({
+        topic,
+        mode,
+        registry,
+        schema: this.schema,
+        runs: pending.map(({ run }) => run),
+        filesMax: filesMax - this.files.length,
+      })
+      this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
+      this.schema = schema
+      this.ledger = { ...this.ledger, undecodableRecords: this.ledger.undecodableRecords + undecodableRows }
+      if (rest === undefined) break
+      const { range } = pending[rest.index]!
+      pending = [{ run: rest.run, range }, ...pending.slice(rest.index + 1)]
+      for (; covered < range; covered++) this.cover(ranges[covered]!, ranges[covered]!.end)
+      this.cover(ranges[range]!, positionAt(rest.run))
+      if (this.isFull) return
+    }
+    for (const range of ranges.slice(covered)) this.cover(range, range.end)
+  }
+
+  /** Advances the range's partition to `end`, which lies in the range. A range is covered in one step or in several. */
+  cover({ partition, missed, from }: FetchedRange, end: TablePosition): void {
+    const { nextOffset } = this.positions.get(partition) ?? PARTITION_BEGINNING
+    if (nextOffset < from) {
+      assert(
+        nextOffset === from - missed,
+        () => `offset ${from} of partition ${partition} does not follow ${nextOffset}`,
+      )
+      this.ledger = withGap(this.ledger, { partition, from: nextOffset, to: from })
+    }
+    assert(end.nextOffset >= Math.max(from, nextOffset), 'an offset never moves back')
+    if (end.nextOffset === nextOffset) return
+    this.positions.set(partition, end)
+    this.hasChanges = true
+  }
+}
+
+/**
+ * The position at the start of a run that the conversion has left. Its epoch is that of the batch that holds the offset, which is
+ * committed too, and whose epoch therefore reaches at least that far.
+ */
+const positionAt = ({ from, batches }: CommittedRun): TablePosition => ({
+  nextOffset: Math.max(from, baseOffsetAt(batches, 0)),
+  lastEpoch: leaderEpochAt(batches, 0),
+})
+
+const UPLOADS_AT_ONCE = 4
+
+/** Uploads the files under new names, and removes them from the scratch disk whether that succeeds or not. */
+export async function uploadDataFiles(
+  table: IcebergTable,
+  store: ObjectStore,
+  files: readonly ScratchFile[],
+): Promise<DataFile[]> {
+  const uploaded = files.map(({ body, day, recordCount, columns }): DataFile => ({
+    name: table.newDataFileName(day),
+    day,
+    recordCount,
+    bytes: body.bytes,
+    columns,
+  }))
+  try {
+    for (let first = 0; first < files.length; first += UPLOADS_AT_ONCE) {
+      const some = files.slice(first, first + UPLOADS_AT_ONCE)
+      const puts = some.map(({ body }, i) => store.put(uploaded[first + i]!.name, body))
+      // No upload may still be reading its file when the files are removed.
+      await Promise.allSettled(puts)
+      await Promise.all(puts)
+    }
+    return uploaded
+  } finally {
+    await Promise.all(files.map((file) => file.remove()))
+  }
+}

@@ -1,0 +1,93 @@
+// Decides when a table's next round is due and how it reads, from the results of the rounds before. Times are on the monotonic clock.
+
+import type { Random } from '../../../env/env.ts'
+import { backoffMs, wideJitter } from '../../../env/retry.ts'
+import type { WriterLimits } from '../writer-types.ts'
+import type { RoundResult } from './table-round.ts'
+
+const FIRST_RETRY_MS = 500
+
+export interface HoldingTransaction {
+  readonly partition: number
+  readonly offset: number
+  readonly sinceMs: number
+}
+
+export class RoundSchedule {
+  /** The partition that the next round fetches first. */
+  firstPartition = 0
+  readonly #limits: WriterLimits
+  readonly #random: Random
+  /** When the latest round that caught up began. Undefined if the next round does not wait for `commit.ms`. */
+  #caughtUpMs: number | undefined
+  #retryAtMs: number
+  /** Consecutive rounds that failed or stalled. */
+  #troubles = 0
+  /** Consecutive rounds that stalled without a commit. */
+  #fruitless = 0
+  #openTransactions = new Map<number, HoldingTransaction>()
+
+  constructor(limits: WriterLimits, random: Random, nowMs: number) {
+    this.#limits = limits
+    this.#random = random
+    this.#retryAtMs = nowMs
+  }
+
+  /** A troubled round may take long and achieve nothing, so such rounds must not occupy every reader. */
+  get isTroubled(): boolean {
+    return this.#troubles > 0
+  }
+
+  /** Grows while nothing arrives, so that even a throttled fetch or a slow read from tiered storage gets through. */
+  get stallMs(): number {
+    const { stallMs, retryMsMax } = this.#limits
+    return backoffMs({ firstMs: stallMs, maxMs: Math.max(stallMs, retryMsMax) }, this.#fruitless + 1)
+  }
+
+  /** The transaction that has held a partition back for longest, if that is long enough to report. */
+  longTransaction(nowMs: number): HoldingTransaction | undefined {
+    const [oldest] = [...this.#openTransactions.values()].toSorted((a, b) => a.sinceMs - b.sinceMs)
+    return oldest !== undefined && nowMs - oldest.sinceMs >= this.#limits.openTransactionMs ? oldest : undefined
+  }
+
+  /** Takes `commitMs` each time, so that a change of the config applies to the wait that is under way. */
+  dueMs(commitMs: number): number {
+    return this.#caughtUpMs === undefined ? this.#retryAtMs : this.#caughtUpMs + commitMs
+  }
+
+  ended(
+    result: RoundResult,
+    times: { readonly startedMs: number; readonly nowMs: number; readonly commitMs: number },
+  ): void {
+    const { end, hasCommitted, cursors, unfinished } = result
+    const { startedMs, nowMs, commitMs } = times
+    this.#troubles = end === 'stalled' ? this.#troubles + 1 : 0
+    this.#fruitless = end === 'stalled' && !hasCommitted ? this.#fruitless + 1 : 0
+    this.#caughtUpMs = end === 'caught-up' ? startedMs : undefined
+    // While one partition stays unavailable, the back-off grows to `commit.ms`, at which the others are then committed.
+    this.#retryAtMs = end === 'stalled' ? nowMs + this.#backoffMs(commitMs) : nowMs
+    const starved = unfinished.find(({ hasMoved }) => !hasMoved)?.partition
+    this.firstPartition =
+      starved === undefined || starved === this.firstPartition ? (this.firstPartition + 1) % cursors.length : starved
+    const before = this.#openTransactions
+    this.#openTransactions = new Map()
+    for (const { partition, openTransactionAt: offset } of cursors) {
+      if (offset === undefined) continue
+      const known = before.get(partition)
+      this.#openTransactions.set(
+        partition,
+        known?.offset === offset ? known : { partition, offset, sinceMs: startedMs },
+      )
+    }
+  }
+
+  failed(nowMs: number): void {
+    this.#troubles += 1
+    this.#caughtUpMs = undefined
+    this.#retryAtMs = nowMs + this.#backoffMs(this.#limits.retryMsMax)
+  }
+
+  #backoffMs(maxMs: number): number {
+    return backoffMs({ firstMs: FIRST_RETRY_MS, maxMs, jitter: wideJitter(this.#random) }, this.#troubles)
+  }
+}

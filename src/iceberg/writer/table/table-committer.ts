@@ -1,0 +1,113 @@
+// Loads a table and commits to it, under one claim. The table is the only checkpoint: whenever the outcome of a commit is in doubt,
+// the committer reloads it and believes what it says.
+
+import type { IcebergTableState } from '../../../base/iceberg-table.ts'
+import { BASE_SCHEMA } from '../../convert/base-schema.ts'
+import { isSameCheckpoint, type TableCheckpoint, type TablePosition } from '../../table/checkpoint.ts'
+import { isSameIcebergSchema } from '../../table/schema.ts'
+import { IcebergTableError } from '../../table/table-error.ts'
+import { IcebergTable, type TableContext } from '../../table/table.ts'
+import { ledgerProperties } from '../table-ledger.ts'
+import type { CommitDraft } from './commit-draft.ts'
+import { TableStopped } from './table-problems.ts'
+
+const ATTEMPTS_MAX = 4
+
+/** The table has been written under a later generation than the claim's. */
+export class NewerGeneration extends Error {
+  override readonly name = 'NewerGeneration'
+  readonly generation: number
+  constructor(generation: number) {
+    super(`the table has been written by generation ${generation}`)
+    this.generation = generation
+  }
+}
+
+export class TableCommitter {
+  readonly context: TableContext
+  readonly claim: IcebergTableState
+  /** The latest version that this writer knows. Undefined if it has to be loaded. */
+  table: IcebergTable | undefined
+  readonly #clusterId: string
+  #hasExisted: boolean
+
+  constructor(context: TableContext, claim: IcebergTableState, clusterId: string) {
+    this.context = context
+    this.claim = claim
+    this.#clusterId = clusterId
+    this.#hasExisted = claim.committedAtMs >= 0
+  }
+
+  /** Resolves to undefined if the table is yet to be created. Throws TableStopped, NewerGeneration, and the errors of the catalog. */
+  async load(): Promise<IcebergTable | undefined> {
+    if (this.table !== undefined) return this.table
+    const table = await IcebergTable.load(this.context)
+    if (table === undefined && this.#hasExisted) {
+      throw new TableStopped('table-missing', 'the catalog no longer has the table')
+    }
+    if (table !== undefined) this.checkOwnership(table.checkpoint)
+    this.#hasExisted ||= table !== undefined
+    return (this.table = table)
+  }
+
+  /** Offsets of another cluster or topic mean other records, so continuing from them would skip records or repeat them. */
+  checkOwnership({ clusterId, topicId, generation }: TableCheckpoint): void {
+    if (clusterId !== this.#clusterId) {
+      throw new TableStopped('other-cluster', `the table holds the records of another cluster, ${clusterId}`)
+    }
+    if (topicId !== this.claim.topicId) {
+      throw new TableStopped(
+        'other-topic',
+        `the table holds the records of an earlier topic of this name, with id ${topicId}`,
+      )
+    }
+    if (generation > this.claim.generation) throw new NewerGeneration(generation)
+  }
+
+  /** Creates the table, empty, at the given log start offsets. If another attempt was first, its table is taken. */
+  async create(partitions: ReadonlyMap<number, TablePosition>): Promise<void> {
+    const checkpoint = this.#checkpointAt(partitions)
+    const outcome = await IcebergTable.create(this.context, { schema: BASE_SCHEMA, checkpoint })
+    if (outcome.kind === 'committed') this.table = outcome.table
+    if ((await this.load()) === undefined) throw new IcebergTableError('unavailable', 'the table could not be created')
+    this.#hasExisted = true
+  }
+
+  /** Resolves to false if the table has moved on without the draft, whose files are then orphans. */
+  async commit(draft: CommitDraft): Promise<boolean> {
+    const checkpoint = this.#checkpointAt(draft.positions)
+    const change = { files: draft.files, schema: draft.schema, checkpoint, properties: ledgerProperties(draft.ledger) }
+    let table = draft.base
+    let reason = ''
+    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
+      this.table = undefined
+      const outcome = await table.append(change)
+      if (outcome.kind === 'committed') {
+        this.table = outcome.table
+        return true
+      }
+      reason = outcome.kind === 'unknown' ? (outcome.reason ?? 'no response arrived') : 'another commit was first'
+      table = (await this.load())!
+      if (isSameCheckpoint(table.checkpoint, checkpoint)) return true
+      if (outcome.kind === 'stale' || !this.canRepeat(draft, table)) return false
+    }
+    throw new IcebergTableError('unavailable', `${ATTEMPTS_MAX} attempts to commit have failed: ${reason}`)
+  }
+
+  /**
+   * Whether the draft's files still continue the table. The attempt before may yet take effect, but not together with the next: each
+   * names its parent, and is refused on any other.
+   */
+  canRepeat({ base }: CommitDraft, table: IcebergTable): boolean {
+    return (
+      table.uuid === base.uuid &&
+      isSameCheckpoint(table.checkpoint, base.checkpoint) &&
+      isSameIcebergSchema(table.schema, base.schema)
+    )
+  }
+
+  #checkpointAt(partitions: ReadonlyMap<number, TablePosition>): TableCheckpoint {
+    const { topicId, generation } = this.claim
+    return { clusterId: this.#clusterId, topicId, generation, partitions }
+  }
+}

@@ -1,0 +1,128 @@
+// The reasons why a table does not advance, each with its remedy, as `chronik iceberg status` prints them.
+
+import { messageOfError } from '../../../base/error-text.ts'
+import type { IcebergProblem, IcebergTableRecord } from '../../../base/iceberg-table.ts'
+import { ClientError, KafkaError, RequestError } from '../../../client/client-error.ts'
+import { DiskError } from '../../../env/disk.ts'
+import { ObjectStoreError } from '../../../objects/object-store.ts'
+import { UnusableTableError } from '../../convert/converter.ts'
+import { IcebergTableError } from '../../table/table-error.ts'
+import { SchemaLookUpError } from '../cached-schemas.ts'
+import type { PartitionCursor } from '../reading/partition-cursor.ts'
+
+export interface TableProblem extends IcebergProblem {
+  /** True if it often passes by itself, and is therefore reported only once it has lasted. */
+  readonly mayPass: boolean
+}
+
+type Table = Pick<IcebergTableRecord, 'topic' | 'catalog'>
+
+/** The kind of the one stop that is never reconsidered: retention can delete the evidence, and the loss would then pass for a gap. */
+export const DIVERGED = 'diverged'
+/** The kind of an error that the writer does not expect. */
+export const UNEXPECTED = 'unexpected-error'
+
+const PARTITIONS_NAMED_MAX = 5
+
+/** Ends a round with a problem that needs an operator. */
+export class TableStopped extends Error {
+  override readonly name = 'TableStopped'
+  readonly kind: typeof DIVERGED | 'other-cluster' | 'other-topic' | 'table-missing'
+  constructor(kind: TableStopped['kind'], message: string) {
+    super(message)
+    this.kind = kind
+  }
+}
+
+export function problemOfError(error: unknown, table: Table): TableProblem {
+  const message = messageOfError(error)
+  const stopped = (kind: string): TableProblem => ({
+    isStopped: true,
+    mayPass: false,
+    kind,
+    message,
+    remedy: startAgainRemedy(table),
+  })
+  const blocked = (kind: string, mayPass: boolean, remedy: string): TableProblem => ({
+    isStopped: false,
+    mayPass,
+    kind,
+    message,
+    remedy,
+  })
+  if (error instanceof TableStopped) return stopped(error.kind)
+  if (error instanceof UnusableTableError) return stopped('unusable-schema')
+  if (error instanceof IcebergTableError) {
+    if (error.code === 'rolled-back' || error.code === 'invalid') return stopped(error.code)
+    const remedy =
+      table.catalog === null
+        ? 'The writer keeps trying.'
+        : "Check the catalog, and the writer's credentials and privileges in it."
+    return blocked('catalog', error.code === 'unavailable', remedy)
+  }
+  if (error instanceof ObjectStoreError) {
+    const remedy =
+      error.code === 'not-found'
+        ? `Check that the writer sees the same warehouse as before, and restore the file if it was deleted. ${startAgainRemedy(table)}`
+        : "Check that the warehouse is reachable and has space, and the writer's chronik.s3.* configs or file permissions."
+    return blocked('warehouse', error.code !== 'refused', remedy)
+  }
+  if (error instanceof SchemaLookUpError) {
+    const grant = `chronik acl add --user WRITER --allow read --topic /subjects/${error.subject}`
+    return blocked(
+      'registry',
+      true,
+      `Check that the writer reaches the schema registry, and may read the subject: "${grant}".`,
+    )
+  }
+  if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') {
+    const grant = `chronik acl add --user WRITER --allow read --topic ${table.topic}`
+    return blocked('not-authorized', false, `Let the writer's user read the topic: "${grant}".`)
+  }
+  if ([KafkaError, RequestError, ClientError].some((type) => error instanceof type)) {
+    return blocked('cluster', true, 'Check that the writer reaches every node, and run "chronik cluster status".')
+  }
+  if (error instanceof DiskError) {
+    return blocked(
+      'scratch',
+      false,
+      "Free space in the writer's scratch directory, or give it another with --scratch-dir.",
+    )
+  }
+  return blocked(UNEXPECTED, false, "The writer's log has the details. It keeps trying, and the table is intact.")
+}
+
+function startAgainRemedy({ topic, catalog }: Table): string {
+  const drop = `"chronik iceberg drop ${topic}"`
+  return catalog === null
+    ? `To start a new table from the log's start, run ${drop}. The old table's files stay in the warehouse.`
+    : `To start a new table from the log's start, rename or drop the table in its catalog, and then run ${drop}.`
+}
+
+export function unreadableProblem(topic: string, cursors: readonly PartitionCursor[]): TableProblem {
+  const partitions = cursors.map(({ partition }) => partition).toSorted((a, b) => a - b)
+  const more = partitions.length - PARTITIONS_NAMED_MAX
+  const named = partitions.slice(0, PARTITIONS_NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+  return {
+    isStopped: false,
+    mayPass: true,
+    kind: 'unreadable',
+    message: `${partitions.length === 1 ? 'partition' : 'partitions'} ${named} cannot be fetched`,
+    remedy: `Run "chronik topic describe ${topic}" to see whether they have leaders, and "chronik tier check" if the topic is tiered.`,
+  }
+}
+
+export function openTransactionProblem(topic: string, partition: number, offset: number): TableProblem {
+  return {
+    isStopped: false,
+    mayPass: false,
+    kind: 'open-transaction',
+    message: `a transaction that is still open holds partition ${partition} at offset ${offset}`,
+    remedy: `Wait for it, or find it with "chronik transaction list --topic ${topic}" and end it with "chronik transaction abort".`,
+  }
+}
+
+/** Rows are still added, so it is never a stop. A table that is unusable fails its next round too. */
+export function maintenanceProblem(cause: TableProblem): TableProblem {
+  return { ...cause, isStopped: false, kind: 'maintenance', message: `maintenance fails: ${cause.message}` }
+}

@@ -1,0 +1,120 @@
+// One round of a table: read the topic from the table's offsets, convert and upload chunk by chunk, and commit once.
+
+import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
+import { ObjectStoreError } from '../../../objects/object-store.ts'
+import type { SchemaSource } from '../../../query/query.ts'
+import type { Converter } from '../../convert/converter.ts'
+import type { TablePosition } from '../../table/checkpoint.ts'
+import type { IcebergTable } from '../../table/table.ts'
+import { SchemaLookUpError } from '../cached-schemas.ts'
+import { PARTITION_BEGINNING, type PartitionCursor } from '../reading/partition-cursor.ts'
+import type { TopicRead } from '../reading/topic-read.ts'
+import type { TopicReader } from '../reading/topic-reader.ts'
+import type { WriterCounts } from '../writer-types.ts'
+import { CommitDraft } from './commit-draft.ts'
+import type { TableCommitter } from './table-committer.ts'
+import { DIVERGED, TableStopped } from './table-problems.ts'
+
+export interface RoundOptions {
+  readonly topic: IcebergTopic
+  readonly committer: TableCommitter
+  readonly reader: TopicReader
+  readonly converter: Converter
+  readonly registry: SchemaSource
+  readonly counts: WriterCounts
+  readonly firstPartition: number
+  readonly stallMs: number
+  readonly filesMax: number
+  /** Asked after each chunk. If true, the round commits what it has. */
+  isTimeUp(): boolean
+}
+
+export interface RoundResult {
+  /**
+   * `caught-up`: the table has every record that was committed when the round began. `more`: the next round can follow at once.
+   * `stalled`: the partitions in `unfinished` made no progress.
+   */
+  readonly end: 'caught-up' | 'more' | 'stalled'
+  readonly hasCommitted: boolean
+  readonly cursors: readonly PartitionCursor[]
+  readonly unfinished: readonly PartitionCursor[]
+}
+
+/** Whether the warehouse or the registry has failed, which leaves a draft consistent. */
+export const isOutage = (error: unknown): boolean =>
+  error instanceof ObjectStoreError || error instanceof SchemaLookUpError
+
+export async function runRound(options: RoundOptions): Promise<RoundResult> {
+  const { topic, committer, reader, firstPartition, stallMs } = options
+  const table = await committer.load()
+  const positions = table?.checkpoint.partitions ?? new Map<number, TablePosition>()
+  return reader.read({ topic, positions, firstPartition, stallMs, isProbe: table === undefined }, (read) =>
+    table === undefined ? createTable(read, committer) : appendToTable(read, table, options),
+  )
+}
+
+/** A table begins at each partition's log start offset. Records that were deleted before are not a gap, but any deleted later are. */
+async function createTable(read: TopicRead, committer: TableCommitter): Promise<RoundResult> {
+  const ranges = await read.next()
+  read.throwIfFailed()
+  const { cursors, unfinished } = read
+  if (unfinished.length > 0) return { end: 'stalled', hasCommitted: false, cursors, unfinished }
+  const starts = new Map(ranges.map(({ partition, from }) => [partition, { ...PARTITION_BEGINNING, nextOffset: from }]))
+  await committer.create(
+    new Map(cursors.map(({ partition }) => [partition, starts.get(partition) ?? PARTITION_BEGINNING])),
+  )
+  return { end: 'more', hasCommitted: true, cursors, unfinished }
+}
+
+async function appendToTable(read: TopicRead, table: IcebergTable, options: RoundOptions): Promise<RoundResult> {
+  const { topic, committer, converter, registry, filesMax } = options
+  const { store } = committer.context.warehouse
+  const draft = new CommitDraft(table, { topic: topic.name, mode: topic.mode, converter, registry, store, filesMax })
+  const result = (end: RoundResult['end'], hasCommitted: boolean): RoundResult => ({
+    end,
+    hasCommitted,
+    cursors: read.cursors,
+    unfinished: read.unfinished,
+  })
+  let isCutShort = false
+  try {
+    while (!read.isOver && !isCutShort) {
+      const ranges = await read.next()
+      if (!hasDiverged(read)) await draft.add(ranges)
+      isCutShort = draft.isFull || (!read.isOver && options.isTimeUp())
+    }
+  } catch (error) {
+    // Keep the chunks before the failure. Otherwise a store that fails now and then would never let a long round through.
+    read.end()
+    if (isOutage(error) && !hasDiverged(read)) await commit(draft, options)
+    throw error
+  }
+  read.end()
+  if (hasDiverged(read)) return result('more', false)
+  const hasCommitted = await commit(draft, options)
+  read.throwIfFailed()
+  if (isCutShort || (draft.hasChanges && !hasCommitted)) return result('more', hasCommitted)
+  return result(read.unfinished.length === 0 ? 'caught-up' : 'stalled', hasCommitted)
+}
+
+/**
+ * Throws TableStopped if a log has lost records that the table covers. Returns true if it has lost records that this round has read:
+ * the draft is then given up, and the next round shows whether the table itself is affected.
+ */
+function hasDiverged({ cursors }: TopicRead): boolean {
+  const diverged = cursors.filter(({ divergence }) => divergence !== undefined)
+  const lost = diverged.find(({ hasMoved }) => !hasMoved)
+  if (lost === undefined) return diverged.length > 0
+  const cause = 'as after a restore or an accepted loss of data. Its offsets may now stand for other records'
+  throw new TableStopped(DIVERGED, `partition ${lost.divergence}, ${cause}`)
+}
+
+async function commit(draft: CommitDraft, { committer, counts }: RoundOptions): Promise<boolean> {
+  if (!draft.hasChanges || !(await committer.commit(draft))) return false
+  counts.commits += 1
+  for (const { recordCount, bytes } of draft.files) {
+    counts.records += recordCount
+    counts.bytes += bytes
+  }
+  return true
+}

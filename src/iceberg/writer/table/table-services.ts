@@ -1,0 +1,24 @@
+// What the tables of one writer share.
+
+import type { Cluster } from '../../../client/cluster.ts'
+import type { Logger } from '../../../env/env.ts'
+import type { QuietLog } from '../../../env/quiet-log.ts'
+import type { SchemaSource } from '../../../query/query.ts'
+import type { Converter } from '../../convert/converter.ts'
+import type { MaintenanceLimits } from '../../maintenance/limits.ts'
+import type { TableContexts } from '../table-contexts.ts'
+import type { WarehouseFences } from '../warehouse-fences.ts'
+import type { WriterCounts, WriterLimits } from '../writer-types.ts'
+
+export interface TableServices {
+  readonly cluster: Cluster
+  readonly log: Logger
+  readonly quietLog: QuietLog
+  readonly limits: WriterLimits
+  readonly maintenanceLimits: Partial<MaintenanceLimits>
+  readonly converter: Converter
+  readonly registry: SchemaSource
+  readonly contexts: TableContexts
+  readonly fences: WarehouseFences
+  readonly counts: WriterCounts
+}

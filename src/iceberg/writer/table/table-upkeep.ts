@@ -1,0 +1,65 @@
+// Runs a table's maintenance between its rounds.
+
+import type { IcebergTopic } from '../../../client/admin/iceberg.ts'
+import { storedBody } from '../../convert/stored-body.ts'
+import type { DeletionFence } from '../../maintenance/deletion-queue.ts'
+import { TableMaintenance } from '../../maintenance/table-maintenance.ts'
+import type { DataFile, DataFileRef } from '../../table/data-file.ts'
+import type { IcebergTable } from '../../table/table.ts'
+import { uploadDataFiles } from './commit-draft.ts'
+import type { TableCommitter } from './table-committer.ts'
+import type { TableServices } from './table-services.ts'
+
+export class TableUpkeep {
+  readonly #services: TableServices
+  readonly #committer: TableCommitter
+  readonly #maintenance: TableMaintenance
+  /** On the monotonic clock. */
+  #ranAtMs = -Infinity
+
+  constructor(services: TableServices, committer: TableCommitter, fence: DeletionFence) {
+    this.#services = services
+    this.#committer = committer
+    this.#maintenance = new TableMaintenance({
+      env: { clock: services.cluster.env.clock, log: services.log.child({ topic: committer.claim.topic }) },
+      limits: services.maintenanceLimits,
+      fence,
+      mergeFiles: (table, inputs) => this.#merge(table, inputs),
+    })
+  }
+
+  /** Whether a run is due although nothing has been committed. */
+  get isDue(): boolean {
+    const { cluster, limits } = this.#services
+    return cluster.env.clock.monotonicMs() - this.#ranAtMs >= limits.maintenanceMs
+  }
+
+  /** Throws what loading and committing throw. */
+  async run({ snapshotRetentionMs, retentionMs }: IcebergTopic): Promise<void> {
+    const { cluster, counts } = this.#services
+    const committer = this.#committer
+    try {
+      const table = await committer.load()
+      if (table === undefined) return
+      const { generation } = committer.claim
+      committer.table = undefined
+      const done = await this.#maintenance.run(table, { generation, snapshotRetentionMs, retentionMs })
+      committer.table = done.table
+      counts.mergedFiles += done.mergedFiles
+      counts.deletedObjects += done.deletedObjects
+    } finally {
+      this.#ranAtMs = cluster.env.clock.monotonicMs()
+    }
+  }
+
+  async #merge(table: IcebergTable, inputs: readonly DataFileRef[]): Promise<DataFile> {
+    const { store } = table.context.warehouse
+    const merged = await this.#services.converter.merge({
+      schema: table.schema,
+      day: inputs[0]!.day,
+      recordCount: inputs.reduce((sum, { recordCount }) => sum + recordCount, 0),
+      files: inputs.map(({ name, bytes }) => storedBody(store, name, bytes)),
+    })
+    return (await uploadDataFiles(table, store, [merged]))[0]!
+  }
+}

@@ -1,0 +1,55 @@
+// The Iceberg writer against a simulated cluster. `verify/sim/features/iceberg` has the longer cases, and the simulation with faults.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { describeIceberg } from '../../../src/client/admin/iceberg.ts'
+import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
+import { IcebergCluster } from '../../../src/server/testing/iceberg-writers.ts'
+import { writeBatch } from '../../../src/server/testing/linked.ts'
+import { initTransactionalProducer, runScriptedTransaction } from '../../../src/server/testing/transaction-script.ts'
+
+const A = { topic: 'a', partition: 0 }
+
+test('a table gets committed records only, passes markers, reports an open transaction, and rests when idle', async () => {
+  const lake = await IcebergCluster.start()
+  const { client, settle, nodes } = lake
+  await lake.create('a')
+  const { stop } = lake.startWriter(() => ({ limits: { openTransactionMs: 2_000 } }))
+  const producer = await settle(initTransactionalProducer(client, 'p'))
+  await settle(runScriptedTransaction(producer, { topic: 'a', values: ['kept'], end: 'commit' }))
+  await settle(runScriptedTransaction(producer, { topic: 'a', values: ['aborted'], end: 'open' }))
+  await nodes.pass(5_000)
+  assert.match((await lake.stateOf('a')).report.problem!.message, /still open holds partition 0 at offset 2/)
+
+  await settle(producer.abort())
+  await nodes.pass(2_000)
+  const { offsets, report, metadata } = await lake.stateOf('a')
+  assert.deepEqual([await lake.valuesOf('a'), offsets.get(0), report.problem], [['kept'], 4, null])
+  await nodes.pass(3_000)
+  assert.equal((await lake.stateOf('a')).metadata, metadata)
+  await stop()
+  assert.deepEqual((await settle(describeIceberg(client))).writers, [])
+})
+
+test('a table begins inside a batch without a gap, and records what was deleted while the mode was off', async () => {
+  const lake = await IcebergCluster.start()
+  const { client, settle, nodes } = lake
+  const setMode = (mode: string) =>
+    settle(alterConfig(client, { type: 'topic', name: 'a' }, { 'chronik.iceberg.mode': mode }))
+  await lake.create('a')
+  await settle(writeBatch(client, A, ['0', '1', '2']))
+  await settle(deleteRecordsBefore(client, [{ ...A, offset: 1 }]))
+  lake.startWriter()
+  await nodes.pass(1_000)
+  await setMode('off')
+  await nodes.pass(4_500)
+  await settle(writeBatch(client, A, ['3', '4', '5']))
+  await settle(deleteRecordsBefore(client, [{ ...A, offset: 5 }]))
+  assert.deepEqual([await lake.valuesOf('a'), (await lake.stateOf('a')).report.gaps], [['1', '2'], []])
+
+  await setMode('raw')
+  await nodes.pass(3_000)
+  assert.deepEqual(await lake.valuesOf('a'), ['1', '2', '5'])
+  assert.deepEqual((await lake.stateOf('a')).report.gaps, [{ partition: 0, from: 3, to: 5 }])
+})
