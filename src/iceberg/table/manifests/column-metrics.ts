@@ -10,7 +10,7 @@ const COLUMNS_MAX = 100
 
 type ColumnMetrics = Pick<
   ManifestFileEntry['data_file'],
-  'value_counts' | 'null_value_counts' | 'lower_bounds' | 'upper_bounds'
+  'column_sizes' | 'value_counts' | 'null_value_counts' | 'lower_bounds' | 'upper_bounds'
 >
 
 export function columnMetricsOf(file: DataFile, fields: ReadonlyMap<number, IcebergFieldById>): ColumnMetrics {
@@ -28,6 +28,8 @@ export function columnMetricsOf(file: DataFile, fields: ReadonlyMap<number, Iceb
     return [{ key, lower: encodeIntegerBound(lower, bits), upper: encodeIntegerBound(upper, bits) }]
   })
   return {
+    // The sizes are optional, but PyIceberg's `inspect.entries()` fails on a null.
+    column_sizes: [],
     value_counts: columns.map(({ fieldId: key }) => ({ key, value: BigInt(file.recordCount) })),
     null_value_counts: columns.flatMap(({ fieldId: key, nullCount }) =>
       nullCount === undefined ? [] : [{ key, value: BigInt(nullCount) }],
