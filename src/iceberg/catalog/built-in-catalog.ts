@@ -46,13 +46,11 @@ const METADATA_BYTES_MAX = 16 * 1024 * 1024
 export class BuiltInCatalog implements TableCatalog {
   readonly isExclusive = true
   readonly #options: BuiltInCatalogOptions
-  readonly #layout: TableLayout
   /** Every commit prints all retained snapshots, and only one of them is new. */
   readonly #printed = new WeakMap<IcebergSnapshot, { readonly snapshot: string; readonly logEntry: string }>()
 
   constructor(options: BuiltInCatalogOptions) {
     this.#options = options
-    this.#layout = new TableLayout(options.folder, options.random)
   }
 
   async load(): Promise<TableVersion | undefined> {
@@ -126,13 +124,14 @@ export class BuiltInCatalog implements TableCatalog {
     metadata: IcebergMetadata,
     change: { replaces: string | undefined; commitCount: number; checkpoint: TableCheckpoint },
   ): Promise<CatalogOutcome> {
-    const { warehouse, pointer } = this.#options
+    const { warehouse, folder, pointer, random } = this.#options
     const bytes = Buffer.from(this.#print(metadata))
     if (bytes.length > METADATA_BYTES_MAX) {
       const remedy = 'Lower chronik.iceberg.snapshot.retention.ms, or start a new table in mode raw.'
       throw new IcebergTableError('refused', `The table's metadata would exceed ${METADATA_BYTES_MAX} bytes. ${remedy}`)
     }
-    const metadataName = this.#layout.newName('metadata', change.commitCount)
+    const layout = new TableLayout({ folder, uuid: metadata['table-uuid'], random })
+    const metadataName = layout.newName('metadata', change.commitCount)
     await warehouse.store.put(metadataName, objectBody(bytes))
     const kind = await pointer.swap({ replaces: change.replaces, metadataName, checkpoint: change.checkpoint })
     return kind === 'committed' ? { kind, version: { metadata, metadataUrl: warehouse.urlOf(metadataName) } } : { kind }

@@ -1,6 +1,7 @@
-// The names of a table's objects. Each name holds the number of the commit for which the object was written, and a random part, so
-// no name is used twice. Maintenance deletes only objects with such names, and its proofs rest on the number.
+// The names of a table's objects. Each name holds the number of the commit for which the object was written, a tag of the table, and a
+// random part, so no name is used twice. Maintenance deletes only objects with such names, and its proofs rest on the number.
 
+import { crc32c } from '../../base/crc32c.ts'
 import type { Random } from '../../env/env.ts'
 import { isoTimeOf } from '../../objects/iso-time.ts'
 
@@ -11,7 +12,7 @@ const RANDOM_BYTES = 8
 const DATED_DAY_MAX = 2_932_896
 
 const SUFFIXES = { metadata: '.metadata.json', list: '.list.avro', manifest: '.avro', data: '.parquet' } as const
-const NAME = /^(metadata|manifests|data\/[\w-]+)\/(\d{12})-[0-9a-f]{16}(\.[a-z.]+)$/
+const NAME = /^(metadata|manifests|data\/[\w-]+)\/(\d{12})-([0-9a-f]{8})-[0-9a-f]{16}(\.[a-z.]+)$/
 
 export type TableObjectKind = keyof typeof SUFFIXES
 
@@ -25,9 +26,12 @@ export class TableLayout {
   /** The table's folder in the warehouse, with a trailing slash. */
   readonly prefix: string
   readonly #random: Random
+  /** A table that is renamed in an external catalog keeps its folder, which its successor may then share. */
+  readonly #tag: string
 
-  constructor(folder: string, random: Random) {
+  constructor({ folder, uuid, random }: { folder: string; uuid: string; random: Random }) {
     this.prefix = `${folder}/`
+    this.#tag = crc32c(Buffer.from(uuid)).toString(16).padStart(8, '0')
     this.#random = random
   }
 
@@ -46,14 +50,15 @@ export class TableLayout {
   /** Returns undefined unless Chronik gave the name to an object of this table. */
   parse(name: string | undefined): TableObject | undefined {
     if (!name?.startsWith(this.prefix)) return undefined
-    const [, , commit, suffix] = NAME.exec(name.slice(this.prefix.length)) ?? []
+    const [, , commit, tag, suffix] = NAME.exec(name.slice(this.prefix.length)) ?? []
+    if (tag !== this.#tag) return undefined
     const kind = (Object.keys(SUFFIXES) as TableObjectKind[]).find((one) => SUFFIXES[one] === suffix)
     return kind !== undefined && name.startsWith(this.folderOf(kind)) ? { kind, commit: Number(commit) } : undefined
   }
 
   #newFileName(kind: TableObjectKind, commit: number): string {
     const random = Buffer.from(this.#random.bytes(RANDOM_BYTES)).toString('hex')
-    return `${String(commit).padStart(COMMIT_DIGITS, '0')}-${random}${SUFFIXES[kind]}`
+    return `${String(commit).padStart(COMMIT_DIGITS, '0')}-${this.#tag}-${random}${SUFFIXES[kind]}`
   }
 }
 

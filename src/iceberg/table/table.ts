@@ -114,7 +114,7 @@ export class IcebergTable {
     this.manifestStore =
       previous?.version.metadata.location === metadata.location
         ? previous.manifestStore
-        : new ManifestStore({ warehouse, folder, spec, random: env.random })
+        : new ManifestStore({ warehouse, folder, uuid: this.uuid, spec, random: env.random })
   }
 
   get uuid(): string {

@@ -124,6 +124,16 @@ test("maintenance keeps others' manifests and tags, and neither merges nor delet
   assert.deepEqual(lake.env.log.texts, [])
 })
 
+test('a new table takes no file of a renamed table in the same folder for an orphan', async () => {
+  const { lake, server } = connect()
+  const renamed = await lake.append(await lake.create())
+  server.metadata = undefined
+  await lake.create()
+  server.metadata = { ...server.metadata!, 'table-uuid': 'second' }
+  await lake.idle(await lake.append(await lake.load()), 100)
+  assert.deepEqual(await lake.rows(renamed), [0])
+})
+
 test('no snapshot expires in a table whose garbage collection is disabled', async () => {
   const { lake, server } = connect()
   await lake.append(await lake.append(await lake.create()))

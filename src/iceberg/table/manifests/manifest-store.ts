@@ -45,8 +45,14 @@ export class ManifestStore {
   readonly #entrySchema: AvroFileSchema
   readonly #entryReader: AvroFileReader
 
-  constructor(options: { warehouse: Warehouse; folder: string; spec: IcebergPartitionSpec; random: Random }) {
-    this.layout = new TableLayout(options.folder, options.random)
+  constructor(options: {
+    warehouse: Warehouse
+    folder: string
+    uuid: string
+    spec: IcebergPartitionSpec
+    random: Random
+  }) {
+    this.layout = new TableLayout(options)
     this.spec = options.spec
     this.#warehouse = options.warehouse
     this.#random = options.random
