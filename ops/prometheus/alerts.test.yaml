@@ -416,6 +416,27 @@ tests:
           - { labels: '{alertname="ChronikClusterLinkIncomplete", job="acls"}', value: 1 }
           - { labels: '{alertname="ChronikClusterLinkIncomplete", job="groups"}', value: 1 }
 
+  - name: Iceberg tables
+    interval: 1m
+    input_series:
+      - { series: 'chronik_iceberg_table_stopped{topic="well"}', values: 0x20 }
+      - { series: 'chronik_iceberg_table_blocked{topic="well"}', values: 0x20 }
+      - { series: 'chronik_iceberg_table_unattended{topic="well"}', values: 1x3 0x17 }
+      - { series: 'chronik_iceberg_hold_used_ratio{topic="well"}', values: 0.2x20 }
+      - { series: 'chronik_iceberg_table_stopped{topic="stalled"}', values: 0x5 1x15 }
+      - { series: 'chronik_iceberg_table_blocked{topic="stalled"}', values: 1x5 0x15 }
+      - { series: 'chronik_iceberg_table_unattended{topic="stalled"}', values: 0x20 }
+      - { series: 'chronik_iceberg_hold_used_ratio{topic="behind"}', values: 0.3x20 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="ChronikIcebergTableStalled", topic="stalled"}', value: 1 }
+          - { labels: '{alertname="ChronikIcebergHoldRunningOut", topic="behind"}', value: 1 }
+
   - name: descriptors, memory, restarts
     interval: 1m
     input_series:

@@ -261,6 +261,25 @@ groups:
             They would be missing or out of date after a failover.
           runbook: docs/operations/alerts.md#chronikclusterlinkincomplete
 
+      - alert: ChronikIcebergTableStalled
+        expr: >-
+          max by (job, topic) (chronik_iceberg_table_stopped + chronik_iceberg_table_blocked + chronik_iceberg_table_unattended) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }}: the Iceberg table of {{ $labels.topic }} has stopped, is blocked or has no writer"
+          description: New records may not be reaching the table. "chronik iceberg status" gives the reason and the remedy.
+          runbook: docs/operations/alerts.md#chronikicebergtablestalled
+
+      - alert: ChronikIcebergHoldRunningOut
+        expr: max by (job, topic) (chronik_iceberg_hold_used_ratio) > 0.25
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.job }}: records of {{ $labels.topic }} will be deleted before its Iceberg table has them"
+          description: Retention or compaction has waited for {{ $value | humanizePercentage }} of chronik.iceberg.hold.ms.
+          runbook: docs/operations/alerts.md#chronikicebergholdrunningout
+
       - alert: ChronikBucketNotCleaned
         expr: sum without (shard) (increase(chronik_remote_delete_errors_total[1h])) > 0
         for: 3h

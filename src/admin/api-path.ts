@@ -6,6 +6,8 @@ export const CLUSTER_PATH = `${API_PATH}/cluster`
 export const SESSION_PATH = `${API_PATH}/session`
 /** The base path of the schema registry. */
 export const REGISTRY_PATH = '/schema-registry'
+/** The base path of the Iceberg REST catalog. */
+export const ICEBERG_CATALOG_PATH = '/iceberg'
 /** The client id of HTTP callers, for client quotas. */
 export const HTTP_CLIENT_ID = 'chronik-http'
 /** Sent by the console, which shows its own login form. */

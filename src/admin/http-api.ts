@@ -12,7 +12,7 @@ import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { seriesFilter } from './api/visible.ts'
-import { API_PATH, CONSOLE_HEADER, REGISTRY_PATH, SESSION_PATH } from './api-path.ts'
+import { API_PATH, CONSOLE_HEADER, ICEBERG_CATALOG_PATH, REGISTRY_PATH, SESSION_PATH } from './api-path.ts'
 import type { HttpAuthenticator, IdentifiedCaller } from './callers/callers.ts'
 import { HTTP_LISTENER, requestSourceOf } from './callers/credentials.ts'
 import { RequestIdentity } from './callers/request-identity.ts'
@@ -20,6 +20,8 @@ import type { Readiness } from './cluster-admin.ts'
 import { serveConsoleFile, type ConsoleFiles } from './console-files.ts'
 import { errorResponse, ApiError, jsonErrorResponse } from './errors.ts'
 import { serveHealthCheck, type ReadinessCriteria } from './health.ts'
+import { asCatalogResponse } from './iceberg/catalog-entry.ts'
+import type { ServeCatalog } from './iceberg/catalog-http.ts'
 import { METRICS_PATH } from './metrics-page.ts'
 import { serveRegistryRequest, asRegistryResponse } from './registry-http.ts'
 import { httpsConsoleUrl, type RequestGuardOptions, checkRequestGuard } from './request-guard.ts'
@@ -30,6 +32,8 @@ export interface HttpApiOptions {
   readonly here: () => Promise<ApiContext> | undefined
   /** Returns undefined while the node is not serving. */
   readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
+  /** Returns undefined while the node is not serving. */
+  readonly catalog?: () => ServeCatalog | undefined
   /** Handles requests for METRICS_PATH. */
   readonly metrics: (request: HttpRequest, shows?: SeriesFilter) => HttpResponse
   /** The web console's files, loaded on first request. Absent if there is no console. */
@@ -59,6 +63,9 @@ export function createHttpApiHandler(api: HttpApiOptions): AnswerHttp {
     if (isRegistryPath(request.path)) {
       const path = request.path.slice(REGISTRY_PATH.length)
       return answerRegistry({ ...request, path }, api, api.guard)
+    }
+    if (request.path.startsWith(`${ICEBERG_CATALOG_PATH}/v1/`)) {
+      return answerCatalog({ ...request, path: request.path.slice(ICEBERG_CATALOG_PATH.length) }, api)
     }
     try {
       return await answer(request, api, load)
@@ -92,6 +99,26 @@ async function answerRegistry(
     return await serveRegistryRequest(request, parts)
   } catch (error) {
     return asRegistryResponse(asApiError(error, request, api))
+  }
+}
+
+async function answerCatalog(request: HttpRequest, api: HttpApiOptions): Promise<HttpResponse> {
+  try {
+    if (request.crowded) throw tooManyConnections()
+    if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    const serve = api.catalog?.()
+    if (serve === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
+    const { guard, callers, authorizer } = api
+    return await serve(request, {
+      guard,
+      callers,
+      authorizer,
+      quotas: api.quotas?.(),
+      authenticate: async () => requesterOf(request, await authenticateCaller(request, api)),
+      requesterOf: (principal) => requesterOf(request, { principal }),
+    })
+  } catch (error) {
+    return asCatalogResponse(asApiError(error, request, api))
   }
 }
 
@@ -164,7 +191,7 @@ function unauthorized({ headers }: HttpRequest, { callers }: HttpApiOptions, mes
   return new ApiError('UNAUTHORIZED', message, { headers: { 'www-authenticate': challenge } })
 }
 
-function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: IdentifiedCaller): Requester {
+function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: Pick<IdentifiedCaller, 'principal'>): Requester {
   return { principal, clientHost: request.remoteHost, listener: HTTP_LISTENER, via: requestSourceOf(request) }
 }
 
@@ -224,5 +251,5 @@ const tooManyConnections = (): ApiError =>
 const notFound = jsonErrorResponse(
   404,
   'NOT_FOUND',
-  `not found; the valid paths are /livez, /readyz, ${METRICS_PATH}, ${API_PATH} and ${REGISTRY_PATH}`,
+  `not found; the valid paths are /livez, /readyz, ${METRICS_PATH}, ${API_PATH}, ${ICEBERG_CATALOG_PATH}/v1 and ${REGISTRY_PATH}`,
 )

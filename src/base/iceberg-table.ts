@@ -21,6 +21,8 @@ export const ICEBERG_METADATA_BYTES_MAX = 16 * 1024 * 1024
 /** The built-in catalog serves a metadata file only if the table's location appears within this many bytes from its start. */
 export const ICEBERG_METADATA_HEAD_BYTES = 4096
 
+export const ICEBERG_STATES = ['running', 'waiting', 'blocked', 'stopped', 'off', 'topic-deleted'] as const
+
 export interface IcebergTableRecord {
   /** Assigned by the controller. A table that is dropped and created again gets another id. */
   readonly tableId: string

@@ -338,6 +338,10 @@ export class Partitions {
       rebuilds: this.#rebuilds,
       formatLevel: () => this.#host.formatLevel,
       link: () => this.#metadata.image.links.get(topic.image.id),
+      table: () => ({
+        offset: this.#metadata.image.icebergTables.get(topic.image.id)?.offsets.get(index) ?? 0,
+        isDiskShort: this.#host.isShortOfDisk(log.voters),
+      }),
       ...(older === undefined ? {} : { older }),
     })
     if (topic.deleted) {

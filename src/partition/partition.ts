@@ -25,6 +25,7 @@ import { SegmentRetention } from './retention/segment-retention.ts'
 import { appendProducedBatch, type ProduceRequest, type ProduceResult } from './produce.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
 import { isSameRetention } from './retention/retention.ts'
+import { TableHold, type TableNeed } from './retention/table-hold.ts'
 import { AbortedTxnIndex } from './transactions/aborted-index.ts'
 import { PartitionTransactions } from './transactions/participant.ts'
 import { ReadCommittedView } from './transactions/read-committed-view.ts'
@@ -59,6 +60,8 @@ export interface PartitionOptions {
   readonly older?: RemoteLog
   /** The topic's cluster link, from this node's current metadata. */
   readonly link?: () => TopicLink | undefined
+  /** The progress of the topic's Iceberg table. It is asked only while the topic's mode is on. */
+  readonly table?: () => Omit<TableNeed, 'holdMs'>
 }
 
 export class Partition {
@@ -78,6 +81,9 @@ export class Partition {
   readonly #abortedIndex: AbortedTxnIndex
   readonly #compactor: Compactor
   readonly #retention: SegmentRetention
+  readonly #table: PartitionOptions['table']
+  /** `config` has the retention settings that the waits refer to. */
+  #holds: { readonly retention: TableHold; readonly compaction: TableHold; config: TopicConfigs } | undefined
   readonly #listeners = new Bag<PartitionDataListener>()
   readonly #stopObserving: () => void
   #closed = false
@@ -91,6 +97,7 @@ export class Partition {
     this.config = options.config
     this.formatLevel = options.formatLevel
     this.#clock = options.env.clock
+    this.#table = options.table
     this.#retention = new SegmentRetention(options.log, options.env.clock, options.older)
     const { log, older, rebuilds, formatLevel } = options
     const { clock } = options.env
@@ -291,19 +298,49 @@ export class Partition {
     const { config } = this
     if (!config['cleanup.policy'].includes('delete')) return isReleased
     if (this.#closed || role.kind !== 'leader' || !role.established) return isReleased
-    const start = await this.#retention.expired(config).catch((error: unknown) => {
+    const expired = await this.#retention.expired(config).catch((error: unknown) => {
       // The object store reader has already logged the failure, and the next retention check retries.
       if (error instanceof ObjectStoreError) return undefined
       throw error
     })
-    if (start === undefined || this.#closed || this.log.role !== role) return isReleased
+    if (expired === undefined) this.#currentHolds()?.retention.pause()
+    if (expired === undefined || this.#closed || this.log.role !== role) return isReleased
+    const start = this.#allowedByTable('retention', expired)
+    if (start < expired && start <= this.log.logStart) return isReleased
     // Continue even if the producer snapshot cannot be saved (full disk), because each replica retries that before moving its log start.
     await this.producers.ensureSnapshotCovers(start)
     if (this.#closed || this.log.role !== role) return isReleased
     // Delete nothing if the retention configs changed during the waits above, because an operator may have raised them.
     if (this.isRestoring || !isSameRetention(config, this.config)) return isReleased
+    // The same goes for a table that was turned on or dropped meanwhile.
+    if (this.#allowedByTable('retention', expired) < start) return isReleased
     await this.log.advanceLogStart(start)
     return true
+  }
+
+  /** Returns how far the records below `due` may be removed, although the topic's Iceberg table may still lack them. */
+  #allowedByTable(work: 'retention' | 'compaction', due: Offset): Offset {
+    const hold = this.#currentHolds()?.[work]
+    if (hold === undefined || this.#table === undefined) return due
+    return hold.allow(due, { ...this.#table(), holdMs: this.config['chronik.iceberg.hold.ms'] })
+  }
+
+  /** Undefined while the topic's Iceberg mode is off. Forgets the waits that a changed config has ended. */
+  #currentHolds() {
+    const { config } = this
+    if (config['chronik.iceberg.mode'] === 'off') return (this.#holds = undefined)
+    this.#holds ??= { retention: new TableHold(this.#clock), compaction: new TableHold(this.#clock), config }
+    if (!isSameRetention(config, this.#holds.config)) this.#holds.retention.reset()
+    this.#holds.config = config
+    return this.#holds
+  }
+
+  /** How long retention or compaction has been waiting for the topic's Iceberg table. Undefined if neither waits. */
+  get heldMs(): number | undefined {
+    const holds = this.#currentHolds()
+    const retention = holds?.retention.waitedMs
+    const compaction = this.isCompacted ? holds?.compaction.waitedMs : undefined
+    return retention === undefined ? compaction : Math.max(retention, compaction ?? 0)
   }
 
   get isRestoring(): boolean {
@@ -339,7 +376,8 @@ export class Partition {
   async compact(pause: () => Promise<void>): Promise<CompactionResult | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
-    return this.#compactor.run(this.config, pause, () => this.isCompacted)
+    const allow = (due: Offset): Offset => this.#allowedByTable('compaction', due)
+    return this.#compactor.run(this.config, pause, () => this.isCompacted, allow)
   }
 
   /** Call periodically, so that a restart has little to replay even after a kill. Returns true if it began to write a file. */

@@ -89,6 +89,11 @@ export class RaftLogHost implements ReplicatedLogHost {
     return this.#node.cluster.fullPeers.size > 0
   }
 
+  isShortOfDisk(nodes: readonly NodeId[]): boolean {
+    const { store, cluster } = this.#node
+    return store.nearlyFull || nodes.some((node) => cluster.fullPeers.has(node))
+  }
+
   get leaves(): boolean {
     return this.#node.cluster.leaves
   }

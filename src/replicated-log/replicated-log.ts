@@ -228,6 +228,8 @@ export interface ReplicatedLogHost {
   readonly storageFull: boolean
   /** True while the disk of another node is full. */
   readonly peerStorageFull: boolean
+  /** Whether this node's disk is nearly full, or the disk of one of `nodes` is full. */
+  isShortOfDisk(nodes: readonly NodeId[]): boolean
   /** True if this node is about to stop, and so must not receive leaderships. */
   readonly leaves: boolean
   close(): Promise<void>

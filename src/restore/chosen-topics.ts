@@ -79,9 +79,22 @@ export const withConfigs = (topic: TopicToRestore, configs: Readonly<Record<stri
   configs: { ...topic.configs, ...configs },
 })
 
-/** Returns the topic without its tiered storage configs, or undefined if it has none. */
-export function withoutTiering(topic: TopicToRestore): TopicToRestore | undefined {
+/** The features that a restore leaves out if the cluster refuses them, each with the prefix of its topic configs. */
+const OPTIONAL_FEATURES = [
+  { feature: 'tiered storage', prefix: 'remote.' },
+  { feature: 'the Iceberg table', prefix: 'chronik.iceberg.' },
+] as const
+
+/** Returns the topic without each of the optional features that it uses, and last without all of them. */
+export function withoutOptionalFeatures(
+  topic: TopicToRestore,
+): { readonly plain: TopicToRestore; readonly leftOut: string }[] {
   const entries = Object.entries(topic.configs)
-  const kept = entries.filter(([name]) => !name.startsWith('remote.'))
-  return kept.length === entries.length ? undefined : { ...topic, configs: Object.fromEntries(kept) }
+  const used = OPTIONAL_FEATURES.filter(({ prefix }) => entries.some(([name]) => name.startsWith(prefix)))
+  const choices = [...used.map((one) => [one]), ...(used.length > 1 ? [used] : [])]
+  return choices.map((features) => {
+    const kept = entries.filter(([name]) => !features.some(({ prefix }) => name.startsWith(prefix)))
+    const leftOut = features.map(({ feature }) => feature).join(' and ')
+    return { plain: { ...topic, configs: Object.fromEntries(kept) }, leftOut }
+  })
 }

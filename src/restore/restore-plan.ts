@@ -14,7 +14,7 @@ import {
   chooseTopics,
   type RestoreTopicSelection,
   withConfigs,
-  withoutTiering,
+  withoutOptionalFeatures,
 } from './chosen-topics.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
@@ -140,7 +140,7 @@ async function classify(cluster: Cluster, topics: readonly TopicToRestore[]) {
   return { begun, complete, skipped, conflicts }
 }
 
-/** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage. */
+/** Asks the cluster whether it would create the topics, and retries rejected ones without tiered storage or Iceberg. */
 async function validate(cluster: Cluster, topics: readonly TopicToRestore[], effective: EffectiveConfigs) {
   const tryOut = (some: readonly TopicToRestore[]) =>
     createRestoreTopics(
@@ -148,17 +148,21 @@ async function validate(cluster: Cluster, topics: readonly TopicToRestore[], eff
       some.map((topic) => withConfigs(topic, effective.pinned(topic))),
       true,
     )
+  const firstAccepted = async (topic: TopicToRestore) => {
+    for (const one of withoutOptionalFeatures(topic)) if ((await tryOut([one.plain])).length === 0) return one
+    return undefined
+  }
   const errors = new Map((await tryOut(topics)).map(({ topic, error }) => [topic.name, error]))
   const missing: TopicToRestore[] = []
   const refusals: string[] = []
   const leftOut: string[] = []
   for (const topic of topics) {
     const error = errors.get(topic.name)
-    const plain = error === undefined ? undefined : withoutTiering(topic)
+    const accepted = error === undefined ? undefined : await firstAccepted(topic)
     if (error === undefined) missing.push(topic)
-    else if (plain !== undefined && (await tryOut([plain])).length === 0) {
-      missing.push(plain)
-      leftOut.push(`tiered storage of topic ${topic.name}: ${error.explanation}`)
+    else if (accepted !== undefined) {
+      missing.push(accepted.plain)
+      leftOut.push(`${accepted.leftOut} of topic ${topic.name}: ${error.explanation}`)
     } else refusals.push(error.explanation)
   }
   return { missing, refusals, leftOut }

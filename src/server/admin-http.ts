@@ -13,6 +13,8 @@ import {
   isRegistryPath,
   createRegistryPortHandler,
 } from '../admin/http-api.ts'
+import { lazyIcebergCatalog } from '../admin/iceberg/catalog-entry.ts'
+import type { ServeCatalog } from '../admin/iceberg/catalog-http.ts'
 import { metricsPage } from '../admin/metrics-page.ts'
 import { registryBodyLimits } from '../admin/registry-http.ts'
 import { SqlMetrics } from '../admin/sql/sql-metrics.ts'
@@ -83,6 +85,7 @@ export class AdminHttp {
       readiness: (when) => machineReadiness(state.readiness(when), options, when),
       here: () => state.here?.(),
       registry: () => state.registry,
+      catalog: () => state.catalog,
       guard: {
         access: options.httpApi ?? 'loopback',
         names: namesOf(options, http.host),
@@ -157,6 +160,7 @@ export class AdminHttp {
     this.#state.readiness = readiness
     const { broker, controller } = options
     this.#state.registry = broker.registry
+    this.#state.catalog = lazyIcebergCatalog(options.env, controller)
     this.#state.quotas = { env: options.env, quotas: broker.quotas }
     this.#state.accounts = {
       users: () => controller.image.users,
@@ -191,6 +195,7 @@ export class AdminHttp {
     this.notReady(() => 'stopping')
     this.#state.here = undefined
     this.#state.registry = undefined
+    this.#state.catalog = undefined
     await this.#leave?.()
   }
 
@@ -215,6 +220,7 @@ interface State {
   readiness: (when?: ReadinessCriteria) => Readiness
   here?: (() => Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
+  catalog?: ServeCatalog | undefined
   accounts?: UserAccounts
   quotas?: NodeQuotas
   nodes?: () => readonly string[]

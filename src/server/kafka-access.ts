@@ -3,6 +3,7 @@
 import type { ApiContext, LocalKafkaClient } from '../admin/api/context.ts'
 import type { ChaosReports } from '../admin/chaos-reports.ts'
 import type { ClusterAdmin } from '../admin/cluster-admin.ts'
+import { IcebergTables } from '../admin/iceberg/iceberg-tables.ts'
 import { LinkedTopics } from '../admin/linked-topics.ts'
 import type { DataLossAdmin } from '../admin/loss-admin.ts'
 import { ApiError } from '../admin/errors.ts'
@@ -34,6 +35,7 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
 export class LazyAdminKafkaClient implements LocalKafkaClient {
   readonly #options: LazyAdminKafkaClientOptions
   readonly #client: NodeClient
+  readonly #iceberg: IcebergTables
   readonly #scans = new Limiter(SCANS_MAX)
   #cluster: Cluster | undefined
   #producer: Producer | undefined
@@ -43,6 +45,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   constructor(options: LazyAdminKafkaClientOptions) {
     this.#options = options
     this.#client = new NodeClient(options)
+    this.#iceberg = new IcebergTables(options.controller, options.env.clock)
   }
 
   get here(): ApiContext {
@@ -55,6 +58,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
     return {
       sql,
       links,
+      iceberg: this.#iceberg,
       admin,
       controller,
       losses,

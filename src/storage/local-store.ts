@@ -304,6 +304,10 @@ export class LocalStore implements Store {
     return this.#flushes.flush()
   }
 
+  get nearlyFull(): boolean {
+    return this.#space.nearlyFull
+  }
+
   get full(): boolean {
     return this.#space.full
   }

@@ -63,6 +63,8 @@ export interface Store {
   flush(): Promise<void>
   /** True while produce requests are rejected because the disk is full. Clears automatically when space is freed. */
   readonly full: boolean
+  /** True if the disk is full, or if producers have less space left than the size of the reserve. */
+  readonly nearlyFull: boolean
   /** Whether this many replicated bytes would be accepted now. */
   admits(bytes: number, priority: LogPriority): boolean
   stats(): StoreStats

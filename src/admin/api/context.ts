@@ -9,6 +9,7 @@ import type { NetAddress } from '../../env/network.ts'
 import { ApiError } from '../errors.ts'
 import type { ChaosReports } from '../chaos-reports.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
+import type { IcebergTables } from '../iceberg/iceberg-tables.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
 import type { DataLossAdmin } from '../loss-admin.ts'
 import type { SqlService } from '../sql/sql-service.ts'
@@ -33,6 +34,7 @@ export interface ApiContext {
   /** Absent only in tests. */
   readonly registry?: Pick<RegistryService, 'resolve' | 'decode' | 'load'>
   readonly links: Pick<LinkedTopics, 'names' | 'status' | 'problems' | 'hasReport'>
+  readonly iceberg: IcebergTables
   readonly watch: ClusterMonitor
   readonly feed: ClusterEventStream
   readonly reports: ChaosReports
@@ -93,6 +95,9 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
       return refuse()
     },
     get links() {
+      return refuse()
+    },
+    get iceberg() {
       return refuse()
     },
     get watch() {

@@ -5,6 +5,7 @@ import { chaosHandlers } from './handlers/chaos.ts'
 import { clusterHandlers } from './handlers/cluster.ts'
 import { configHandlers } from './handlers/configs.ts'
 import { groupHandlers } from './handlers/groups.ts'
+import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
@@ -25,6 +26,7 @@ export const handlers: Handlers<Operations> = {
   ...tierHandlers,
   ...topicHandlers,
   ...linkHandlers,
+  ...icebergHandlers,
   ...recordHandlers,
   ...sqlHandlers,
   ...groupHandlers,

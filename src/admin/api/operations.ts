@@ -6,6 +6,7 @@ import { clusterOperations } from './operations/cluster.ts'
 import { openApiDocumentOperations } from './operations/description.ts'
 import { configOperations } from './operations/configs.ts'
 import { groupOperations } from './operations/groups.ts'
+import { icebergOperations } from './operations/iceberg.ts'
 import { linkOperations } from './operations/links.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
@@ -23,6 +24,7 @@ export const operations = {
   ...tierOperations,
   ...topicOperations,
   ...linkOperations,
+  ...icebergOperations,
   ...recordOperations,
   ...sqlOperations,
   ...groupOperations,

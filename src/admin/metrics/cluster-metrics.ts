@@ -9,6 +9,7 @@ import { declareGroupMetrics } from '../../groups/group-metrics.ts'
 import type { ClusterNode } from '../../peers/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 import type { ShareManager } from '../../share/share.ts'
+import { declareIcebergMetrics } from '../iceberg/iceberg-metrics.ts'
 import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
 import { HighWatermarkCache } from './end-offsets.ts'
 import { type ReaderPosition, LagExclusionCounter, type LagExclusionCounterOptions } from './skipped-offsets.ts'
@@ -61,6 +62,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     new LinkedTopics(controller, parts.clock),
     () => controller.controllerId === nodeId,
   )
+  declareIcebergMetrics(metrics, parts)
   const ends = new HighWatermarkCache({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups, share) })
   const skipped = new LagExclusionCounter({
     ...parts,

@@ -37,6 +37,9 @@ export function testApiContext(
     get reports(): ChaosReports {
       return assert.fail('the test asks for something that takes a disk')
     },
+    get iceberg(): ApiContext['iceberg'] {
+      return assert.fail('the test asks for something that takes a controller')
+    },
     links: { names: () => [], status: () => undefined, problems: () => [], hasReport: () => false },
     scans: new Limiter(1),
     sql: () => assert.fail('the test asks for a query'),

@@ -46,15 +46,16 @@ export function addStoreOptions(command: Command): Command {
 export async function withBackupStore<T>(
   world: ObjectStoreCliContext,
   given: BackupStoreOptions,
-  action: (store: SelfTestingObjectStore) => Promise<T>,
+  action: (store: SelfTestingObjectStore, url: string) => Promise<T>,
   probePrefix?: string,
 ): Promise<T> {
   try {
-    const store = await openObjectStore(await configsOf(world, given), world.storeEnv, probePrefix)
+    const configs = await configsOf(world, given)
+    const store = await openObjectStore(configs, world.storeEnv, probePrefix)
     if (store === undefined) {
       throw usageError('specify the location of the backup with --store s3://bucket/prefix or --store /directory')
     }
-    return await action(store)
+    return await action(store, configs[STORE])
   } catch (error) {
     if (error instanceof ObjectStoreError) throw new Failure(error.message, { cause: error })
     throw error

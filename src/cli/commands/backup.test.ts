@@ -23,7 +23,11 @@ before(async () => {
   const keyFile = join(directory.path, 'key')
   writeFileSync(tokenFile, `${TOKEN}\n`, { mode: 0o600 })
   writeFileSync(keyFile, 'the key of the backup\n', { mode: 0o600 })
-  node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 }, httpToken: TOKEN })
+  node = await Chronik.start({
+    http: { host: '127.0.0.1', port: 0 },
+    httpToken: TOKEN,
+    config: { 'chronik.iceberg.warehouse': join(directory.path, 'store-lake') },
+  })
   const environment = {
     CHRONIK_BOOTSTRAP: node.bootstrap,
     CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
@@ -108,6 +112,7 @@ test('invalid arguments are rejected with advice', async () => {
     ['backup --once', /--store s3:/],
     ['backup --store STORE --name a/b', /--name: use up to 100 letters/],
     ['backup --store STORE --keep 0', /--keep/],
+    ['backup --store STORE-lake/backups --once', /overlaps the Iceberg warehouse/],
     ['backup --store s3://bucket --once', /needs credentials/],
     ['backup list --store STORE --set chronik.s3.region=x', /no effect without/],
   ] as const) {

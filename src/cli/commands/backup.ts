@@ -19,6 +19,7 @@ import {
   addBackupNameAndKeyOptions,
 } from '../backup/backup-options.ts'
 import { withBackupStore, addStoreOptions } from '../backup/backup-store.ts'
+import { checkBesideWarehouse } from '../backup/warehouse-overlap.ts'
 import { type KafkaConnectionOptions, addKafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { Deadline, sleepFor } from '../../env/retry.ts'
@@ -87,8 +88,10 @@ async function run(world: BackupCliContext, given: Given): Promise<void> {
   await withBackupStore(
     world,
     given,
-    (store) =>
+    (store, url) =>
       withCluster(world, given, async (cluster) => {
+        const unchecked = await checkBesideWarehouse(cluster, url)
+        if (unchecked !== undefined) world.say(`warning: ${unchecked}`)
         for (const warning of await store.checkWriting()) world.say(`warning: ${warning}`)
         // Imported lazily because only this command needs it.
         const module = await import('../../backup/backup-run.ts')

@@ -86,6 +86,28 @@ test('nothing is replaced once compaction is no longer wanted', async () => {
   assert.deepEqual(world.log.segments(), before)
 })
 
+test('records that a table still needs are neither removed nor used to supersede others', async () => {
+  const world = await rig()
+  await write(world, 30)
+  const [first, second] = world.log.segments()
+  const run = (end: number) =>
+    world.machine.do(
+      world.compactor.run(
+        CONFIG,
+        () => Promise.resolve(),
+        undefined,
+        (due) => asOffset(Math.min(due, end)),
+      ),
+    )
+  assert.equal(await run(0), undefined)
+  const result = await run(second!.endOffset - 1)
+  assert.deepEqual(result?.kind === 'compacted' && [result.cleanedTo, result.kept], [
+    first!.endOffset,
+    Math.min(3, first!.endOffset),
+  ])
+  assert.deepEqual(world.log.segments()[1], second)
+})
+
 test('compaction waits until enough of the sealed, committed segments is dirty', async () => {
   const world = await rig()
   await write(world, 20)

@@ -62,7 +62,7 @@ export class Compactor {
   /**
    * Compacts the log if min.cleanable.dirty.ratio or max.compaction.lag.ms is reached, or tombstones are due. Otherwise returns
    * undefined. Records younger than min.compaction.lag.ms are left alone. `pause` throttles the work. No more segments are replaced
-   * once `isWanted` returns false.
+   * once `isWanted` returns false. `allow` may lower the end of the segments that are ready to be compacted.
    */
   async run(
     config: Pick<
@@ -75,6 +75,7 @@ export class Compactor {
     >,
     pause: () => Promise<void>,
     isWanted: () => boolean = () => true,
+    allow: (due: Offset) => Offset = (due) => due,
   ): Promise<CompactionResult | undefined> {
     const log = this.#log
     const now = this.#env.clock.nowMs()
@@ -82,7 +83,9 @@ export class Compactor {
     const { cleanableEnd } = this.#transactions
     if (cleanableEnd === undefined) return undefined
     const youngFrom = this.#firstUncleanableOffset(segments, now, config['min.compaction.lag.ms'])
-    const upTo = asOffset(Math.min(cleanableEnd, youngFrom))
+    const upTo = sealedEndBelow(segments, allow(sealedEndBelow(segments, Math.min(cleanableEnd, youngFrom))))
+    // A key scan can't resume beyond the end of its pass.
+    if (upTo < (this.#resumeFrom ?? 0)) return undefined
     const dueSince = now - config['max.compaction.lag.ms']
     const ratioMin = config['min.cleanable.dirty.ratio']
     const isDue = now > this.#deleteHorizonMs || this.#isDue(segments, upTo, ratioMin, dueSince)
@@ -144,4 +147,9 @@ export class Compactor {
     }
     return dirty > 0 && (overdue || dirty >= bytes * ratioMin)
   }
+}
+
+/** The end of the last sealed segment that ends at or below `offset`, or 0. */
+function sealedEndBelow(segments: readonly SegmentInfo[], offset: number): Offset {
+  return segments.slice(0, -1).findLast(({ endOffset }) => endOffset <= offset)?.endOffset ?? asOffset(0)
 }

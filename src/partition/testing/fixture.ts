@@ -10,7 +10,7 @@ import { buildBatch, type BatchOptions } from '../../records/build.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { Partition } from '../partition.ts'
+import { Partition, type PartitionOptions } from '../partition.ts'
 
 export const NOW_MS = 1_700_000_000_000
 
@@ -24,6 +24,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     readonly config?: Partial<TopicConfigs>
     readonly rebuilds?: Limiter
     readonly older?: RemoteLog
+    readonly table?: PartitionOptions['table']
   } = {},
 ) {
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
@@ -39,6 +40,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     rebuilds: options.rebuilds ?? new Limiter(1),
     formatLevel: () => SUPPORTED_FEATURE_LEVELS.max,
     ...(options.older === undefined ? {} : { older: options.older }),
+    ...(options.table === undefined ? {} : { table: options.table }),
   })
   return { log, clock, logger, partition }
 }

@@ -307,6 +307,7 @@ export class LogHostDouble implements ReplicatedLogHost {
   formatLevel = SUPPORTED_FEATURE_LEVELS.max
   storageFull = false
   peerStorageFull = false
+  isShortOfDisk = (): boolean => this.storageFull || this.peerStorageFull
   leaves = false
   /** The `autoCommit` setting for each log that is opened. */
   autoCommit = true

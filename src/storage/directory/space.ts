@@ -106,6 +106,10 @@ export class DiskSpaceManager {
     return this.#isLow || this.#isExhausted
   }
 
+  get nearlyFull(): boolean {
+    return this.full || !this.#leavesReserve(0, 2)
+  }
+
   get freeBytes(): number {
     return Math.max(0, this.#measured.freeBytes - this.#writtenBytes)
   }

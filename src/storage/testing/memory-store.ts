@@ -38,6 +38,7 @@ export class MemoryStore implements Store {
   readonly levelAge = { ms: 0, persistIfDue: () => Promise.resolve() }
   generation = 1
   full = false
+  nearlyFull = false
 
   admits(): boolean {
     return !this.full

@@ -131,3 +131,17 @@ test('a partition without a leader is named while the restore waits, and then fa
   assert.ok(error instanceof RestoreIncomplete)
   assert.deepEqual([error.failures.map(({ what }) => what), error.restored.topics], [['topic a'], 2])
 })
+
+test('a cluster without a warehouse restores a topic without its Iceberg configs, and says so', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  const run = await newRestoreRun(cluster, await backupOfThree(), {
+    topics: ['a'],
+    topicConfigs: { 'chronik.iceberg.mode': 'raw' },
+  })
+  const { missing, leftOut } = await cluster.settle(run.plan())
+  assert.deepEqual(
+    missing.map(({ configs }) => configs['chronik.iceberg.mode']),
+    [undefined],
+  )
+  assert.match(leftOut.join(), /the Iceberg table of topic a: .*needs a warehouse/)
+})

@@ -1,0 +1,99 @@
+// The status of Iceberg tables, from this node's metadata and the partitions' leaders.
+
+import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../base/iceberg-table.ts'
+import { clientPartitionKey } from '../../../client/partition-offsets.ts'
+import { Turns } from '../../../env/turns.ts'
+import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
+import { ApiError } from '../../errors.ts'
+import { type IcebergCondition, type IcebergEntry, mayAccessTable } from '../../iceberg/iceberg-tables.ts'
+import { compareByCodeUnit } from '../../names.ts'
+import { throwIfCommandFailed } from '../../scaling/results.ts'
+import { authorizationError } from '../access.ts'
+import type { Handlers } from '../context.ts'
+import { type ByPartition, fetchPartitionOffsetBounds, type PartitionOffsetBounds } from '../leaders.ts'
+import type { OperationResponse } from '../operation.ts'
+import type { icebergOperations } from '../operations/iceberg.ts'
+
+type Row = OperationResponse<(typeof icebergOperations)['icebergStatus']>['tables'][number]
+
+const GAP_REMEDY =
+  'these records were deleted before a writer read them, and the table continues without them; to prevent more gaps, ' +
+  'keep a writer running, and raise chronik.iceberg.hold.ms or the retention of the topic'
+
+export const icebergHandlers: Handlers<typeof icebergOperations> = {
+  icebergStatus: async ({ query }, here, may) => {
+    const { iceberg, timers } = here
+    const entries = iceberg
+      .entries()
+      .filter(({ topic }) => query.topic === undefined || topic === query.topic)
+      .filter((entry) => mayAccessTable(may, AclOperation.describe, entry))
+      .toSorted((a, b) => compareByCodeUnit(a.topic, b.topic) || compareByCodeUnit(a.name, b.name))
+    const copied = entries.flatMap(({ topic, mode, image }) =>
+      mode === 'off' ? [] : (image?.partitions.map(({ index }) => ({ topic, partition: index })) ?? []),
+    )
+    const bounds = await fetchPartitionOffsetBounds(here, copied, 'read_committed')
+    const turns = new Turns(timers)
+    const tables: Row[] = []
+    for (const entry of entries) {
+      const row = rowOf(entry, iceberg.conditionOf(entry), bounds)
+      tables.push(query.topic === undefined ? { ...row, partitions: [] } : row)
+      await turns.take(1 + row.partitions.length)
+    }
+    const seesCluster = tables.length > 0 || may(AclOperation.describe, AclResource.cluster, CLUSTER_RESOURCE_NAME)
+    return seesCluster
+      ? { warehouse: iceberg.warehouse ?? null, writers: iceberg.writers, tables }
+      : { warehouse: null, writers: [], tables }
+  },
+
+  dropIcebergTable: async ({ params: { tableId } }, { iceberg, controller }, may) => {
+    // Another node may just have shown this table, or deleted its topic.
+    throwIfCommandFailed(await controller.catchUp())
+    const entry = iceberg.entries().find(({ table }) => table?.tableId === tableId)
+    if (entry?.table === undefined || !mayAccessTable(may, AclOperation.describe, entry)) {
+      throw new ApiError('NOT_FOUND', `there is no Iceberg table with the id ${tableId}`)
+    }
+    const { topic, topicId, mode, table } = entry
+    if (!mayAccessTable(may, AclOperation.delete, entry)) {
+      throw authorizationError(AclOperation.delete, AclResource.topic, topic)
+    }
+    throwIfCommandFailed(await controller.dropIcebergTable({ topicId, tableId }))
+    return { topic, location: locationOf(table), isRestarting: mode !== 'off' }
+  },
+}
+
+const locationOf = (table: IcebergTableState): string => table.report.externalLocation ?? icebergLocationOf(table)
+
+function rowOf(
+  { image, table, ...names }: IcebergEntry,
+  condition: IcebergCondition,
+  bounds: ByPartition<PartitionOffsetBounds>,
+): Row {
+  const partitions = (image?.partitions ?? []).map(({ index: partition }) => {
+    const offset = table?.offsets.get(partition) ?? null
+    const log = bounds.get(clientPartitionKey({ topic: names.topic, partition }))
+    return {
+      partition,
+      offset,
+      lag: log === undefined ? null : Math.max(0, log.end - Math.max(log.logStart, offset ?? 0)),
+    }
+  })
+  const isLagKnown = names.mode !== 'off' && partitions.every(({ lag }) => lag !== null)
+  const { undecodableRecords, gapCount, missedOffsets, gaps } = table?.report ?? EMPTY_ICEBERG_REPORT
+  return {
+    ...names,
+    ...condition,
+    tableId: table?.tableId ?? null,
+    catalog: table?.catalog ?? null,
+    location: table === undefined ? null : locationOf(table),
+    metadataLocation: typeof table?.metadata === 'string' ? `${icebergLocationOf(table)}/${table.metadata}` : null,
+    generation: table?.generation ?? 0,
+    committedAtMs: table === undefined || table.committedAtMs < 0 ? null : table.committedAtMs,
+    lag: isLagKnown ? partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0) : null,
+    undecodableRecords,
+    gapCount,
+    missedOffsets,
+    gaps,
+    gapRemedy: gapCount === 0 ? null : GAP_REMEDY,
+    partitions,
+  }
+}
