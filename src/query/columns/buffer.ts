@@ -14,7 +14,7 @@ export interface ScanState {
   onUnknownField(parent: ColumnBuffer, name: string): void
   /** Called for a number or string in a JSON column that the user did not choose. */
   onScalarAsJson(buffer: ColumnBuffer, kind: 'number' | 'string'): void
-  /** Called if the buffers may not hold all of the current row's value. Text is checked for this only if it is set. */
+  /** Called if the buffers may not hold all of the current row's value. */
   readonly onLoss?: (() => void) | undefined
 }
 
@@ -56,7 +56,6 @@ export const INLINE_STRING_BYTES_MAX = 12
 const ROWS_INITIAL = 64
 const HEAP_BYTES_INITIAL = 1024
 const HEAP_BYTES_SPARE = 64 * 1024
-const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 const TWO_TO_32 = 2 ** 32
 /** DuckDB reserves the ends of the 64-bit range for infinite and invalid timestamps. */
 export const TIMESTAMP_MAX = 9_223_372_022_400_000_000n
@@ -105,7 +104,6 @@ export class ColumnBuffer {
   readonly #max: number
   /** The bytes that one row takes here and in a struct's fields. */
   readonly #rowBytes: number
-  readonly #checksText: boolean
   #heapBytes = 0
   #mayHaveInvalidText = false
   /** The indexes of the entries of the map that is being written. */
@@ -117,9 +115,8 @@ export class ColumnBuffer {
     this.width = widthOf(type)
     this.data = new Uint8Array(ROWS_INITIAL * this.width)
     this.view = new DataView(this.data.buffer)
-    this.children = childrenOf(type, place, state)
+    this.children = childrenOf(new.target, type, place, state)
     this.#state = state
-    this.#checksText = state.onLoss !== undefined && type.kind !== 'BLOB'
     this.#range = rangeOf(type)
     this.#min = Number(this.#range[0])
     this.#max = Number(this.#range[1])
@@ -203,7 +200,6 @@ export class ColumnBuffer {
     const length = end - start
     const { data, view } = this
     const slot = row * 16
-    if (this.#checksText && mayBeRepairedText(bytes, start, end)) this.reportLoss()
     view.setUint32(slot, length, true)
     this.valid[row] = 1
     if (length <= INLINE_STRING_BYTES_MAX) {
@@ -321,24 +317,21 @@ export class ColumnBuffer {
   }
 }
 
-/** Whether the text is invalid, or has a U+FFFD, which a decoder may have put in the place of invalid bytes. */
-function mayBeRepairedText(bytes: Uint8Array, start: number, end: number): boolean {
-  let at = start
-  while (at < end && bytes[at]! < 0x80) at++
-  if (at === end) return false
-  const rest = Buffer.from(bytes.buffer, bytes.byteOffset + at, end - at)
-  return !isUtf8(rest) || rest.includes(REPLACEMENT_CHARACTER)
-}
-
-function childrenOf(type: ColumnType, place: BufferPlace, state: ScanState): ColumnBuffer[] {
+/** The children are of their parent's class. */
+function childrenOf(
+  Child: typeof ColumnBuffer,
+  type: ColumnType,
+  place: BufferPlace,
+  state: ScanState,
+): ColumnBuffer[] {
   if (type.kind === 'STRUCT') {
     return type.fields.map(
       ({ name, type: fieldType, isDeclared = false }) =>
-        new ColumnBuffer(fieldType, { path: `${place.path}.${name}`, containers: [], isDeclared }, state),
+        new Child(fieldType, { path: `${place.path}.${name}`, containers: [], isDeclared }, state),
     )
   }
   if (type.kind !== 'LIST' && type.kind !== 'MAP') return []
   const inner = { ...place, containers: [...place.containers, type.kind] }
-  const element = new ColumnBuffer(type.element, inner, state)
-  return type.kind === 'LIST' ? [element] : [new ColumnBuffer({ kind: 'VARCHAR' }, inner, state), element]
+  const element = new Child(type.element, inner, state)
+  return type.kind === 'LIST' ? [element] : [new Child({ kind: 'VARCHAR' }, inner, state), element]
 }

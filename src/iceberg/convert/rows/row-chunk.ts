@@ -1,6 +1,6 @@
 // Decodes rows that share a schema into column buffers, one chunk at a time.
 
-import { ColumnBuffer, MisfitError, type ScanState } from '../../../query/columns/buffer.ts'
+import { type ColumnBuffer, MisfitError, type ScanState } from '../../../query/columns/buffer.ts'
 import { type Column, typeText } from '../../../query/columns/types.ts'
 import type { RowReader } from '../../../query/columns/value-format.ts'
 import { NO_TIMESTAMP } from '../../../records/batch-header.ts'
@@ -8,6 +8,7 @@ import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import { BASE_SCHEMA } from '../base-schema.ts'
 import { storedTypeOf } from '../columns/iceberg-types.ts'
 import type { RowRecord } from './batch-records.ts'
+import { CheckedBuffer } from './checked-buffer.ts'
 import type { PlannedRow, RowSet } from './conversion-plan.ts'
 
 /** The capacity of a DuckDB vector. */
@@ -38,7 +39,7 @@ export class RowChunk {
     this.#set = set
     this.#state = { bytes: 0, bytesBeforeRow: 0, onUnknownField: ignore, onScalarAsJson: ignore, onLoss }
     const create = ({ name, type }: Pick<Column, 'name' | 'type'>): [string, ColumnBuffer] => {
-      const buffer = new ColumnBuffer(type, { path: name, containers: [], isDeclared: false }, this.#state)
+      const buffer = new CheckedBuffer(type, { path: name, containers: [], isDeclared: false }, this.#state)
       buffer.reserve(Math.min(CHUNK_ROWS_MAX, set.rows.length))
       return [name, buffer]
     }
