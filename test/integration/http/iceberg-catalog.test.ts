@@ -162,7 +162,8 @@ test('loading needs Read on the topic and its subject, and a hidden table looks 
       assert.doesNotMatch((await ask('namespaces/chronik/tables')).text, /secret/)
       assert.doesNotMatch(JSON.stringify(await iceberg.describeIceberg(client)), /secret/)
       assert.equal((await api.refused('dropIcebergTable', { params: { tableId: table.tableId } })).status, 404)
-      await assert.rejects(iceberg.releaseIcebergTable(client, table), /needs the Read ACL/)
+      await assert.rejects(iceberg.recordIcebergOffsets(client, table, []), /needs the Read ACL/)
+      assert.ok(await iceberg.reportIcebergTable(client, table, EMPTY_ICEBERG_REPORT))
     },
   )
   await denying(

@@ -19,7 +19,7 @@ export function alterIcebergHandler(
   catchUp: () => Promise<boolean>,
 ): ApiHandler<Request, Response> {
   return {
-    notes: "Needs Read on the table's topic, or Delete to drop the table.",
+    notes: "A claim or a commit needs Read on the table's topic, and a drop needs Delete.",
     failed: (_request, errorCode) => ({ errorCode, errorMessage: null }),
     async handle(context, request) {
       const { controller } = services
@@ -42,6 +42,8 @@ function checkAccess(
   context: RequestContext,
   { action, topicId }: Request,
 ): CommandResult | undefined {
+  // A writer that has lost its ACL must still be able to say so, and to hand the table on.
+  if (action === IcebergAction.report || action === IcebergAction.release) return undefined
   const topic = controller.image.topicsById.get(topicId)
   const isDrop = action === IcebergAction.drop
   const operation = isDrop ? AclOperation.delete : AclOperation.read
