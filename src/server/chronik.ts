@@ -47,6 +47,7 @@ import { logClusterEvents } from '../admin/watch/cluster-event-logger.ts'
 import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
 import { StartupCatchUpTracker } from './initial-sync-watch.ts'
 import { openObjectStorage } from './open-object-storage.ts'
+import { whenIcebergWriterNeeded } from './iceberg-demand.ts'
 import { makeFirstUser } from './first-user.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
@@ -105,6 +106,7 @@ export class Chronik {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Undefined if the node has no object store. */
   readonly tiers: TierAdmin | undefined
+  readonly #controller: MetadataView
   readonly #leaving: ControlledShutdown | undefined
   readonly #closing: CleanupStack
   #stopping: Promise<void> | undefined
@@ -123,6 +125,7 @@ export class Chronik {
     this.tiers = parts.tiers
     this.metrics = parts.metrics
     this.readiness = parts.readiness
+    this.#controller = parts.controller
     this.#leaving = parts.leaving
     this.#closing = parts.closing
   }
@@ -152,6 +155,11 @@ export class Chronik {
         if (!startsAgain) throw error
       }
     }
+  }
+
+  /** Resolves once a topic has `chronik.iceberg.mode` on. Its table is written only while `chronik iceberg run` runs. */
+  whenIcebergWriterNeeded(): Promise<void> {
+    return whenIcebergWriterNeeded(this.#controller)
   }
 
   /**

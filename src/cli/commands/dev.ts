@@ -9,6 +9,7 @@ import { DEFAULT_DEV_DIRECTORY, DEV_SEARCH_DIRECTORIES } from '../dev/dev-banner
 import { DEV_ACTIONS, type DevAction, type DevNodeReport } from '../dev/dev-cluster.ts'
 import type { DevCliContext } from '../dev/dev-context.ts'
 import { DevDirectory } from '../dev/directory.ts'
+import type { DevWriterStatus } from '../dev/iceberg-writer.ts'
 import { devClusterLayout } from '../dev/layout.ts'
 import { realDevCliContext } from '../dev/real-dev-context.ts'
 import { runDev } from '../dev/run-dev.ts'
@@ -41,6 +42,7 @@ const NODES_DEFAULT = 3
 const helpEnd = `
 Each node is a separate process, with its data in node-N and its log in node-N.log under the data directory. A node that crashes is
 restarted after a second. A node that you kill or stop with a command below stays down until "restart".
+Once a topic has chronik.iceberg.mode, an Iceberg writer runs too, with its tables in warehouse and its log in iceberg.log.
 
 Examples:
   chronik dev --nodes 3
@@ -138,7 +140,7 @@ function status(world: World): Command {
       if (found === undefined) throw new Error('the development cluster did not report its status')
       if (given.json === true) return here.print(JSON.stringify(found))
       const { clock } = await here.makeEnv()
-      here.print(statusText(found.nodes, clock.nowMs()).trimEnd())
+      here.print(`${statusText(found.nodes, clock.nowMs())}${writerText(found.icebergWriter)}`.trimEnd())
     })
 }
 
@@ -248,6 +250,11 @@ function statusText(nodes: readonly DevNodeReport[], nowMs: number): string {
       hostPort(node.http),
     ]),
   )
+}
+
+function writerText(writer: DevWriterStatus | undefined): string {
+  if (writer === undefined || writer.state === 'idle') return ''
+  return `\nIceberg writer: ${writer.state} (${writer.ended ?? `pid ${writer.pid}`}); its log is ${writer.log}`
 }
 
 /** Formats a duration, such as `7 s`, `3 m 20 s` or `2 h 5 m`. */

@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
-import { formatStartupBanner, type BannerInfo } from '../start/banner.ts'
+import { formatStartupBanner, ICEBERG_WRITER_NEEDED, type BannerInfo } from '../start/banner.ts'
 import { usageError } from '../../base/failure.ts'
 import { loadClusterOptionsWithSecret } from '../options/cluster-secret.ts'
 import { HTTP_TOKEN_SECRET_KIND, readSecret, readInitialUserCredentials, type SecretReader } from '../options/secret.ts'
@@ -34,6 +34,8 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
   readonly nodeId: number
   /** Resolves when the node has been removed from its cluster. */
   readonly removed?: Promise<void>
+  /** Resolves once a topic needs an Iceberg writer. */
+  whenIcebergWriterNeeded?(): Promise<void>
   /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerInfo['listeners']
   readonly http: Address | undefined
@@ -151,6 +153,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
     world.print(formatStartupBanner({ ...facts, hints: given.hints === true }))
     // Keep running after removal. If the process exited, a supervisor would restart it, and --join would add the node to the cluster again.
     void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
+    if (isPart) void node.whenIcebergWriterNeeded?.().then(() => world.print(ICEBERG_WRITER_NEEDED))
     return node
   }).finally(() => {
     off?.()

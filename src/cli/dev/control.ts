@@ -8,6 +8,7 @@ import type { HttpRequestSender } from '../connect/admin-client.ts'
 import { Failure } from '../../base/failure.ts'
 import { DEV_ACTIONS, type DevAction, type DevCluster, type DevNodeReport } from './dev-cluster.ts'
 import type { DevNodeStatus } from './dev-node.ts'
+import type { DevIcebergWriter, DevWriterStatus } from './iceberg-writer.ts'
 
 const PATH = '/dev'
 const HOST = '127.0.0.1'
@@ -23,6 +24,8 @@ export interface SupervisorEndpoint {
 export interface DevStatus {
   readonly supervisor: { readonly pid: number; readonly directory: string }
   readonly nodes: readonly DevNodeReport[]
+  /** Absent if an older version runs the cluster. */
+  readonly icebergWriter?: DevWriterStatus
 }
 
 /** A request to the supervisor. `nodes: 'all'` selects every node. */
@@ -38,7 +41,12 @@ interface Answer {
 
 export function startSupervisorControlServer(
   http: Http,
-  options: { readonly cluster: DevCluster; readonly token: string; readonly supervisor: DevStatus['supervisor'] },
+  options: {
+    readonly cluster: DevCluster
+    readonly writer: Pick<DevIcebergWriter, 'status'>
+    readonly token: string
+    readonly supervisor: DevStatus['supervisor']
+  },
 ): Promise<NetListener> {
   return http.listen({ host: HOST, port: 0 }, async (request) => {
     const asked = requestOf(request, options.token)
@@ -71,9 +79,11 @@ function requestOf(request: HttpRequest, token: string): SupervisorControlReques
 
 async function perform(
   asked: SupervisorControlRequest,
-  { cluster, supervisor }: Parameters<typeof startSupervisorControlServer>[1],
+  { cluster, writer, supervisor }: Parameters<typeof startSupervisorControlServer>[1],
 ): Promise<Answer> {
-  if (asked.action === 'status') return { status: { supervisor, nodes: await cluster.report() } }
+  if (asked.action === 'status') {
+    return { status: { supervisor, nodes: await cluster.report(), icebergWriter: writer.status } }
+  }
   const { action, nodes } = asked
   const ids = nodes === 'all' ? cluster.nodes.map(({ layout }) => layout.nodeId) : nodes
   return { nodes: await cluster.act(action, ids) }

@@ -97,11 +97,11 @@ export class DevCluster {
     throw usageError(`there is no node ${nodeId}; ${are} ${known}`)
   }
 
-  /** Stops every node with SIGTERM, then with SIGKILL after `KILL_AFTER_MS`. */
-  async stop(): Promise<void> {
+  /** Stops every node with SIGTERM once `clientsGone` has resolved. Sends SIGKILL `KILL_AFTER_MS` after the call. */
+  async stop(clientsGone: Promise<void>): Promise<void> {
     const { timers } = this.#world
     const killing = timers.after(KILL_AFTER_MS, () => this.killAll())
-    await Promise.all(this.nodes.map((node) => node.retire()))
+    await Promise.all(this.nodes.map((node) => node.retire(clientsGone)))
     killing.cancel()
   }
 

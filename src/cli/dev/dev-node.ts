@@ -16,8 +16,8 @@ export interface DevNodeContext {
   readonly clock: Clock
   readonly timers: Timers
   readonly startChild: (spec: ChildSpec) => Child
-  /** Appends a line to the node's log file. */
-  readonly log: (node: NodeLayout, line: string) => void
+  /** Appends a line to the process's log file. */
+  readonly log: (of: Pick<NodeLayout, 'logPath'>, line: string) => void
   /** Prints a message for the user at the terminal. */
   readonly say: (text: string) => void
 }
@@ -44,9 +44,9 @@ export interface DevNodeStatus {
   readonly restarts: number
 }
 
-const RESTART_BACKOFF = { firstMs: 1000, maxMs: 10_000 }
+export const RESTART_BACKOFF = { firstMs: 1000, maxMs: 10_000 }
 /** A node that ran at least this long before crashing has its restart backoff reset. */
-const BACKOFF_RESET_MS = 10_000
+export const BACKOFF_RESET_MS = 10_000
 /** How long `stop` and `kill` wait for the process to exit before they fail. */
 const STOP_MS_MAX = 5000
 const STDERR_LINES_MAX = 8
@@ -114,7 +114,7 @@ export class DevNode {
         if (from === 'out') return
         words.push(line)
         if (words.length > STDERR_LINES_MAX) words.shift()
-        if (isError(line)) this.#say(line)
+        if (isErrorLine(line)) this.#say(line)
       },
       onExit: (how) => this.#onExit(life, how),
     })
@@ -161,13 +161,17 @@ export class DevNode {
     this.start()
   }
 
-  /** Stops the node for the supervisor's shutdown. Unlike `stop`, it has no timeout and does not fail if the node is down. */
-  async retire(): Promise<void> {
+  /**
+   * Stops the node for the supervisor's shutdown, once `clientsGone` has resolved. Unlike `stop`, it has no timeout and does not fail
+   * if the node is down.
+   */
+  async retire(clientsGone?: Promise<void>): Promise<void> {
     this.#retired = true
     this.#cancelWaiting()
     const life = this.#run
     if (life === undefined) return
     life.ending ??= 'stopped'
+    if (clientsGone !== undefined) await clientsGone
     life.child.signal('SIGTERM')
     this.#wake(life)
     await life.gone.promise
@@ -226,7 +230,7 @@ export class DevNode {
   #onDeath(life: NodeRun, how: ChildExit): void {
     this.#down = 'ended'
     const { clock, timers } = this.#world
-    const words = life.words.filter((line) => !isError(line)).slice(-3)
+    const words = life.words.filter((line) => !isErrorLine(line)).slice(-3)
     if (how.code === 2) return this.#options.onRefused(life.words.join('\n'))
     if (clock.monotonicMs() - life.startedMs >= BACKOFF_RESET_MS) this.#deaths = 0
     const delayMs = backoffMs(RESTART_BACKOFF, ++this.#deaths)
@@ -261,11 +265,11 @@ export class DevNode {
 }
 
 /** Whether a log line is an error, which is shown to the user at once. */
-function isError(line: string): boolean {
+export function isErrorLine(line: string): boolean {
   return /^\S+Z ERROR /.test(line) || /^\{.*"level":"error"/.test(line)
 }
 
-function exitText({ code, signal, error }: ChildExit): string {
+export function exitText({ code, signal, error }: ChildExit): string {
   if (error !== undefined) return `could not be started: ${error}`
   return signal === null ? `ended with code ${code}` : `ended by ${signal}`
 }

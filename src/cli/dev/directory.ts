@@ -12,11 +12,13 @@ import {
   type ResetPrompt,
   resetDirectories,
 } from '../start/reset.ts'
+import { ICEBERG_LOG_FILE, ICEBERG_SCRATCH_DIRECTORY, WAREHOUSE_DIRECTORY } from './iceberg-layout.ts'
 import { SECURE_DIRECTORY } from './secured.ts'
 import type { SupervisorEndpoint } from './control.ts'
 
 const NOTE_FILE = 'dev.json'
 const OURS = /^(node-\d+|node-\d+\.log(\.1)?|dev\.json(\.tmp)?|lock|secure)$/
+const OF_ICEBERG = [WAREHOUSE_DIRECTORY, ICEBERG_SCRATCH_DIRECTORY, ICEBERG_LOG_FILE, `${ICEBERG_LOG_FILE}.1`]
 /** Top-level entries of a standalone node's data directory, which a development cluster's directory never has. */
 const STANDALONE_NODE_ENTRY = /^(chronik\.json|checkpoint|journal|logs)$/
 
@@ -133,7 +135,10 @@ export class DevDirectory {
     const names = await this.#names()
     const nodes = names.filter((name) => DEV_NODE_DIRECTORY.test(name))
     const parts = [
-      { path: this.path, isOurs: (name: string) => OURS.test(name) || isNodeDataEntry(name) },
+      {
+        path: this.path,
+        isOurs: (name: string) => OURS.test(name) || OF_ICEBERG.includes(name) || isNodeDataEntry(name),
+      },
       ...nodes.map((name) => ({ path: `${this.path}/${name}`, isOurs: isNodeDataEntry })),
     ]
     await resetDirectories(this.path, parts, this.#disk, world)

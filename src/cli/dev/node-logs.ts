@@ -14,7 +14,7 @@ export class NodeLogs {
     this.#say = say
   }
 
-  write({ logPath }: NodeLayout, line: string): void {
+  write({ logPath }: Pick<NodeLayout, 'logPath'>, line: string): void {
     try {
       let file = this.#files.get(logPath)
       if (file === 'failed') return
@@ -26,7 +26,7 @@ export class NodeLogs {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       this.#files.set(logPath, 'failed')
-      this.#say(`${error.message}; further log lines of this node are dropped`)
+      this.#say(`${error.message}; further log lines of this process are dropped`)
     }
   }
 

@@ -4,15 +4,25 @@ import { hostPort } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
 import { NetError } from '../../env/network.ts'
 import { Failure } from '../../base/failure.ts'
+import { ICEBERG_WRITER_NEEDED } from '../start/banner.ts'
 import { type Stoppable, runUntilStopped } from '../start/stopping.ts'
 import { Deadline, poll, sleepFor } from '../../env/retry.ts'
 import { startSupervisorControlServer } from './control.ts'
 import { devBanner, type DevBannerInfo } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
 import type { DevCliContext } from './dev-context.ts'
+import type { DevNodeContext } from './dev-node.ts'
 import type { DevDirectory } from './directory.ts'
+import {
+  defaultWarehouse,
+  ICEBERG_LOG_FILE,
+  WAREHOUSE_CONFIG,
+  writerArguments,
+  writerEnvironment,
+} from './iceberg-layout.ts'
+import { DevIcebergWriter } from './iceberg-writer.ts'
 import { type NodeLayout, nodeEnvironment, startArguments, withChaosReportsDir, withSqlEnabled } from './layout.ts'
-import { ensureDevSecurityFiles } from './secured.ts'
+import { type DevSecurityFiles, ensureDevSecurityFiles } from './secured.ts'
 import { NodeLogs } from './node-logs.ts'
 
 export interface DevRunOptions {
@@ -65,57 +75,86 @@ async function startCluster(
   world: DevCliContext,
   env: Env,
   directory: DevDirectory,
-  { nodes, restart, sets: given, secure }: DevRunOptions,
+  options: DevRunOptions,
   kept: boolean,
 ): Promise<RunningCluster> {
+  const { nodes } = options
   const logs = new NodeLogs(world.say)
-  const environment = nodeEnvironment(world.environment)
-  const sets = withSqlEnabled(withChaosReportsDir(given, directory.path, world.environment), world.environment)
-  const access = secure ? await ensureDevSecurityFiles(directory.path, nodes) : undefined
-  const cluster = new DevCluster(
-    {
-      clock: env.clock,
-      timers: env.timers,
-      startChild: world.startChild,
-      callHttp: world.callHttp,
-      log: (node, line) => logs.write(node, line),
-      say: world.say,
-    },
-    {
-      nodes,
-      restart,
-      command: (node) => ({
-        program: world.self.program,
-        args: [...world.self.args, ...startArguments(node, nodes, sets, access?.configOf(node))],
-        environment,
-      }),
-    },
-  )
+  const access = options.secure ? await ensureDevSecurityFiles(directory.path, nodes) : undefined
+  const failed = Promise.withResolvers<Error>()
+  const fail = (error: unknown): void => failed.resolve(error instanceof Error ? error : new Error(String(error)))
+  const { cluster, writer } = await createProcesses(world, env, { ...options, directory: directory.path, access, logs })
   const token = Buffer.from(env.random.bytes(16)).toString('hex')
   const supervisor = { pid: world.pid, directory: directory.path }
-  const controlServer = await startSupervisorControlServer(world.http, { cluster, token, supervisor })
+  const controlServer = await startSupervisorControlServer(world.http, { cluster, writer, token, supervisor })
   const count = nodes.length
   const control = { pid: world.pid, port: controlServer.address.port, token }
   await directory.writeNote({ nodes: count, control })
   cluster.start()
   let stopping = false
-  const failed = Promise.withResolvers<Error>()
   void cluster.refused.then(failed.resolve)
-  const announced = announce(world, env, cluster, { directory, kept, secure: access?.path }, () => stopping).catch(
-    (error: unknown) => failed.resolve(error instanceof Error ? error : new Error(String(error))),
-  )
+  const announced = announce(world, env, cluster, { directory, kept, secure: access?.path }, () => stopping).catch(fail)
   return {
     failed: failed.promise,
-    killAll: () => cluster.killAll(),
+    killAll: () => {
+      writer.killNow()
+      cluster.killAll()
+    },
     stop: async () => {
       stopping = true
       await controlServer.close()
-      await cluster.stop()
+      await cluster.stop(writer.retire())
+      await writer.gone()
       await announced
       logs.close()
       await directory.writeNote({ nodes: count })
     },
   }
+}
+
+/** Creates the nodes and the Iceberg writer, but starts none of them. */
+async function createProcesses(
+  world: DevCliContext,
+  { clock, timers, disk }: Env,
+  plan: DevRunOptions & {
+    readonly directory: string
+    readonly access: DevSecurityFiles | undefined
+    readonly logs: NodeLogs
+  },
+): Promise<{ readonly cluster: DevCluster; readonly writer: DevIcebergWriter }> {
+  const { nodes, restart, directory, access, logs } = plan
+  const { self, say, startChild, callHttp, workingDirectory } = world
+  const environment = nodeEnvironment(world.environment)
+  const warehouse = await defaultWarehouse({ environment, workingDirectory, disk }, directory, plan.sets)
+  const sets = [
+    ...(warehouse === undefined ? [] : [`${WAREHOUSE_CONFIG}=file://${warehouse}`]),
+    ...withSqlEnabled(withChaosReportsDir(plan.sets, directory, world.environment), world.environment),
+  ]
+  const context = { clock, timers, startChild, callHttp, say, log: logs.write.bind(logs) }
+  const writer = new DevIcebergWriter(context, {
+    restart,
+    logPath: `${directory}/${ICEBERG_LOG_FILE}`,
+    command: {
+      program: self.program,
+      args: [...self.args, ...writerArguments(directory, nodes, sets, access?.adminConfig)],
+      environment: writerEnvironment(environment),
+    },
+  })
+  const startWriter = async (): Promise<void> => {
+    if (warehouse !== undefined) await disk.makeDirectory(warehouse)
+    writer.need()
+  }
+  const log: DevNodeContext['log'] = (node, line) => {
+    logs.write(node, line)
+    if (line !== ICEBERG_WRITER_NEEDED) return
+    startWriter().catch((error: Error) => say(`the Iceberg writer can't start: ${error.message}`))
+  }
+  const command = (node: NodeLayout) => ({
+    program: self.program,
+    args: [...self.args, ...startArguments(node, nodes, sets, access?.configOf(node))],
+    environment,
+  })
+  return { cluster: new DevCluster({ ...context, log }, { nodes, restart, command }), writer }
 }
 
 /** Throws if one of the ports is still in use after the timeout. */

@@ -18,6 +18,8 @@ const DAYS = 3_650
 
 export interface DevSecurityFiles {
   readonly path: string
+  /** The path of the administrator's client properties. */
+  readonly adminConfig: string
   /** Returns the path of a node's config file. */
   readonly configOf: (node: NodeLayout) => string
 }
@@ -45,7 +47,11 @@ export async function ensureDevSecurityFiles(
     authorities: made.authorityPath,
     login: { user: ADMIN_USER, password: adminPassword },
   })
-  return { path, configOf: ({ nodeId }) => `${made.nodePath(nodeId)}/${CONFIG_FILE}` }
+  return {
+    path,
+    adminConfig: `${path}/${ADMIN_USER}.properties`,
+    configOf: ({ nodeId }) => `${made.nodePath(nodeId)}/${CONFIG_FILE}`,
+  }
 }
 
 /** Returns the administrator's password, or undefined if the directory was never completed. */

@@ -9,6 +9,9 @@ import type { Address } from '../../base/parse-options.ts'
 import { quickstarts } from './quickstart.ts'
 import { VERSION } from '../../base/version.ts'
 
+/** The line with which a supervised node tells its supervisor to start an Iceberg writer. */
+export const ICEBERG_WRITER_NEEDED = 'a topic has chronik.iceberg.mode, and needs an Iceberg writer'
+
 export interface BannerInfo {
   readonly nodeId: number
   readonly listeners: readonly {

@@ -60,6 +60,7 @@ export function realStartCliContext(): StartCliContext {
       return {
         nodeId: node.nodeId,
         removed: node.removed,
+        whenIcebergWriterNeeded: () => node.whenIcebergWriterNeeded(),
         listeners: bannerListeners(node.listeners),
         http: node.http,
         registryAddress: node.registryAddress,
