@@ -212,6 +212,7 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
       'ecosystem',
       'registry',
       'sql sql-kafka',
+      'iceberg-dev',
       'objects tiering store-versitygw store-seaweedfs store-rclone',
       'prometheus quickstart manual installs',
       'console',

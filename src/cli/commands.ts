@@ -41,6 +41,7 @@ export const commands: readonly CommandEntry[] = [
     summary: 'copy a Kafka or Chronik cluster with all offsets',
     load: () => import('./commands/link.ts'),
   },
+  { name: 'iceberg', summary: 'keep topics as Apache Iceberg tables', load: () => import('./commands/iceberg.ts') },
   {
     name: 'secure',
     summary: 'create TLS certificates for nodes and clients',

@@ -29,6 +29,7 @@ import { registrySuite } from './suites/registry.ts'
 import { responseParitySuite } from './suites/responses.ts'
 import { shareConsumersSuite } from './suites/share-consumers.ts'
 import { shareToolsSuite } from './suites/share-tools.ts'
+import { icebergDevSuite } from './suites/iceberg-dev.ts'
 import { sqlKafkaSuite } from './suites/sql-kafka.ts'
 import { sqlSuite } from './suites/sql.ts'
 import { objectStoreSuites } from './suites/stores.ts'
@@ -66,6 +67,7 @@ export const suites: readonly Suite[] = [
   registrySuite,
   sqlSuite,
   sqlKafkaSuite,
+  icebergDevSuite,
   s3ClientSuite,
   tieringSuite,
   ...objectStoreSuites,

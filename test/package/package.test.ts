@@ -282,6 +282,9 @@ describe('the package', () => {
     const { code, message } = await api.refused('sql', asked)
     assert.equal(code, 'SQL_ENGINE_MISSING')
     assert.match(message, /@duckdb\/node-api.*--omit=optional/)
+    const writer = spawnSync(process.execPath, [args[0]!, 'iceberg', 'run', '-b', 'unused'], { encoding: 'utf8' })
+    assert.equal(writer.status, 2)
+    assert.match(writer.stderr, /need DuckDB.*--omit=optional/)
     // A folder above the application, because npm may have left an empty one in it.
     mkdirSync(join(folder, 'node_modules'))
     symlinkSync(join(ROOT, 'node_modules', '@duckdb'), join(folder, 'node_modules', '@duckdb'))

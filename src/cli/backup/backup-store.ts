@@ -1,6 +1,7 @@
 // Opens the object store that holds backups: the one in a node's configs, or the one given by `--store`.
 
 import type { Command } from 'commander'
+import { assert } from '../../base/assert.ts'
 import { objectStoreConfigs, objectStoreProblem, parseObjectStoreUrl } from '../../base/config/object-store-configs.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { Failure, usageError } from '../../base/failure.ts'
@@ -29,8 +30,12 @@ export interface ObjectStoreCliContext {
 }
 
 export function addStoreOptions(command: Command): Command {
+  const about = `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`
+  return addStoreConfigOptions(command.option('--store <address>', about))
+}
+
+export function addStoreConfigOptions(command: Command): Command {
   return command
-    .option('--store <address>', `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`)
     .option(
       '--config <file>',
       `a node's config file, from which only the object store configs are read ($${CONFIG_FILE_ENV_VAR})`,
@@ -62,25 +67,51 @@ export async function withBackupStore<T>(
   }
 }
 
+/**
+ * For stores whose addresses the cluster names. Reads the configs now, and returns a function that opens the store at an address, or
+ * throws ObjectStoreError if the configs do not suffice for it. `what` names the store in that error.
+ */
+export async function objectStoreOpener(
+  world: ObjectStoreCliContext,
+  given: Omit<BackupStoreOptions, 'store'>,
+  what: string,
+): Promise<(address: string) => Promise<SelfTestingObjectStore>> {
+  const configured = await storeConfigTexts(world, given)
+  return async (address) => {
+    const isS3 = parseObjectStoreUrl(address)?.kind === 's3'
+    const texts = new Map([...(isS3 ? configured : []), [STORE, address]])
+    const problem = objectStoreProblem(texts)?.replace(STORE, `${what} ${address}`)
+    if (problem !== undefined) throw new ObjectStoreError('refused', `${problem}; give this command --config or --set`)
+    const store = await openObjectStore(resolveBrokerConfigs({ staticBroker: texts }), world.storeEnv)
+    assert(store !== undefined, 'the address names a store')
+    return store
+  }
+}
+
 async function configsOf(world: ObjectStoreCliContext, given: BackupStoreOptions) {
-  const { storeEnv } = world
   const address = given.store === undefined ? undefined : addressOf(given.store, world)
   // A node's bucket configs do not apply when --store names a directory.
   const isDirectory = address !== undefined && parseObjectStoreUrl(address)?.kind === 'directory'
-  const environment = isDirectory ? {} : world.environment
-  const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_FILE_ENV_VAR])
+  const set = [...(given.set ?? []), ...(address === undefined ? [] : [`${STORE}=${address}`])]
+  const texts = await (isDirectory
+    ? storeConfigTexts({ ...world, environment: {} }, { set })
+    : storeConfigTexts(world, { ...given, set }))
+  const problem = objectStoreProblem(texts)
+  if (problem !== undefined) throw usageError(problem)
+  return resolveBrokerConfigs({ staticBroker: texts })
+}
+
+async function storeConfigTexts(world: ObjectStoreCliContext, given: BackupStoreOptions): Promise<Map<string, string>> {
+  const { environment, storeEnv } = world
+  const path = given.config ?? environment[CONFIG_FILE_ENV_VAR]
   const file = path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
-  const own = address === undefined ? [] : [`${STORE}=${address}`]
-  const gathered = mergeSettings({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })
-  const texts = new Map(
+  const gathered = mergeSettings({ flags: {}, sets: given.set ?? [], environment, file })
+  return new Map(
     Object.keys(objectStoreConfigs).flatMap((name) => {
       const text = gathered.get(name)?.text
       return text === undefined ? [] : [[name, text] as const]
     }),
   )
-  const problem = objectStoreProblem(texts)
-  if (problem !== undefined) throw usageError(problem)
-  return resolveBrokerConfigs({ staticBroker: texts })
 }
 
 const addressOf = (store: string, world: ObjectStoreCliContext): string =>

@@ -3,7 +3,7 @@
 
 import type { Command } from 'commander'
 import type { OperationResponse, BodyOf, QueryOf } from '../../admin/api/operation.ts'
-import type { OperationForRoute, PathOf } from '../../admin/api/operations.ts'
+import type { OperationForRoute, Operations, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
@@ -112,6 +112,8 @@ type Get<Name extends string> = OperationForRoute<'GET', `/cluster/${Name}`>
 type Post<Name extends string> = OperationForRoute<'POST', `/cluster/${Name}`>
 
 export type MetadataBackupResponse = OperationResponse<Get<'metadata'>>
+export type IcebergStatus = OperationResponse<Operations['icebergStatus']>
+type DroppedIcebergTable = OperationResponse<Operations['dropIcebergTable']>
 
 /** The result of a request to one address: a response, an API error or a network error. */
 type Outcome =
@@ -216,6 +218,19 @@ export class AdminClient {
       await this.#findNode()
       await this.#request('PATCH', '/configs', body, { base: API_PATH })
     })
+  }
+
+  /** Fetches the status of all Iceberg tables, or with `topic` that of one topic's tables in more detail. */
+  icebergStatus(topic?: string): Promise<IcebergStatus> {
+    const path = topic === undefined ? ICEBERG_PATH : `${ICEBERG_PATH}?topic=${encodeURIComponent(topic)}`
+    return this.#retrying(() => this.#request<IcebergStatus>('GET', path, undefined, { base: API_PATH, isSlow: true }))
+  }
+
+  /** Call `icebergStatus` first, so that a responsive node is already selected. */
+  dropIcebergTable(tableId: string): Promise<DroppedIcebergTable> {
+    const path = `${ICEBERG_PATH}/tables/${encodeURIComponent(tableId)}`
+    const options = { base: API_PATH, isRepeatable: false }
+    return this.#retrying(() => this.#request<DroppedIcebergTable>('DELETE', path, undefined, options), options)
   }
 
   /** Adds the cluster's other nodes as addresses to try when no given address responds. */
@@ -354,11 +369,13 @@ export class AdminClient {
 }
 
 const METADATA_PATH = '/metadata'
+const ICEBERG_PATH = '/iceberg'
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
 
 /** Whether the node lacks the requested route. All Chronik versions use the same error message for an unknown route. */
 function isUnknownRoute({ code, message }: ErrorBody): boolean {
-  return code === 'NOT_FOUND' && message.startsWith(`there is no ${CLUSTER_PATH}/`)
+  const paths = [`${CLUSTER_PATH}/`, `${API_PATH}${ICEBERG_PATH}`]
+  return code === 'NOT_FOUND' && paths.some((path) => message.startsWith(`there is no ${path}`))
 }
 
 /** Whether another node might be able to serve the request that failed with this error. */

@@ -96,7 +96,7 @@ export async function readCommandConfig(path: string, read: FileReader): Promise
 /** Matches librdkafka-only properties. Their values are read verbatim, without Java's backslash escapes, as librdkafka does. */
 const VERBATIM_PROPERTY = /^\s*sasl\.(?:username|password|oauthbearer\.client\.secret)\s*=(.*)$/
 
-function propertiesIn(path: string, bytes: Uint8Array) {
+export function propertiesIn(path: string, bytes: Uint8Array) {
   // Fall back to Latin-1, the encoding in which Java saves properties files.
   const whole = tryDecodeTextFile(bytes) ?? Buffer.from(bytes).toString('latin1')
   const lines = whole.split(/\r\n|\r|\n/)

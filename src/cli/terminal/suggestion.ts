@@ -34,7 +34,7 @@ const SELECTORS = [
 type Selector = (typeof SELECTORS)[number]
 
 /** These commands use the HTTP API; the others use the Kafka protocol. */
-const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier']
+const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier', 'iceberg status', 'iceberg drop']
 
 /**
  * Formats another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the
@@ -47,7 +47,7 @@ export function suggestedCommand(
   ...operands: readonly string[]
 ): string {
   const names = words.split(' ')
-  const api = HTTP_COMMANDS.includes(names[0] ?? '') ? 'http' : 'kafka'
+  const api = HTTP_COMMANDS.some((name) => `${words} `.startsWith(`${name} `)) ? 'http' : 'kafka'
   const options = SELECTORS.filter((one) => !('api' in one) || one.api === api).flatMap((one) =>
     selecting(world, given, one),
   )

@@ -6,6 +6,7 @@ import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { placePrivateFile } from '../../env/node/private-file.ts'
+import { temporaryDirectory } from '../../env/node/temporary-directory.ts'
 import { readSmallFile } from '../../env/small-file.ts'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { programProblem, startJob } from '../../env/node/run-job.ts'
@@ -14,6 +15,7 @@ import { command as backup } from '../commands/backup.ts'
 import { command as bench } from '../commands/bench.ts'
 import { command as consume } from '../commands/consume.ts'
 import { command as group } from '../commands/group.ts'
+import { command as iceberg } from '../commands/iceberg.ts'
 import { command as link } from '../commands/link.ts'
 import { command as produce } from '../commands/produce.ts'
 import { command as quota } from '../commands/quota.ts'
@@ -22,7 +24,7 @@ import { command as schema } from '../commands/schema.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
 import { commands } from '../commands.ts'
-import type { BackupCliContext } from '../backup/backup-options.ts'
+import type { IcebergCliContext } from '../iceberg/context.ts'
 import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
 import { withSanitizedOutput } from '../terminal/terminal-text.ts'
@@ -84,7 +86,13 @@ async function run(
   }
   const { answer, file } = setting
   const secrets = setting.secrets && [...setting.secrets]
-  const world: BackupCliContext = {
+  const world: IcebergCliContext = {
+    hostName: 'test',
+    temporaryDirectory,
+    onInputEnd: () => () => undefined,
+    exitNow: (code) => {
+      throw new Error(`the command would exit with ${code}`)
+    },
     workingDirectory: '/',
     absolute: (path: string) => absolutePath(path, { workingDirectory: process.cwd() }),
     callHttp: setting.callHttp ?? callHttp,
@@ -111,7 +119,7 @@ async function run(
       return () => undefined
     },
   }
-  const modules = { acl, backup, bench, consume, group, link, produce, quota, restore, schema, topic, user }
+  const modules = { acl, backup, bench, consume, group, iceberg, link, produce, quota, restore, schema, topic, user }
   const table = Object.entries(modules).map(([name, command]) => ({
     name,
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',

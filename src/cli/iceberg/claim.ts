@@ -1,0 +1,54 @@
+// `chronik iceberg claim`: takes over the warehouses for a cluster that is fenced from them.
+
+import type { Command } from 'commander'
+import { Failure } from '../../base/failure.ts'
+import { describeIceberg } from '../../client/admin/iceberg.ts'
+import { poll } from '../../env/retry.ts'
+import { Warehouse } from '../../iceberg/table/warehouse.ts'
+import { WarehouseFences } from '../../iceberg/writer/warehouse-fences.ts'
+import { WRITER_LIMITS } from '../../iceberg/writer/writer-types.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import { type BackupStoreOptions, objectStoreOpener } from '../backup/backup-store.ts'
+import { type KafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import { confirm } from '../terminal/confirm.ts'
+import type { IcebergCliContext } from './context.ts'
+
+export interface IcebergClaimOptions extends KafkaConnectionOptions, Omit<BackupStoreOptions, 'store'> {
+  readonly yes?: boolean
+}
+
+const RETRY_MS = 250
+
+export async function icebergClaimAction(
+  world: IcebergCliContext,
+  given: IcebergClaimOptions,
+  command: Command,
+): Promise<void> {
+  const openWarehouse = await objectStoreOpener(world, given, 'the warehouse')
+  await withCluster(world, given, async (cluster) => {
+    const { clusterId, warehouse, tables } = await describeIceberg(cluster)
+    const addresses = [...new Set([warehouse, ...tables.map((table) => table.warehouse)])].filter((one) => one !== null)
+    if (addresses.length === 0) throw new Failure('the cluster has no warehouse, so there is nothing to claim')
+    if (given.yes !== true) {
+      const question = `Let this cluster change and delete the files in ${addresses.join(' and ')} that another copy of it may need?`
+      await confirm(world, { question, command, nothing: 'nothing was claimed' })
+    }
+    const fences = new WarehouseFences(cluster, WRITER_LIMITS.warehouseLeaseMs)
+    for (const address of addresses) {
+      try {
+        const fence = fences.of(new Warehouse(address, await openWarehouse(address)), clusterId)
+        const policy = {
+          delay: RETRY_MS,
+          timeoutMs: cluster.requestTimeoutMs,
+          until: (isClaimed: boolean) => isClaimed,
+        }
+        if (!(await poll(world.env, policy, () => fence.claim()))) {
+          throw new Failure(`the cluster did not confirm the claim of ${address}; run the command again`)
+        }
+      } catch (error) {
+        throw error instanceof ObjectStoreError ? new Failure(error.message, { cause: error }) : error
+      }
+      world.say(`this cluster holds the lease of ${address}; any other copy of it is fenced`)
+    }
+  })
+}

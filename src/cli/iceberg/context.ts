@@ -1,0 +1,25 @@
+// The I/O dependencies of the Iceberg commands, which tests replace.
+
+import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
+import { hostName } from '../../env/node/host-name.ts'
+import { onInputEnd } from '../../env/node/signals.ts'
+import { type TemporaryDirectory, temporaryDirectory } from '../../env/node/temporary-directory.ts'
+import { type BackupCliContext, realBackupCliContext } from '../backup/backup-options.ts'
+import type { ProcessExitFunction } from '../start/stopping.ts'
+
+export interface IcebergCliContext extends BackupCliContext {
+  readonly hostName: string
+  readonly temporaryDirectory: () => Promise<TemporaryDirectory>
+  /** Calls the listener when standard input ends. The returned function removes the listener. */
+  readonly onInputEnd: (listener: () => void) => () => void
+  readonly exitNow: ProcessExitFunction
+}
+
+export function realIcebergCliContext(): IcebergCliContext {
+  // A supervisor that has died leaves a closed pipe, and the writer must still stop in order.
+  process.stderr.on('error', () => {})
+  // Like a node, this process mostly passes buffers along.
+  tuneGarbageCollector()
+  const exitNow: ProcessExitFunction = (code) => process.exit(code)
+  return { ...realBackupCliContext(), hostName: hostName(), temporaryDirectory, onInputEnd, exitNow }
+}

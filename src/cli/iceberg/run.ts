@@ -1,0 +1,75 @@
+// `chronik iceberg run`: runs the writer until it is stopped.
+
+import { Metrics } from '../../base/metrics/registry.ts'
+import type { Logger, Timer } from '../../env/env.ts'
+import { createLogger } from '../../env/node/logger.ts'
+import { REPEAT_MS } from '../../env/node/signals.ts'
+import { IcebergWriter } from '../../iceberg/writer/iceberg-writer.ts'
+import { serveMetrics } from '../metrics-listener.ts'
+import { plural } from '../terminal/amounts.ts'
+import type { IcebergCliContext } from './context.ts'
+import { type TableAccessOptions, withTableAccess } from './table-access.ts'
+
+export interface IcebergRunOptions extends TableAccessOptions {
+  readonly metrics?: string
+  readonly stopWithStdin?: boolean
+}
+
+/** Longer than the writer takes to finish its commits, and shorter than the grace periods of Kubernetes and systemd. */
+const STOP_MS_MAX = 20_000
+/** The supervisor has died, and its nodes exit within 2 s. */
+const ORPHANED_STOP_MS_MAX = 1500
+
+export async function icebergRunAction(world: IcebergCliContext, given: IcebergRunOptions): Promise<void> {
+  const log = createLogger({ json: given.json === true, write: (line) => world.say(line.trimEnd()) })
+  using stopping = listenForStop(world, given, log)
+  await withTableAccess(world, given, async (access) => {
+    const metrics = new Metrics()
+    const writer = new IcebergWriter({ ...access, log, metrics, name: world.hostName })
+    const listener = await serveMetrics(world, given, metrics)
+    try {
+      if (stopping.signal.aborted) return
+      stopping.signal.addEventListener('abort', () => writer.stop())
+      log.info('the Iceberg writer is running')
+      await writer.run()
+    } finally {
+      await listener?.close()
+    }
+    const { records, commits } = writer.progress
+    log.info(`the Iceberg writer has stopped after ${plural(records, 'record')} in ${plural(commits, 'commit')}`)
+  })
+}
+
+/** Exits the process on a second signal, or if stopping takes too long. That is safe, because a commit is atomic. */
+function listenForStop(
+  world: IcebergCliContext,
+  { stopWithStdin }: IcebergRunOptions,
+  log: Logger,
+): Disposable & { readonly signal: AbortSignal } {
+  const { clock, timers } = world.env
+  const requested = new AbortController()
+  const deadlines: Timer[] = []
+  let firstAtMs: number | undefined
+  const exit = (why: string): void => {
+    log.warn(`exiting ${why}; the next writer continues from the last commit`)
+    world.exitNow(1)
+  }
+  const stopWithin = (ms: number): void => {
+    deadlines.push(timers.after(ms, () => exit(`because stopping took more than ${ms} ms`)))
+    requested.abort()
+  }
+  const offSignal = world.onStop(() => {
+    if (firstAtMs === undefined) stopWithin(STOP_MS_MAX)
+    firstAtMs ??= clock.monotonicMs()
+    if (clock.monotonicMs() - firstAtMs >= REPEAT_MS) exit('on the second signal')
+  })
+  const offInput = stopWithStdin === true ? world.onInputEnd(() => stopWithin(ORPHANED_STOP_MS_MAX)) : undefined
+  return {
+    signal: requested.signal,
+    [Symbol.dispose]: () => {
+      offSignal()
+      offInput?.()
+      for (const deadline of deadlines) deadline.cancel()
+    },
+  }
+}

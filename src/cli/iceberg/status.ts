@@ -1,0 +1,112 @@
+// `chronik iceberg status`: a row for each table, then every problem with its remedy.
+
+import { Failure, usageError } from '../../base/failure.ts'
+import { parsePositiveNumber } from '../../base/parse-options.ts'
+import {
+  AdminClient,
+  type AdminCliContext,
+  type AdminConnectionOptions,
+  type IcebergStatus,
+} from '../connect/admin-client.ts'
+import { plural, timeLeftText } from '../terminal/amounts.ts'
+import { suggestedCommand } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
+import { awaitCatchUp } from './catch-up.ts'
+
+export type TableStatus = IcebergStatus['tables'][number]
+
+export interface IcebergStatusOptions extends AdminConnectionOptions {
+  readonly json?: boolean
+  readonly strict?: boolean
+  readonly wait?: string
+}
+
+interface StatusProblem {
+  readonly topic: string
+  /** An error means that the table is stopped, is blocked, or has no writer. */
+  readonly severity: 'error' | 'warning'
+  readonly kind: string
+  readonly message: string
+  readonly remedy: string
+}
+
+export async function icebergStatusAction(
+  world: AdminCliContext,
+  topics: readonly string[],
+  given: IcebergStatusOptions,
+): Promise<void> {
+  const waitMs = given.wait === undefined ? undefined : parsePositiveNumber(given.wait, '--wait') * 1000
+  if (waitMs !== undefined && topics.length === 0) throw usageError('--wait: name the topics to wait for')
+  const client = await AdminClient.open(world, given)
+  const late = waitMs === undefined ? [] : await awaitCatchUp(world, client, topics, waitMs)
+  const status = await client.icebergStatus(topics.length === 1 ? topics[0] : undefined)
+  const tables = status.tables.filter((table) => topics.length === 0 || topics.some((name) => table.topic === name))
+  const unknown = topics.find((name) => !tables.some((table) => table.topic === name))
+  if (unknown !== undefined) throw noTableFailure(world, given, unknown)
+  const problems = tables.flatMap(problemsOf)
+  const paragraphs = [
+    tables.length === 0 ? NO_TABLES : tablesText(tables, world.env.clock.nowMs()),
+    ...problems.map(({ topic, severity, message, remedy }) => `${severity}: ${topic}: ${message}\n  ${remedy}\n`),
+    `warehouse  ${status.warehouse ?? NO_WAREHOUSE}\nwriters    ${status.writers.join(', ') || 'none'}\n`,
+  ]
+  await world.output.write(
+    given.json === true ? `${JSON.stringify({ ...status, tables, problems })}\n` : paragraphs.join('\n'),
+  )
+  const failed = problems.filter(({ severity }) => severity === 'error')
+  if (failed.length > 0) {
+    throw new Failure(`${plural(failed.length, 'table')} ${failed.length === 1 ? 'needs' : 'need'} attention`)
+  }
+  if (late.length > 0) throw new Failure(`not caught up: ${late.join(', ')}`)
+  if (given.strict === true && problems.length > 0)
+    throw new Failure(`${plural(problems.length, 'warning')}, and --strict is given`)
+}
+
+const NO_TABLES =
+  'There are no Iceberg tables. To create one: chronik topic alter TOPIC --config chronik.iceberg.mode=schema\n'
+const NO_WAREHOUSE = 'none: start the nodes with --set chronik.iceberg.warehouse=s3://bucket/prefix, or a directory'
+
+export const qualifiedName = ({ namespace, name }: TableStatus): string => `${namespace}.${name}`
+
+export function noTableFailure(world: AdminCliContext, given: AdminConnectionOptions, name: string): Failure {
+  return new Failure(
+    `${name} has no Iceberg table, or no ACL lets you describe it. ${suggestedCommand(world, given, 'iceberg status')} lists ` +
+      'the tables, and the topic config chronik.iceberg.mode=raw or schema creates one',
+  )
+}
+
+function tablesText(tables: readonly TableStatus[], nowMs: number): string {
+  return textTable(
+    ['table', 'mode', 'state', 'lag', 'last commit', 'undecodable', 'gaps'],
+    tables.map((table) => [
+      qualifiedName(table),
+      table.mode,
+      table.state,
+      table.lag ?? '-',
+      table.committedAtMs === null ? 'never' : `${timeLeftText(Math.max(0, nowMs - table.committedAtMs) / 1000)} ago`,
+      table.undecodableRecords,
+      table.gapCount,
+    ]),
+  )
+}
+
+function problemsOf(table: TableStatus): StatusProblem[] {
+  const { topic, problem, gapCount, gaps, undecodableRecords } = table
+  const problems: StatusProblem[] = problem === null ? [] : [{ topic, severity: 'error', ...problem }]
+  if (gapCount > 0) {
+    const lines = gaps.map(({ partition, from, to }) => `\n    partition ${partition}, offsets ${from} to ${to - 1}`)
+    const earlier = gapCount > gaps.length ? `\n    and ${plural(gapCount - gaps.length, 'earlier gap')}` : ''
+    const missed = plural(table.missedOffsets, 'offset')
+    const message = `the table lacks ${missed}, deleted before a writer read them:${lines.join('')}${earlier}`
+    problems.push({ topic, severity: 'warning', kind: 'gap', message, remedy: table.gapRemedy ?? '' })
+  }
+  if (undecodableRecords > 0) {
+    problems.push({
+      topic,
+      severity: 'warning',
+      kind: 'undecodable',
+      message: `${plural(undecodableRecords, 'record')} could not be decoded, so the table has the bytes instead of the fields`,
+      remedy: 'To see why, select _kafka_error and _kafka_value from the rows in which _kafka_error is not null.',
+    })
+  }
+  return problems
+}

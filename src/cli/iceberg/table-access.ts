@@ -1,0 +1,99 @@
+// What `run` and `verify` need to work on tables: the cluster, its registry, DuckDB, the warehouses and the catalog.
+
+import { Failure, usageError } from '../../base/failure.ts'
+import { DiskError } from '../../env/disk.ts'
+import { RestCatalogClient } from '../../iceberg/catalog/rest/rest-client.ts'
+import type { Converter } from '../../iceberg/convert/converter.ts'
+import type { WriterOptions } from '../../iceberg/writer/writer-types.ts'
+import { objectStoreOpener, type BackupStoreOptions } from '../backup/backup-store.ts'
+import type { AdminConnectionOptions } from '../connect/admin-client.ts'
+import { type KafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
+import { propertiesIn } from '../connect/command-config.ts'
+import { RegistryClient } from '../schema/registry-client.ts'
+import { RegistrySchemas } from '../schema/registry-schemas.ts'
+import type { IcebergCliContext } from './context.ts'
+
+export interface TableAccessOptions
+  extends KafkaConnectionOptions, AdminConnectionOptions, Omit<BackupStoreOptions, 'store'> {
+  readonly catalog?: string
+  readonly catalogConfig?: string
+  readonly catalogCa?: string
+  readonly scratchDir?: string
+  readonly json?: boolean
+}
+
+export type TableAccess = Pick<
+  WriterOptions,
+  'cluster' | 'converter' | 'registry' | 'openWarehouse' | 'externalCatalog'
+>
+
+/** Checks the options and the installation before it connects, so that a usage error is not hidden by a cluster that is down. */
+export async function withTableAccess<T>(
+  world: IcebergCliContext,
+  given: TableAccessOptions,
+  action: (access: TableAccess) => Promise<T>,
+): Promise<T> {
+  const openWarehouse = await objectStoreOpener(world, given, 'the warehouse')
+  const registry = new RegistrySchemas(await RegistryClient.open(world, given))
+  const externalCatalog = await openExternalCatalog(world, given)
+  if (given.scratchDir === '') throw usageError('--scratch-dir: the path is empty')
+  await loadDuckDb()
+  const temporary = given.scratchDir === undefined ? await createTemporaryDirectory(world) : undefined
+  try {
+    const converter = await openConverter(world, temporary?.path ?? world.absolute(given.scratchDir!))
+    try {
+      return await withCluster(world, given, (cluster) =>
+        action({ cluster, converter, registry, openWarehouse, externalCatalog }),
+      )
+    } finally {
+      await converter.close()
+    }
+  } finally {
+    await temporary?.remove()
+  }
+}
+
+async function openExternalCatalog(
+  world: IcebergCliContext,
+  { catalog, catalogConfig, catalogCa }: TableAccessOptions,
+): Promise<TableAccess['externalCatalog']> {
+  if (catalog === undefined) {
+    if (catalogConfig === undefined && catalogCa === undefined) return undefined
+    throw usageError('--catalog-config and --catalog-ca need --catalog')
+  }
+  if (catalogCa !== undefined && !/^https:/i.test(catalog)) throw usageError('--catalog-ca needs an https:// URL')
+  const properties = catalogConfig === undefined ? [] : propertiesIn(catalogConfig, await world.readFile(catalogConfig))
+  const client = new RestCatalogClient({
+    env: world.storeEnv,
+    url: catalog,
+    properties: Object.fromEntries(properties.map(({ name, text }) => [name, text])),
+    authorities: catalogCa === undefined ? undefined : await world.readFile(catalogCa),
+  })
+  return { url: client.url, client }
+}
+
+const SCRATCH_ADVICE = 'give a writable directory with --scratch-dir, and another one to each process'
+
+const createTemporaryDirectory = (world: IcebergCliContext) =>
+  world.temporaryDirectory().catch((error: Error) => {
+    throw new Failure(`cannot create a temporary directory: ${error.message}; ${SCRATCH_ADVICE}`, { cause: error })
+  })
+
+async function loadDuckDb(): Promise<void> {
+  await import('@duckdb/node-api').catch((error: Error & { readonly code?: string }) => {
+    const reason = String(error.code).endsWith('MODULE_NOT_FOUND')
+      ? 'It is an optional dependency: install Chronik again without --omit=optional, ' +
+        'or build the container image with --build-arg SQL=true'
+      : `Loading it failed: ${error.message}`
+    throw usageError(
+      `Iceberg tables need DuckDB (the package @duckdb/node-api, with a binary for this platform). ${reason}`,
+    )
+  })
+}
+
+async function openConverter({ storeEnv: { disk } }: IcebergCliContext, scratchDirectory: string): Promise<Converter> {
+  const { openDuckDbConverter } = await import('../../iceberg/convert/duckdb/duckdb-converter.ts')
+  return openDuckDbConverter({ disk, scratchDirectory }).catch((error: unknown) => {
+    throw error instanceof DiskError ? new Failure(`${error.message}; ${SCRATCH_ADVICE}`, { cause: error }) : error
+  })
+}

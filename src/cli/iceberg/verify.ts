@@ -1,0 +1,68 @@
+// `chronik iceberg verify`: compares a table's rows with its topic's records.
+
+import { Failure } from '../../base/failure.ts'
+import type { Findings } from '../../iceberg/verify/findings.ts'
+import { verifyTable } from '../../iceberg/verify/verify-table.ts'
+import { plural } from '../terminal/amounts.ts'
+import type { IcebergCliContext } from './context.ts'
+import { type TableAccessOptions, withTableAccess } from './table-access.ts'
+
+export async function icebergVerifyAction(
+  world: IcebergCliContext,
+  topic: string,
+  given: TableAccessOptions,
+): Promise<void> {
+  const { snapshotId, findings } = await withTableAccess(world, given, async (access) => {
+    // Ctrl-C must not leave the sorted rows in the scratch directory.
+    const interrupted = new AbortController()
+    const off = world.onStop(() => interrupted.abort(new Failure('the comparison was interrupted')))
+    const onProgress = (rows: number): void => world.progress?.(`${plural(rows, 'row')} read`)
+    try {
+      return await verifyTable({ ...access, topic, onProgress, signal: interrupted.signal })
+    } finally {
+      off()
+      world.progress?.('')
+    }
+  })
+  const { compared, faults } = findings
+  const result = Object.assign({ topic, snapshotId }, findings)
+  await world.output.write(given.json === true ? `${JSON.stringify(result)}\n` : textOf(findings, snapshotId))
+  if (faults > 0) {
+    throw new Failure(
+      `the table of ${topic} differs from its log in ${plural(faults, 'row')}; see "When verify fails" in docs/operations/iceberg.md`,
+    )
+  }
+  if (given.json === true) return
+  world.say(
+    compared === 0
+      ? 'no row could be compared with a record'
+      : `${plural(compared, 'row')} compared, and no difference found`,
+  )
+}
+
+function textOf(findings: Findings, snapshotId: string | null): string {
+  const { rows, compared, notCompared, problems, faults } = findings
+  const reasons: readonly (readonly [number, string, string])[] = [
+    [
+      findings.comparedInPart,
+      'row',
+      'in some fields: their bytes are the same, but they were written with an earlier mode or schema',
+    ],
+    [notCompared.expired, 'row', 'whose records the topic has deleted'],
+    [notCompared.compacted, 'row', 'whose records compaction has removed'],
+    [notCompared.dropped, 'record', 'whose rows chronik.iceberg.retention.ms has dropped'],
+    [notCompared.gaps, 'offset', 'in gaps: the topic deleted them before a writer read them'],
+    [notCompared.pending, 'offset', 'that the table does not cover yet'],
+  ]
+  const lines = [
+    ['snapshot', snapshotId ?? 'none'],
+    ['rows', rows],
+    ['compared', compared],
+    ...(['missing', 'duplicated', 'unexpected', 'different'] as const).map((kind) => [kind, findings[kind]]),
+    ...reasons
+      .filter(([count]) => count > 0)
+      .map(([count, noun, why]) => ['not compared', `${plural(count, noun)} ${why}`]),
+  ].map(([name, value]) => `${String(name).padEnd(14)}${value}`)
+  const more = faults > problems.length ? [`and ${faults - problems.length} more`] : []
+  return `${[...lines, ...(faults > 0 ? [''] : []), ...problems, ...more].join('\n')}\n`
+}
