@@ -37,6 +37,7 @@ export type GroupMember = GroupDetail['memberList'][number]
 export type GroupOffset = GroupDetail['offsets'][number]
 export type ShareGroupCounts = NonNullable<GroupDetail['queue']>
 
+export type IcebergStatus = Answer<'icebergStatus'>
 export type LinkedTopicPage = Answer<'links'>
 export type TransactionPage = Answer<'transactions'>
 export type TransactionRow = TransactionPage['transactions'][number]

@@ -7,6 +7,7 @@ import { Chaos } from './chaos.tsx'
 import { Configs } from './configs.tsx'
 import { Events } from './events.tsx'
 import { Groups } from './groups.tsx'
+import { IcebergTablesView } from './iceberg.tsx'
 import { LinkedTopicsView } from './links.tsx'
 import { Messages } from './messages.tsx'
 import { Overview } from './overview.tsx'
@@ -35,6 +36,7 @@ export const views: readonly View[] = [
   { path: 'groups', name: 'Consumer groups', key: 'g', View: Groups },
   { path: 'transactions', name: 'Transactions', key: 'r', View: Transactions },
   { path: 'schemas', name: 'Schemas', key: 's', View: Schemas },
+  { path: 'iceberg', name: 'Iceberg tables', key: 'i', View: IcebergTablesView },
   { path: 'links', name: 'Cluster links', key: 'l', View: LinkedTopicsView },
   { path: 'users', name: 'Users', key: 'u', View: Users },
   { path: 'acls', name: 'ACLs', key: 'a', View: Acls },

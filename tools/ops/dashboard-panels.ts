@@ -368,6 +368,36 @@ const processes: Row = {
   ],
 }
 
+const byTable = (metric: string, suffix = ''): Query => ({
+  expr: `max by (topic) (${metric}{job="$job", topic=~"$topic"})`,
+  legend: `{{topic}}${suffix}`,
+})
+
+const iceberg: Row = {
+  title: 'Iceberg tables',
+  panels: [
+    chart('Table lag', 'short', 'Offsets that a table does not cover yet. Each commit resets it.', {
+      expr: 'sum by (topic) (chronik_iceberg_lag_offsets{job="$job", topic=~"$topic"})',
+      legend: '{{topic}}',
+    }),
+    chart(
+      'Tables that are not written',
+      'short',
+      '"chronik iceberg status" has the reason and the remedy.',
+      byTable('chronik_iceberg_table_stopped', ' stopped'),
+      byTable('chronik_iceberg_table_blocked', ' blocked'),
+      byTable('chronik_iceberg_table_unattended', ' without a writer'),
+    ),
+    chart(
+      'Missed and undecodable',
+      'short',
+      'Offsets that were deleted before a writer read them, and records that are stored as bytes.',
+      byTable('chronik_iceberg_missed_offsets', ' missed'),
+      byTable('chronik_iceberg_undecodable_records', ' undecodable'),
+    ),
+  ],
+}
+
 export const rows: readonly Row[] = [
   cluster,
   traffic,
@@ -378,6 +408,7 @@ export const rows: readonly Row[] = [
   clients,
   transactions,
   queues,
+  iceberg,
   processes,
 ]
 

@@ -10,6 +10,7 @@ import type { SuiteContext, Suite, Test } from '../suite.ts'
 import { encodingTests } from './console-encodings.ts'
 import { dataFidelityTests } from './console-exact.ts'
 import { failureTests } from './console-failures.ts'
+import { icebergTests } from './console-iceberg.ts'
 import { linkTests } from './console-links.ts'
 import { queryTests } from './console-query.ts'
 import { searchTests } from './console-search.ts'
@@ -46,6 +47,7 @@ export const consoleSuite: Suite = {
       queryTests,
       searchTests,
       linkTests,
+      icebergTests,
       securityTests,
       timingTests,
       failureTests,
