@@ -16,7 +16,7 @@ RUN npm pkg delete scripts.prepare && npm ci
 COPY . .
 RUN node tools/run.mjs build
 ARG TARGETARCH
-# With true, the image can run SQL queries: it gets DuckDB (100 MB) and a shell.
+# With true, the image can run SQL queries and the Iceberg writer: it gets DuckDB (100 MB) and a shell.
 ARG SQL=false
 RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image ${SQL}
 

@@ -36,6 +36,7 @@ interface Pod {
   }
   readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName: string } }[]
   readonly containers: readonly {
+    readonly image: string
     readonly args: readonly string[]
     readonly ports?: readonly { readonly name: string; readonly containerPort: number }[]
     readonly env: readonly {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { helmChartDirectory, type HelmTestHarness, helmVersions } from './charts.ts'
+import { acceptedIcebergCases, rejectedIcebergCases } from './iceberg-values.ts'
 import type { ChartTest } from './run.ts'
 import * as scaling from './scaling-values.ts'
 import { acceptedValueCases, rejectedValueCases } from './values.ts'
@@ -20,17 +21,19 @@ export function renderingTests(charts: HelmTestHarness): readonly ChartTest[] {
         assert.doesNotMatch(said, /WARNING|ERROR/)
       },
     })),
-    ...[...acceptedValueCases, ...scaling.acceptedScalingCases].map(({ name, values, check }) => ({
-      name,
-      run: async () => {
-        const manifests = await charts.helmOk(render(values))
-        check(await charts.understood(manifests))
-        // Helm 3 and Helm 4 differ in the lines that they print around the objects.
-        const others = await charts.helmOk(render(values), 'Helm 3')
-        assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
-      },
-    })),
-    ...[...rejectedValueCases, ...scaling.rejectedScalingCases].flatMap(({ values, why }) =>
+    ...[...acceptedValueCases, ...scaling.acceptedScalingCases, ...acceptedIcebergCases].map(
+      ({ name, values, check }) => ({
+        name,
+        run: async () => {
+          const manifests = await charts.helmOk(render(values))
+          check(await charts.understood(manifests))
+          // Helm 3 and Helm 4 differ in the lines that they print around the objects.
+          const others = await charts.helmOk(render(values), 'Helm 3')
+          assert.equal(bare(others), bare(manifests), 'Helm 3 makes the same of it')
+        },
+      }),
+    ),
+    ...[...rejectedValueCases, ...scaling.rejectedScalingCases, ...rejectedIcebergCases].flatMap(({ values, why }) =>
       helmVersions.map((version) => ({
         name: `${version} refuses ${JSON.stringify(values)}`,
         run: async () => {

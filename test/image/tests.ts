@@ -187,6 +187,9 @@ describe('SQL', () => {
   test('is absent from the default image, whose error names the build argument', async () => {
     const container = engine.start({ environment, volumes: volumeOf('no-sql') })
     assert.match(await queryIn(container), /SQL_ENGINE_MISSING.*SQL=true/)
+    const writer = await container.execute('chronik', 'iceberg', 'run')
+    assert.equal(writer.code, 2)
+    assert.match(writer.stderr, /need DuckDB.*SQL=true/)
     assert.equal(await container.signal('SIGTERM'), 0)
   })
 
@@ -196,6 +199,22 @@ describe('SQL', () => {
     assert.match(await queryIn(container), /"rows":\[\["7"\]\]/)
     const seen = await container.execute('chronik', 'sql', '--csv', 'SELECT amount * 6 FROM events')
     assert.match(seen.stdout.toString(), /^42\s*$/m, seen.stderr)
+    assert.equal(await container.signal('SIGTERM'), 0)
+  })
+
+  test('the image built with SQL=true runs the Iceberg writer', async () => {
+    const image = await buildImageRoot({ sql: true })
+    const withWarehouse = { ...environment, CHRONIK_ICEBERG_WAREHOUSE: '/tmp' }
+    const container = engine.start({ image, environment: withWarehouse, volumes: volumeOf('iceberg'), temporary: true })
+    await queryIn(container)
+    const script = `chronik topic alter events --config chronik.iceberg.mode=raw || exit
+      chronik iceberg run &
+      tries=0
+      until chronik iceberg verify events || [ $((tries += 1)) = 20 ]; do :; done
+      kill $! && wait $!`
+    const { code, stdout, stderr } = await container.execute('/bin/sh', '-c', script)
+    assert.match(stdout.toString(), /^compared +1$/m, stderr)
+    assert.equal(code, 0, stderr)
     assert.equal(await container.signal('SIGTERM'), 0)
   })
 })

@@ -80,6 +80,7 @@ const linkSchema = among({
   registry: matching('^$|^https?://[^@]+$'),
   resources: map,
 })
+const icebergSchema = among({ enabled: isOn, writers: { ...whole, minimum: 1 }, image: text, resources: map })
 
 export function chartSchemaText(): string {
   const schema = {
@@ -149,7 +150,7 @@ export function chartSchemaText(): string {
         // Allow `global`, which Helm passes to every subchart.
         global: map,
       },
-      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema },
+      { openshift: isOn, founders: oneOf(0, 1, 3, 5, 7), shards: nodeCount, link: linkSchema, iceberg: icebergSchema },
     ),
   }
   return `${JSON.stringify(schema, undefined, 2)}\n`

@@ -127,6 +127,20 @@ link:
     limits:
       memory: 1Gi
 
+# Pods that write topics to Apache Iceberg tables (docs/operations/iceberg.md). Set chronik.iceberg.warehouse in `config`.
+iceberg:
+  enabled: false
+  # The number of pods. They share the tables, and each table has one writer at a time.
+  writers: 1
+  # An image that was built with SQL=true, because the writer needs DuckDB. Empty: the nodes' image, with -sql after its tag.
+  image: ""
+  resources:
+    requests:
+      cpu: 500m
+      memory: 1Gi
+    limits:
+      memory: 1Gi
+
 monitoring:
   # For the Prometheus operator.
   serviceMonitor:
@@ -151,7 +165,7 @@ networkPolicy:
   enabled: false
   clients: []
 
-# Of the nodes and of the backup, restore and link pods. They never call the Kubernetes API, so no API token is mounted.
+# Of the nodes and of the backup, restore, link and Iceberg pods. They never call the Kubernetes API, so no API token is mounted.
 serviceAccount:
   # Empty: the chart creates one.
   name: ""

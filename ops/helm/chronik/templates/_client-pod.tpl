@@ -1,4 +1,4 @@
-{{/* Takes the root context and the name of a client pod: backup, restore or link. */}}
+{{/* Takes the root context and the name of a client pod: backup, restore, link or iceberg. */}}
 {{- define "chronik.clientSelector" -}}
 app.kubernetes.io/name: chronik-{{ last . }}
 app.kubernetes.io/instance: {{ (first .).Release.Name }}
@@ -6,7 +6,7 @@ app.kubernetes.io/instance: {{ (first .).Release.Name }}
 
 {{/*
 The template of a pod that runs one `chronik` command as the cluster's administrator. Takes { root, name, args, resources } and optionally
-`env` (YAML), `secret` (mounted at /etc/chronik/NAME, or at /etc/chronik/`secretFolder`) and `isJob`.
+`env` (YAML), `secret` (mounted at /etc/chronik/NAME, or at /etc/chronik/`secretFolder`), `image` and `isJob`.
 */}}
 {{- define "chronik.clientPod" -}}
 {{- $values := .root.Values -}}
@@ -26,7 +26,7 @@ spec:
   securityContext: {{- include "chronik.podSecurityContext" .root | nindent 4 }}
   containers:
     - name: {{ .name }}
-      image: {{ include "chronik.image" .root }}
+      image: {{ .image | default (include "chronik.image" .root) }}
       imagePullPolicy: {{ $values.image.pullPolicy }}
       args:
         {{- range .args }}
@@ -78,7 +78,7 @@ spec:
     {{- end }}
 {{- end }}
 
-{{/* Takes what "chronik.clientPod" takes, and keeps one such pod running. */}}
+{{/* Takes what "chronik.clientPod" takes, and keeps one such pod running, or `replicas` of them. */}}
 {{- define "chronik.clientDeployment" -}}
 apiVersion: apps/v1
 kind: Deployment
@@ -86,10 +86,12 @@ metadata:
   name: {{ .root.Release.Name }}-{{ .name }}
   labels: {{- include "chronik.labels" .root | nindent 4 }}
 spec:
-  replicas: 1
+  replicas: {{ .replicas | default 1 }}
+  {{- if not .replicas }}
   # Two at a time would write the same copy.
   strategy:
     type: Recreate
+  {{- end }}
   selector:
     matchLabels: {{- include "chronik.clientSelector" (list .root .name) | nindent 6 }}
   template: {{- include "chronik.clientPod" . | nindent 4 }}
@@ -98,5 +100,11 @@ spec:
 {{/* The names of the client pods that this release runs, as a list in JSON. */}}
 {{- define "chronik.clientPods" -}}
 {{- $link := ternary "link" "none" ((.Values.link).enabled | default false) -}}
-{{ without (list .Values.backup.run $link) "none" | toJson }}
+{{- $iceberg := ternary "iceberg" "none" ((.Values.iceberg).enabled | default false) -}}
+{{ without (list .Values.backup.run $link $iceberg) "none" | toJson }}
+{{- end }}
+
+{{/* The writer needs DuckDB, which the default image lacks. */}}
+{{- define "chronik.icebergImage" -}}
+{{ .Values.iceberg.image | default (print (include "chronik.image" .) "-sql") }}
 {{- end }}

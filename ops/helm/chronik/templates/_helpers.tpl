@@ -166,10 +166,11 @@ ignores all soft ones on a machine that lacks the label of one of them, as machi
 {{- end }}
 {{- end }}
 
-{{/* A node refuses S3 settings unless its own store is S3. If only the backup goes to S3, only the backup's pod gets them. */}}
+{{/* A node refuses S3 settings unless its own store or warehouse is S3. If only the backup goes to S3, only the backup's pod gets them. */}}
 {{- define "chronik.nodeStoreVariables" -}}
 {{- $settings := include "chronik.settings" . | fromJson -}}
-{{- if and (hasPrefix "s3://" (.Values.backup.store | default "")) (not (hasPrefix "s3://" (get $settings "chronik.object.store"))) -}}
+{{- $usesS3 := or (hasPrefix "s3://" (get $settings "chronik.object.store")) (hasPrefix "s3://" (get $settings "chronik.iceberg.warehouse")) -}}
+{{- if and (hasPrefix "s3://" (.Values.backup.store | default "")) (not $usesS3) -}}
 {{- $settings = pick $settings "chronik.object.store" -}}
 {{- end -}}
 {{ include "chronik.storeVariables" $settings }}
