@@ -57,7 +57,8 @@ export class DeletionQueue {
     if (due.length === 0) return 0
     // `known` may be old: this process may have been paused, or the table dropped or rolled back.
     const table = await known.reload()
-    const proven = table === undefined ? [] : due.filter(([, proof]) => descendsFrom(table, proof))
+    const isKept = table === undefined || table.isGarbageCollectionDisabled
+    const proven = isKept ? [] : due.filter(([, proof]) => descendsFrom(table, proof))
     if (table !== undefined && proven.length > 0) {
       await this.#assertGarbage(table, proven)
       if (!(await this.#fence.mayDelete())) return undefined

@@ -20,8 +20,8 @@ export function chooseExpiredSnapshots(
   table: IcebergTable,
   { nowMs, retentionMs, snapshotsMax }: { nowMs: number; retentionMs: number; snapshotsMax: number },
 ): readonly IcebergSnapshot[] {
-  const { ancestry, context, properties } = table
-  if (!context.catalog.isExclusive && properties['gc.enabled']?.toLowerCase() === 'false') return []
+  const { ancestry } = table
+  if (table.isGarbageCollectionDisabled) return []
   // With the expiry's own snapshot, the table must end below the limit.
   const keptCount = Math.min(Math.floor(snapshotsMax * KEPT_SHARE), snapshotsMax - 2)
   const excess = ancestry.length >= snapshotsMax ? ancestry.length - keptCount : 0

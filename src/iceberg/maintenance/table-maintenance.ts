@@ -7,6 +7,7 @@ import type { Env } from '../../env/env.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { TABLE_DAY_MS } from '../table/layout.ts'
 import { liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
+import type { IcebergSnapshot } from '../table/metadata.ts'
 import { MANIFEST_ENTRIES_MAX } from '../table/snapshot-builder.ts'
 import { DROPPED_BEFORE_DAY_PROPERTY, type IcebergTable } from '../table/table.ts'
 import { type DeletionFence, DeletionQueue } from './deletion-queue.ts'
@@ -77,17 +78,26 @@ export class TableMaintenance {
   }
 
   /** Must not run concurrently with an append. If it throws, reload the table. */
-  async run(table: IcebergTable, settings: MaintenanceSettings): Promise<MaintenanceResult> {
+  async run(known: IcebergTable, settings: MaintenanceSettings): Promise<MaintenanceResult> {
+    const expired = this.#chooseExpired(known, settings)
+    if (known.context.catalog.isExclusive || expired.length === 0) return this.#run(known, settings, expired)
+    // A commit does not conflict with a tag or branch that was created since `known`, and the catalog would drop it with its snapshot.
+    const table = await known.reload()
+    const isSame = table?.uuid === known.uuid && table.snapshotId === known.snapshotId
+    if (isSame) return this.#run(table, settings, this.#chooseExpired(table, settings))
+    return { table: undefined, mergedFiles: 0, expiredSnapshots: 0, deletedObjects: 0, droppedRecords: 0 }
+  }
+
+  async #run(
+    table: IcebergTable,
+    settings: MaintenanceSettings,
+    expired: readonly IcebergSnapshot[],
+  ): Promise<MaintenanceResult> {
     const deletedObjects = (await this.#attempt('delete files', () => this.#deleteDue(table))) ?? 0
     await this.#attempt('find old metadata', () => this.#sweepMetadata(table))
     const orphans = (await this.#attempt('find orphans', () => this.#findOrphans(table))) ?? []
     const files = table.context.catalog.isExclusive ? await this.#changeFiles(table, settings) : NO_FILE_CHANGE
     const manifests = [...(await this.#manifestsToMerge(table)), ...files.removed.map((file) => file.manifestUrl)]
-    const expired = chooseExpiredSnapshots(table, {
-      nowMs: this.#options.env.clock.nowMs(),
-      retentionMs: settings.snapshotRetentionMs,
-      snapshotsMax: this.#limits.snapshotsMax,
-    })
     // A paused writer could still commit an orphaned data file. This commit rules that out before the file is deleted.
     const oldestPendingCommit = orphans
       .filter(({ kind }) => kind === 'data')
@@ -123,6 +133,14 @@ export class TableMaintenance {
       deletedObjects,
       droppedRecords: files.operation === 'delete' ? rowsIn(files.removed) : 0,
     }
+  }
+
+  #chooseExpired(table: IcebergTable, settings: MaintenanceSettings): readonly IcebergSnapshot[] {
+    return chooseExpiredSnapshots(table, {
+      nowMs: this.#options.env.clock.nowMs(),
+      retentionMs: settings.snapshotRetentionMs,
+      snapshotsMax: this.#limits.snapshotsMax,
+    })
   }
 
   async #deleteDue(table: IcebergTable): Promise<number | undefined> {

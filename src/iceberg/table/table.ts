@@ -158,6 +158,11 @@ export class IcebergTable {
     return text === undefined ? undefined : Number(text)
   }
 
+  /** Whether somebody has forbidden expiry and deletion, as when another table shares the files. */
+  get isGarbageCollectionDisabled(): boolean {
+    return !this.context.catalog.isExclusive && this.properties['gc.enabled']?.toLowerCase() === 'false'
+  }
+
   get snapshots(): readonly TableSnapshotInfo[] {
     return this.ancestry.map(({ 'snapshot-id': id, 'timestamp-ms': timestampMs, summary }) => ({
       id,

@@ -81,6 +81,10 @@ export class FakeRestCatalog implements OutgoingHttp {
     } else if (this.metadata === undefined) return answerOf(404, {})
     else if (sent !== undefined) {
       if (!sent.requirements.every((requirement) => holds(this.metadata!, requirement))) return answerOf(409, {})
+      const added = sent.updates.find((update) => update.action === 'add-snapshot')?.snapshot
+      if (added !== undefined && added['sequence-number'] <= this.metadata['last-sequence-number']) {
+        return answerOf(400, { error: { message: 'the sequence number is taken' } })
+      }
       this.apply(...sent.updates)
     }
     return answerOf(200, { 'metadata-location': `${this.metadata!.location}/metadata/1.json`, metadata: this.metadata })

@@ -85,8 +85,13 @@ test('a commit without a clear response is unknown, and cannot be applied twice'
   }
 })
 
-test('a commit conflicts with a table that was replaced, or whose schema has changed', async () => {
-  for (const change of [{ 'table-uuid': 'second' }, { 'last-column-id': 99 }, { 'current-schema-id': 1 }]) {
+test('a commit conflicts with a table that was replaced, or whose schema or other branch has changed', async () => {
+  for (const change of [
+    { 'table-uuid': 'second' },
+    { 'last-column-id': 99 },
+    { 'current-schema-id': 1 },
+    { 'last-sequence-number': 1 },
+  ]) {
     const { lake, server } = connect()
     const table = await lake.create()
     server.metadata = { ...server.metadata!, ...change }
@@ -134,11 +139,26 @@ test('a new table takes no file of a renamed table in the same folder for an orp
   assert.deepEqual(await lake.rows(renamed), [0])
 })
 
-test('no snapshot expires in a table whose garbage collection is disabled', async () => {
+test('a tag that is created while the table is idle keeps its snapshot', async () => {
   const { lake, server } = connect()
-  await lake.append(await lake.append(await lake.create()))
+  const tagged = await lake.append(await lake.create())
+  const known = await lake.append(await lake.append(tagged))
+  server.apply({ action: 'set-snapshot-ref', 'ref-name': 'audit', type: 'tag', 'snapshot-id': tagged.snapshotId! })
+  const table = await lake.idle(known, 30)
+  assert.equal(table.snapshots.length, 2)
+  assert.deepEqual(await lake.rows(table, tagged.snapshotId), [0])
+})
+
+test('nothing expires or is deleted in a table whose garbage collection is disabled', async () => {
+  const { lake, server } = connect()
+  const first = await lake.append(await lake.create())
+  const known = await lake.append(await lake.append(first))
+  const names = lake.storedNames
+  // Such a catalog may show only a part of the table's history.
+  server.apply({ action: 'remove-snapshots', 'snapshot-ids': [first.snapshotId!] })
   server.apply({ action: 'set-properties', updates: { 'gc.enabled': 'false' } })
-  assert.equal((await lake.idle(await lake.load(), 30)).snapshots.length, 2)
+  assert.equal((await lake.idle(known, 100)).snapshots.length, 2)
+  assert.deepEqual(lake.storedNames, names)
 })
 
 test("a rollback is told from an expiry, also when none of Chronik's snapshots is left", async () => {

@@ -89,6 +89,9 @@ export class RestCatalog implements TableCatalog {
       return { kind: 'unknown', reason: client.errorOf(answer, `confirm a commit to ${this.#name}`).message }
     }
     if (answer.status === 409 || answer.status === 404) return { kind: 'conflict' }
+    // A commit to another branch meets every requirement, but takes the sequence number. Some catalogs call that a bad request.
+    const current = answer.status === 400 ? await this.load() : undefined
+    if ((current?.metadata['last-sequence-number'] ?? 0) >= snapshot['sequence-number']) return { kind: 'conflict' }
     if (answer.status >= 300) throw client.errorOf(answer, `commit to ${this.#name}`)
     return this.#outcomeOf(answer, snapshotId)
   }
