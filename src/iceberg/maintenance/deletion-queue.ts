@@ -10,6 +10,8 @@ import type { IcebergTable } from '../table/table.ts'
 export interface DeletionFence {
   /** Checks now whether this cluster holds the warehouse's lease. */
   mayDelete(): Promise<boolean>
+  /** A time that the warehouse's own clock has reached, or -Infinity if none is known. */
+  warehouseNowMs(): number
 }
 
 /** A committed version that does not refer to the object, and that no successor can make refer to it. */
@@ -27,12 +29,12 @@ const DELETED_PER_RUN_MAX = 5000
 
 export class DeletionQueue {
   readonly #clock: Clock
-  readonly #fence: DeletionFence
+  readonly #fence: Pick<DeletionFence, 'mayDelete'>
   readonly #delayMs: number
   /** Oldest first. */
   readonly #proofs = new Map<string, Proof>()
 
-  constructor(options: { clock: Clock; fence: DeletionFence; delayMs: number }) {
+  constructor(options: { clock: Clock; fence: Pick<DeletionFence, 'mayDelete'>; delayMs: number }) {
     this.#clock = options.clock
     this.#fence = options.fence
     this.#delayMs = options.delayMs

@@ -187,3 +187,16 @@ test('manifests are merged and snapshots expire by count, while a damaged file o
   assert.equal(lake.env.log.lines.length, 1)
   assert.equal(table.recordCount, 21)
 })
+
+test('a writer whose clock is ahead drops no day and expires no snapshot early', async () => {
+  const lake = new MaintainedTable()
+  const first = await lake.append(await lake.create())
+  let table = await lake.append(first)
+  lake.settings = { ...lake.settings, retentionMs: 7 * TABLE_DAY_MS }
+  lake.clockLeadMs = 365 * TABLE_DAY_MS
+  lake.time.jump(lake.clockLeadMs)
+  table = await lake.idle(table, 2)
+  assert.deepEqual([await lake.rows(table), await lake.rows(table, first.snapshotId)], [[0, 1], [0]])
+  assert.match(lake.env.log.texts[0]!, /clock is ahead of the warehouse's/)
+  assert.deepEqual(await lake.rows(await lake.maintain(table, 8 * TABLE_DAY_MS)), [])
+})

@@ -56,6 +56,8 @@ const TARGET_FILES_PER_RUN_MAX = 2
 const MANIFESTS_PER_DROP_MAX = 100
 /** How many times per deletion delay the superseded metadata files are listed. */
 const METADATA_SWEEPS_PER_DELAY = 6
+/** How far the writer's clock is believed beyond the warehouse's, which is known only to within a few renewals of its lease. */
+const CLOCK_LEAD_MS_MAX = 600_000
 
 export class TableMaintenance {
   readonly #options: TableMaintenanceOptions
@@ -75,6 +77,8 @@ export class TableMaintenance {
     this.#deletions = new DeletionQueue({ clock: options.env.clock, fence: options.fence, delayMs: deletionDelayMs })
     // The search reads every manifest, which a process that keeps restarting should not repeat.
     this.#pause('find orphans', deletionDelayMs)
+    // Until the warehouse's lease is renewed, its clock is known only from an old marker.
+    this.#pause('compare clocks', this.#limits.retryMs)
   }
 
   /** Must not run concurrently with an append. If it throws, reload the table. */
@@ -93,6 +97,7 @@ export class TableMaintenance {
     settings: MaintenanceSettings,
     expired: readonly IcebergSnapshot[],
   ): Promise<MaintenanceResult> {
+    await this.#attempt('compare clocks', () => this.#compareClocks())
     const deletedObjects = (await this.#attempt('delete files', () => this.#deleteDue(table))) ?? 0
     await this.#attempt('find old metadata', () => this.#sweepMetadata(table))
     const orphans = (await this.#attempt('find orphans', () => this.#findOrphans(table))) ?? []
@@ -135,9 +140,21 @@ export class TableMaintenance {
     }
   }
 
+  /** Days and snapshots go by this time, so that one clock that is ahead cannot empty a table. */
+  #nowMs(): number {
+    const { env, fence } = this.#options
+    return Math.min(env.clock.nowMs(), fence.warehouseNowMs() + CLOCK_LEAD_MS_MAX)
+  }
+
+  #compareClocks(): Promise<void> {
+    if (this.#nowMs() >= this.#options.env.clock.nowMs() - CLOCK_LEAD_MS_MAX) return Promise.resolve()
+    const remedy = 'Retention and expiry follow the earlier of the two. Correct the one that is wrong.'
+    return Promise.reject(new Error(`The writer's clock is ahead of the warehouse's. ${remedy}`))
+  }
+
   #chooseExpired(table: IcebergTable, settings: MaintenanceSettings): readonly IcebergSnapshot[] {
     return chooseExpiredSnapshots(table, {
-      nowMs: this.#options.env.clock.nowMs(),
+      nowMs: this.#nowMs(),
       retentionMs: settings.snapshotRetentionMs,
       snapshotsMax: this.#limits.snapshotsMax,
     })
@@ -158,7 +175,7 @@ export class TableMaintenance {
   }
 
   async #findOrphans(table: IcebergTable): Promise<readonly OrphanObject[]> {
-    const orphans = await findOrphans(table, this.#options.env.clock.nowMs() - this.#limits.orphanAgeMs)
+    const orphans = await findOrphans(table, this.#nowMs() - this.#limits.orphanAgeMs)
     this.#pause('find orphans', this.#limits.orphanSweepIntervalMs)
     return orphans.filter(({ name }) => !this.#deletions.has(name))
   }
@@ -175,7 +192,7 @@ export class TableMaintenance {
 
   async #changeFiles(table: IcebergTable, { retentionMs }: MaintenanceSettings): Promise<FileChange> {
     const indexed = await this.#index.update(table)
-    const nowMs = this.#options.env.clock.nowMs()
+    const nowMs = this.#nowMs()
     const firstKeptDay = retentionMs < 0 ? -Infinity : Math.floor((nowMs - retentionMs) / TABLE_DAY_MS)
     const outdated = indexed.filter(({ firstDay }) => firstDay < firstKeptDay).slice(0, MANIFESTS_PER_DROP_MAX)
     if (outdated.length === 0) return this.#mergeSmallFiles(table, indexed, nowMs)

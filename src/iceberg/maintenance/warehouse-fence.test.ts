@@ -38,7 +38,7 @@ async function startOriginal() {
   const original = fenceOn(record)
   assert.deepEqual(await run(1, original), ['held'])
   const copy = (isCopy: boolean) => fenceOn(Object.assign(new LeaseRecord(), { lease: record.lease, isCopy }))
-  return { store, record, original, fenceOn, copy, run }
+  return { store, time, record, original, fenceOn, copy, run }
 }
 
 test('the writers of one cluster share the lease, also if responses get lost', async () => {
@@ -74,4 +74,14 @@ test('a copied directory takes the lease only through a claim, which fences the 
   assert.equal(await moved.claim(), true)
   assert.equal(await original.mayDelete(), false)
   assert.deepEqual(await run(2, original, moved), ['fenced', 'held'])
+})
+
+test("the warehouse's time comes from its newest marker, and not from the writer's wall clock", async () => {
+  const { time, record, original, fenceOn } = await startOriginal()
+  assert.equal(fenceOn(record).warehouseNowMs(), -Infinity)
+  const writtenMs = time.nowMs()
+  time.jump(86_400_000)
+  time.stall(5000)
+  await original.mayDelete()
+  assert.equal(original.warehouseNowMs(), writtenMs + 5000)
 })

@@ -55,6 +55,8 @@ export class WarehouseFence implements DeletionFence {
   /** The generation after the latest renewal attempt. If it is still the same at the next, no other writer is renewing. */
   #previousGeneration = 0
   #latest: { readonly atMs: number; readonly status: Promise<WarehouseFenceStatus> } | undefined
+  /** The newest marker, and how far its time in the store was ahead of the monotonic clock when it was first listed. */
+  #newest: { readonly name: string; readonly offsetMs: number } | undefined
 
   constructor(options: WarehouseFenceOptions) {
     this.#options = options
@@ -76,6 +78,10 @@ export class WarehouseFence implements DeletionFence {
   /** It writes nothing, so that deletions can free a store that is full. */
   async mayDelete(): Promise<boolean> {
     return (await this.#inspect()).status.state === 'held'
+  }
+
+  warehouseNowMs(): number {
+    return this.#options.env.clock.monotonicMs() + (this.#newest?.offsetMs ?? -Infinity)
   }
 
   /** Takes the lease at an operator's request, which fences every other copy of the cluster. Returns false if it must be repeated. */
@@ -124,6 +130,10 @@ export class WarehouseFence implements DeletionFence {
     const { env, store, record } = this.#options
     // A marker is committed before it is written, so metadata that is read after the listing knows this cluster's markers.
     const markers = await listLeaseMarkers(store)
+    const newest = markers.at(-1)
+    if (newest !== undefined && newest.name !== this.#newest?.name) {
+      this.#newest = { name: newest.name, offsetMs: newest.modifiedMs - env.clock.monotonicMs() }
+    }
     const { lease, isCopy } = await record.read()
     this.#first ??= { atMs: env.clock.monotonicMs(), generation: lease?.generation ?? 0 }
     const conclude = (status: WarehouseFenceStatus, isStale = false) => ({ status, markers, lease, isStale })

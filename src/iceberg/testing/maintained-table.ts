@@ -10,6 +10,8 @@ import { MemoryTable } from './memory-table.ts'
 export class MaintainedTable extends MemoryTable {
   settings: MaintenanceSettings = { generation: 1, snapshotRetentionMs: TABLE_DAY_MS, retentionMs: -1 }
   holdsLease = true
+  /** How far the writer's clock is ahead of the warehouse's. */
+  clockLeadMs = 0
   rewrittenRows = 0
   maintenance: TableMaintenance
   readonly #limits: Partial<MaintenanceLimits>
@@ -25,7 +27,10 @@ export class MaintainedTable extends MemoryTable {
     return new TableMaintenance({
       env: this.env,
       limits: this.#limits,
-      fence: { mayDelete: () => Promise.resolve(this.holdsLease) },
+      fence: {
+        mayDelete: () => Promise.resolve(this.holdsLease),
+        warehouseNowMs: () => this.time.nowMs() - this.clockLeadMs,
+      },
       mergeFiles: async (table, inputs) => {
         const rows = await this.rowsIn(inputs)
         this.rewrittenRows += rows.length

@@ -19,15 +19,20 @@ export interface LeaseMarker {
   readonly id: string
 }
 
+export interface ListedLeaseMarker extends LeaseMarker {
+  /** By the store's clock. */
+  readonly modifiedMs: number
+}
+
 /** Lists the lease markers in the bucket. Fails with ObjectStoreError. */
-export async function listLeaseMarkers(store: LeaseMarkerStore): Promise<readonly LeaseMarker[]> {
-  const markers: LeaseMarker[] = []
+export async function listLeaseMarkers(store: LeaseMarkerStore): Promise<readonly ListedLeaseMarker[]> {
+  const markers: ListedLeaseMarker[] = []
   let after: string | undefined
   do {
     const { objects, more } = await store.list(LEASE_FOLDER, after)
-    for (const { name } of objects) {
+    for (const { name, modifiedMs } of objects) {
       const [, generation, id] = NAME.exec(name) ?? []
-      if (id !== undefined) markers.push({ name, generation: Number(generation), id })
+      if (id !== undefined) markers.push({ name, generation: Number(generation), id, modifiedMs })
     }
     after = more ? objects.at(-1)?.name : undefined
   } while (after !== undefined)
