@@ -1,6 +1,6 @@
 // The only place where a table's objects are deleted. An object enters with the committed version that proves it garbage, and waits
-// for the queries in flight. The wait runs on the monotonic clock, so no wall clock can shorten it. The queue is only in memory: after
-// a restart, the search for orphans finds its objects again.
+// for the queries in flight. The wait runs on the monotonic clock. The queue is only in memory: after a restart, a listing finds its
+// objects again, and the warehouse's clock tells how long they have waited.
 
 import { assert } from '../../base/assert.ts'
 import type { Clock } from '../../env/env.ts'
@@ -20,6 +20,7 @@ interface Proof {
   readonly commitCount: number
   readonly snapshotId: bigint | undefined
   readonly sequenceNumber: number
+  /** When the object was garbage at the latest, on the monotonic clock. */
   readonly atMs: number
 }
 
@@ -31,7 +32,6 @@ export class DeletionQueue {
   readonly #clock: Clock
   readonly #fence: Pick<DeletionFence, 'mayDelete'>
   readonly #delayMs: number
-  /** Oldest first. */
   readonly #proofs = new Map<string, Proof>()
 
   constructor(options: { clock: Clock; fence: Pick<DeletionFence, 'mayDelete'>; delayMs: number }) {
@@ -44,12 +44,15 @@ export class DeletionQueue {
     return this.#proofs.has(name)
   }
 
-  add(names: readonly string[], table: IcebergTable): void {
+  /** `waitedMs` is how long the objects are known to have been garbage. */
+  add(names: readonly string[], table: IcebergTable, waitedMs = 0): void {
     const { uuid, commitCount, snapshotId } = table
     const { sequenceNumber } = table.state
-    const proof = { uuid, commitCount, snapshotId, sequenceNumber, atMs: this.#clock.monotonicMs() }
+    const proof = { uuid, commitCount, snapshotId, sequenceNumber, atMs: this.#clock.monotonicMs() - waitedMs }
     for (const name of names) {
-      if (this.#proofs.size < QUEUED_MAX && !this.#proofs.has(name)) this.#proofs.set(name, proof)
+      const queued = this.#proofs.get(name)
+      if (queued === undefined ? this.#proofs.size < QUEUED_MAX : proof.atMs < queued.atMs)
+        this.#proofs.set(name, proof)
     }
   }
 
@@ -72,9 +75,10 @@ export class DeletionQueue {
 
   #due(): [string, Proof][] {
     const due: [string, Proof][] = []
+    const nowMs = this.#clock.monotonicMs()
     for (const entry of this.#proofs) {
-      if (due.length === DELETED_PER_RUN_MAX || this.#clock.monotonicMs() - entry[1].atMs < this.#delayMs) break
-      due.push(entry)
+      if (due.length === DELETED_PER_RUN_MAX) break
+      if (nowMs - entry[1].atMs >= this.#delayMs) due.push(entry)
     }
     return due
   }

@@ -1,5 +1,8 @@
 // Finds objects by listing the table's folder: leftovers of failed commits, superseded metadata files, and whatever an earlier
 // process had no time to delete. Only objects that Chronik named before the table's latest commit qualify.
+//
+// An object that is named for a commit was written after the commit before. So its modification time tells, by the warehouse's clock,
+// when that earlier commit had happened at the latest.
 
 import type { TableObject } from '../table/layout.ts'
 import type { IcebergTable } from '../table/table.ts'
@@ -10,39 +13,53 @@ import { readLiveFiles } from './file-index.ts'
 /** The most objects that one search returns. The next search finds the rest. */
 const FOUND_MAX = 100_000
 
+/** The number of the latest commit that expired snapshots. */
+export const EXPIRY_COMMIT_PROPERTY = 'chronik.expiry-commit'
+
 export interface OrphanObject extends TableObject {
   readonly name: string
+  /** Since when no query can have begun to use it, by the warehouse's clock. Infinity if that is unknown. */
+  readonly unusedSinceMs: number
 }
 
 /** A metadata file can become current only through the commit that it is named for, so these never will. */
-export async function findSupersededMetadata(table: IcebergTable): Promise<string[]> {
+export async function findSupersededMetadata(table: IcebergTable): Promise<OrphanObject[]> {
   const { warehouse } = table.context
   const { layout } = table.manifestStore
   const current = warehouse.nameOf(table.version.metadataUrl)
-  const names: string[] = []
-  for await (const { name } of objectsInFolder(warehouse.store, layout.folderOf('metadata'))) {
-    if (name !== current && (layout.parse(name)?.commit ?? Infinity) <= table.commitCount) names.push(name)
-    if (names.length === FOUND_MAX) break
+  const found: (TableObject & { readonly name: string })[] = []
+  const writtenMs = new Map<number, number>()
+  for await (const { name, modifiedMs } of objectsInFolder(warehouse.store, layout.folderOf('metadata'))) {
+    const object = layout.parse(name)
+    if (object === undefined || object.commit > table.commitCount) continue
+    writtenMs.set(object.commit, modifiedMs)
+    if (name !== current) found.push({ ...object, name })
+    if (found.length === FOUND_MAX) break
   }
-  return names
+  // The next commit superseded the file.
+  return found.map((object) => ({ ...object, unusedSinceMs: writtenMs.get(object.commit + 2) ?? Infinity }))
 }
 
 /** Returns the manifests, manifest lists and data files that were written before `beforeMs`, and that no snapshot refers to. */
 export async function findOrphans(table: IcebergTable, beforeMs: number): Promise<OrphanObject[]> {
   const { warehouse, catalog } = table.context
   const { layout } = table.manifestStore
-  const orphans: OrphanObject[] = []
+  const orphans: (TableObject & { readonly name: string })[] = []
+  // Only an expiry takes the last reference to an object away. In an external catalog, others expire snapshots too.
+  const expiryCommit = catalog.isExclusive ? Number(table.properties[EXPIRY_COMMIT_PROPERTY] ?? 0) : Infinity
+  let unusedSinceMs = Infinity
   let referenced: ReadonlySet<string | undefined> | undefined
   for (const kind of catalog.isExclusive ? (['manifest', 'data'] as const) : (['manifest'] as const)) {
     for await (const { name, modifiedMs } of objectsInFolder(warehouse.store, layout.folderOf(kind))) {
       const object = layout.parse(name)
-      if (object === undefined || object.commit > table.commitCount || !(modifiedMs < beforeMs)) continue
+      if (object === undefined || object.commit > table.commitCount) continue
+      if (object.commit > expiryCommit && modifiedMs < unusedSinceMs) unusedSinceMs = modifiedMs
+      if (orphans.length === FOUND_MAX || !(modifiedMs < beforeMs)) continue
       referenced ??= await referencedNamesOf(table)
       if (!referenced.has(name)) orphans.push({ ...object, name })
-      if (orphans.length === FOUND_MAX) return orphans
     }
   }
-  return orphans
+  return orphans.map((object) => ({ ...object, unusedSinceMs }))
 }
 
 /** Fails if any manifest list or manifest cannot be read, because an incomplete set proves nothing. */

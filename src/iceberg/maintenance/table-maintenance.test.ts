@@ -200,3 +200,21 @@ test('a writer whose clock is ahead drops no day and expires no snapshot early',
   assert.match(lake.env.log.texts[0]!, /clock is ahead of the warehouse's/)
   assert.deepEqual(await lake.rows(await lake.maintain(table, 8 * TABLE_DAY_MS)), [])
 })
+
+test('writers that each live for 20 minutes delete old objects, but none within its hour', async () => {
+  const lake = new MaintainedTable({ smallFilesMax: 3, orphanAgeMs: HOUR_MS })
+  const { before, after } = await merged(lake)
+  const garbage = await lake.neededNames(before)
+  let table = await lake.maintain(after, 25 * HOUR_MS)
+  assert.ok(!table.snapshots.some(({ id }) => id === before.snapshotId))
+  const left = () => garbage.filter((name) => !name.includes('.metadata.') && lake.store.objects.has(name)).length
+  const counts = [left()]
+  for (let writer = 0; writer < 4; writer++) {
+    lake.maintenance = lake.newMaintenance()
+    for (let i = 0; i < 4; i++) table = await lake.maintain(await lake.append(table), 5 * MINUTE_MS - 1)
+    counts.push(left())
+  }
+  assert.deepEqual(counts, [9, 9, 9, 9, 0])
+  assert.ok(!lake.store.objects.has(lake.warehouse.nameOf(before.version.metadataUrl)))
+  assert.deepEqual(await lake.rows(table), upTo(19))
+})

@@ -15,7 +15,7 @@ import { chooseExpiredSnapshots, findExpiredObjects } from './expiry.ts'
 import { DataFileIndex, type IndexedFile, type IndexedManifest, readLiveFiles } from './file-index.ts'
 import { MAINTENANCE_LIMITS, type MaintenanceLimits } from './limits.ts'
 import { chooseFilesToMerge } from './merge-plan.ts'
-import { findOrphans, findSupersededMetadata, type OrphanObject } from './orphans.ts'
+import { EXPIRY_COMMIT_PROPERTY, findOrphans, findSupersededMetadata, type OrphanObject } from './orphans.ts'
 
 export interface TableMaintenanceOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
@@ -75,9 +75,9 @@ export class TableMaintenance {
     const { targetFileBytes, deletionDelayMs } = this.#limits
     this.#index = new DataFileIndex(targetFileBytes / 2)
     this.#deletions = new DeletionQueue({ clock: options.env.clock, fence: options.fence, delayMs: deletionDelayMs })
-    // The search reads every manifest, which a process that keeps restarting should not repeat.
-    this.#pause('find orphans', deletionDelayMs)
-    // Until the warehouse's lease is renewed, its clock is known only from an old marker.
+    // Until the warehouse's lease is renewed, its clock is known only from an old marker, and nothing may be deleted. Besides, the
+    // search reads every manifest, which a process that keeps crashing should not repeat.
+    this.#pause('find orphans', deletionDelayMs / METADATA_SWEEPS_PER_DELAY)
     this.#pause('compare clocks', this.#limits.retryMs)
   }
 
@@ -121,7 +121,10 @@ export class TableMaintenance {
       oldestPendingCommit,
       schema: table.schema,
       checkpoint: { ...table.checkpoint, generation: settings.generation },
-      properties: files.properties ?? {},
+      properties: {
+        ...files.properties,
+        ...(expired.length > 0 && { [EXPIRY_COMMIT_PROPERTY]: String(table.commitCount + 1) }),
+      },
     })
     // An unknown outcome proves nothing. Whatever it leaves behind, a later search finds as orphans.
     if (outcome.kind !== 'committed') return { ...unchanged, table: undefined }
@@ -169,7 +172,7 @@ export class TableMaintenance {
   /** An external catalog writes and deletes its metadata files itself. */
   async #sweepMetadata(table: IcebergTable): Promise<void> {
     if (!table.context.catalog.isExclusive || table.commitCount === this.#sweptCommitCount) return
-    this.#deletions.add(await findSupersededMetadata(table), table)
+    this.#queueOrphans(await findSupersededMetadata(table), table)
     this.#sweptCommitCount = table.commitCount
     this.#pause('find old metadata', this.#limits.deletionDelayMs / METADATA_SWEEPS_PER_DELAY)
   }
@@ -181,13 +184,11 @@ export class TableMaintenance {
   }
 
   #queueOrphans(orphans: readonly OrphanObject[], table: IcebergTable): void {
-    for (const { kind, commit, name } of orphans) {
+    const nowMs = this.#options.fence.warehouseNowMs()
+    for (const { kind, commit, name, unusedSinceMs } of orphans) {
       assert(kind !== 'data' || commit < table.state.oldestPendingCommit, () => `the orphan ${name} can be committed`)
+      this.#deletions.add([name], table, nowMs > unusedSinceMs ? nowMs - unusedSinceMs : 0)
     }
-    this.#deletions.add(
-      orphans.map(({ name }) => name),
-      table,
-    )
   }
 
   async #changeFiles(table: IcebergTable, { retentionMs }: MaintenanceSettings): Promise<FileChange> {
