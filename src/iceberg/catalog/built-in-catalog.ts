@@ -2,6 +2,7 @@
 // the store needs no conditional writes.
 
 import { getOrInsert } from '../../base/get-or-insert.ts'
+import { ICEBERG_METADATA_BYTES_MAX } from '../../base/iceberg-table.ts'
 import type { Random } from '../../env/env.ts'
 import { objectBody } from '../../objects/object-body.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
@@ -13,6 +14,7 @@ import {
   type IcebergSnapshot,
   parseIcebergJson,
   printIcebergJson,
+  type StoredIcebergSchema,
 } from '../table/metadata.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 import type { Warehouse } from '../table/warehouse.ts'
@@ -38,10 +40,10 @@ export interface BuiltInCatalogOptions {
   readonly random: Random
 }
 
-/** Older schemas are dropped. Columns are never removed or renamed, so the current schema also reads the snapshots that used them. */
+/** Older schemas are dropped. Columns are never removed or renamed, so a later schema also reads the snapshots that used them. */
 const SCHEMAS_MAX = 16
-/** The largest metadata file that nodes serve. */
-const METADATA_BYTES_MAX = 16 * 1024 * 1024
+/** For all schemas before the current one. */
+const EARLIER_SCHEMAS_BYTES_MAX = 64 * 1024
 
 export class BuiltInCatalog implements TableCatalog {
   readonly isExclusive = true
@@ -100,11 +102,12 @@ export class BuiltInCatalog implements TableCatalog {
   commit({ metadata: base, metadataUrl }: TableVersion, update: TableUpdate): Promise<CatalogOutcome> {
     const { snapshot, schema, commitCount, checkpoint } = update
     const expired = new Set(update.expiredSnapshotIds)
-    const schemas = schema === undefined ? base.schemas : [...base.schemas, schema].slice(-SCHEMAS_MAX)
+    const schemas = schema === undefined ? base.schemas : [...newestSchemasOf(base.schemas), schema]
     const oldestSchemaId = schemas[0]!['schema-id']
+    // DuckDB requires every snapshot to name a schema.
     const retained = (base.snapshots ?? [])
       .filter((one) => expired.size === 0 || !expired.has(one['snapshot-id']))
-      .map((one) => ((one['schema-id'] ?? Infinity) < oldestSchemaId ? { ...one, 'schema-id': undefined } : one))
+      .map((one) => ((one['schema-id'] ?? Infinity) < oldestSchemaId ? { ...one, 'schema-id': oldestSchemaId } : one))
     const metadata: IcebergMetadata = {
       ...base,
       'last-sequence-number': snapshot['sequence-number'],
@@ -126,9 +129,12 @@ export class BuiltInCatalog implements TableCatalog {
   ): Promise<CatalogOutcome> {
     const { warehouse, folder, pointer, random } = this.#options
     const bytes = Buffer.from(this.#print(metadata))
-    if (bytes.length > METADATA_BYTES_MAX) {
+    if (bytes.length > ICEBERG_METADATA_BYTES_MAX) {
       const remedy = 'Lower chronik.iceberg.snapshot.retention.ms, or start a new table in mode raw.'
-      throw new IcebergTableError('refused', `The table's metadata would exceed ${METADATA_BYTES_MAX} bytes. ${remedy}`)
+      throw new IcebergTableError(
+        'refused',
+        `The table's metadata would exceed ${ICEBERG_METADATA_BYTES_MAX} bytes. ${remedy}`,
+      )
     }
     const layout = new TableLayout({ folder, uuid: metadata['table-uuid'], random })
     const metadataName = layout.newName('metadata', change.commitCount)
@@ -149,6 +155,16 @@ export class BuiltInCatalog implements TableCatalog {
     const snapshots = printed.map(({ snapshot }) => snapshot).join()
     return `${head},"snapshots":[${snapshots}],"snapshot-log":[${printed.map(({ logEntry }) => logEntry).join()}]}`
   }
+}
+
+/** Returns the schemas that stay when another is added. */
+function newestSchemasOf(schemas: readonly StoredIcebergSchema[]): readonly StoredIcebergSchema[] {
+  let bytes = 0
+  const newest = schemas.slice(1 - SCHEMAS_MAX)
+  const dropped = newest.findLastIndex(
+    (one) => (bytes += Buffer.byteLength(JSON.stringify(one))) > EARLIER_SCHEMAS_BYTES_MAX,
+  )
+  return newest.slice(dropped + 1)
 }
 
 function randomUuid(random: Random): string {

@@ -18,6 +18,8 @@ export interface MaintenanceLimits {
   readonly manifestsMax: number
   /** At this many snapshots, the oldest expire early, so that frequent commits cannot inflate the metadata. At least 3. */
   readonly snapshotsMax: number
+  /** The same for the snapshots' size in the metadata file, where each repeats the table's location. */
+  readonly snapshotBytesMax: number
   /** The pause after a step of maintenance has failed. */
   readonly retryMs: number
 }
@@ -31,5 +33,6 @@ export const MAINTENANCE_LIMITS: MaintenanceLimits = {
   settledMs: HOUR_MS,
   manifestsMax: 100,
   snapshotsMax: 2000,
+  snapshotBytesMax: 900_000,
   retryMs: HOUR_MS / 6,
 }

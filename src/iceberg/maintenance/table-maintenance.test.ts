@@ -218,3 +218,16 @@ test('writers that each live for 20 minutes delete old objects, but none within 
   assert.ok(!lake.store.objects.has(lake.warehouse.nameOf(before.version.metadataUrl)))
   assert.deepEqual(await lake.rows(table), upTo(19))
 })
+
+test('snapshots expire early if they would take too many bytes', async () => {
+  const lake = new MaintainedTable({ snapshotBytesMax: 5000 })
+  let table = await lake.create()
+  const sizeOf = () => lake.store.objects.get(lake.pointer.name!)!.bytes.length
+  const emptyBytes = sizeOf()
+  for (let i = 0; i < 15; i++) {
+    table = await lake.append(table)
+    assert.ok(sizeOf() - emptyBytes <= 5000)
+    table = await lake.maintain(table)
+  }
+  assert.ok(table.snapshots.length >= 7)
+})

@@ -56,6 +56,8 @@ const TARGET_FILES_PER_RUN_MAX = 2
 const MANIFESTS_PER_DROP_MAX = 100
 /** How many times per deletion delay the superseded metadata files are listed. */
 const METADATA_SWEEPS_PER_DELAY = 6
+/** What a snapshot and its log entry take in a metadata file, apart from the table's location. */
+const SNAPSHOT_BYTES = 420
 /** How far the writer's clock is believed beyond the warehouse's, which is known only to within a few renewals of its lease. */
 const CLOCK_LEAD_MS_MAX = 600_000
 
@@ -156,10 +158,12 @@ export class TableMaintenance {
   }
 
   #chooseExpired(table: IcebergTable, settings: MaintenanceSettings): readonly IcebergSnapshot[] {
+    const { snapshotsMax, snapshotBytesMax } = this.#limits
+    const fitting = Math.floor(snapshotBytesMax / (SNAPSHOT_BYTES + Buffer.byteLength(table.location)))
     return chooseExpiredSnapshots(table, {
       nowMs: this.#nowMs(),
       retentionMs: settings.snapshotRetentionMs,
-      snapshotsMax: this.#limits.snapshotsMax,
+      snapshotsMax: Math.min(snapshotsMax, Math.max(3, fitting)),
     })
   }
 

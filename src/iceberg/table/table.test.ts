@@ -64,7 +64,7 @@ test('a commit cannot move the checkpoint back, remove a field or reuse its id',
   await assert.rejects(withFields(schema.fields.slice(1)), /the field 1 is removed/)
 })
 
-test('only the newest schemas are kept, and no snapshot names a dropped one', async () => {
+test('only the newest schemas are kept, fewer if they are large, and every snapshot names one of them', async () => {
   const lake = new MemoryTable()
   let table = await lake.create()
   for (let id = 3; id < 23; id++) {
@@ -76,9 +76,17 @@ test('only the newest schemas are kept, and no snapshot names a dropped one', as
   assert.deepEqual(loaded.schema, table.schema)
   assert.equal(ids.length, 16)
   assert.deepEqual(
-    loaded.ancestry.flatMap((snapshot) => snapshot['schema-id'] ?? []),
-    ids,
+    loaded.ancestry.map((snapshot) => snapshot['schema-id']),
+    [5, 5, 5, 5, ...ids],
   )
+  for (const id of [23, 24]) {
+    const schema = {
+      fields: [...table.schema.fields, { ...column(id, 'int'), doc: 'é'.repeat(40_000) }],
+      lastColumnId: id,
+    }
+    table = committed(await table.append({ files: [], schema, checkpoint: table.checkpoint }))
+  }
+  assert.equal((await lake.load()).version.metadata.schemas.length, 1)
 })
 
 test('bounds are stored only where they are certain, in the width of their type', async () => {
