@@ -3,10 +3,14 @@
 import { isUtf8 } from 'node:buffer'
 import { asOffset } from '../../../base/brand.ts'
 import * as header from '../../../records/batch-header.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '../../../records/codecs.ts'
 import { BadBatchError, type LogRecord, openRecordCursor, recordsWithoutHeaders } from '../../../records/read.ts'
 import { RecordCursor, type RecordHeader } from '../../../records/record-cursor.ts'
 
+/**
+ * A produced batch may decompress to `max.message.bytes`, so this exceeds the default limit on a request. It can't be unlimited: a
+ * batch that exhausts the writer's memory would stop all of its tables.
+ */
+const DECOMPRESSED_BYTES_MAX = 128 * 1024 * 1024
 /** A few kilobytes of a compressed batch can hold enough headers to exhaust the heap. */
 export const ROW_HEADERS_MAX = 100_000
 /** Holds all of a record's headers in Kafka's encoding, if the list cannot. */
@@ -21,7 +25,7 @@ export interface RowRecord extends LogRecord {
 export function openBatch(batch: Uint8Array): Uint8Array | string {
   let cursor: RecordCursor
   try {
-    cursor = openRecordCursor(batch, 0, UNCOMPRESSED_BYTES_MAX)
+    cursor = openRecordCursor(batch, 0, DECOMPRESSED_BYTES_MAX)
   } catch (error) {
     if (error instanceof BadBatchError) return error.message
     throw error

@@ -233,6 +233,11 @@ test('an unreadable batch becomes one row that holds it', async () => {
   assert.match(rows[1]!.error!, /2 records, but declares 1/)
 })
 
+test('a batch that decompresses to more than 64 MiB has a row for each record', async () => {
+  const batch = testBatch([new Uint8Array(64 * 1024 * 1024), 'a'], 0, { codec: 'zstd' })
+  assert.deepEqual(offsetsOf(await prefixes(new Registry().request(batch, { mode: 'raw' }))), [[0, 1]])
+})
+
 test('a record with too many headers keeps them in their encoding', async () => {
   const headers = Array.from({ length: 100_001 }, () => ({ key: Buffer.of(), value: null }))
   const [[row] = []] = await prefixes(new Registry().request(testBatch([{ headers }])))
