@@ -1,6 +1,7 @@
 // Finds the column of each field of a source schema. A field takes the first column that suits it, and columns are only appended and
 // widened, so a schema's fields keep their columns for ever.
 
+import { widthOf } from '../../../query/columns/buffer.ts'
 import { type Column, type ColumnType, UNKNOWN_TYPE } from '../../../query/columns/types.ts'
 import type { IcebergField, IcebergType } from '../../table/schema.ts'
 import { type ColumnOrigin, parseOrigin } from './column-origin.ts'
@@ -52,6 +53,15 @@ function canBecome(column: IcebergType, source: ColumnType): boolean {
   return source.kind === 'MAP' && canBecome(column.value, source.element)
 }
 
+/** The type of a list or map that has a column. */
+export type BoundListType = Extract<ColumnType, { readonly element: ColumnType }> & {
+  /** What each element takes in DuckDB's vectors for the columns that the source lacks, although they are null. */
+  readonly paddingBytes: number
+}
+
+const inlineBytesOf = (type: ColumnType): number =>
+  type.kind === 'STRUCT' ? type.fields.reduce((sum, field) => sum + inlineBytesOf(field.type), 0) : widthOf(type)
+
 export interface FieldBinding {
   /** The fields that have columns, each with its column's name and a type that has the column's layout in memory. */
   readonly fields: readonly Column[]
@@ -81,8 +91,12 @@ export function bindFields(columns: readonly IcebergField[], source: readonly Co
       return type.kind === 'STRUCT' ? { kind: 'STRUCT', fields: bindStruct(column.fields, type.fields) } : undefined
     }
     if (!('element' in type)) return undefined
-    const element = bindType(column.type === 'list' ? column.element : column.value, type.element)
-    return element && { kind: type.kind, element }
+    const stored = column.type === 'list' ? column.element : column.value
+    const element = bindType(stored, type.element)
+    if (element === undefined) return undefined
+    const paddingBytes = inlineBytesOf(storedTypeOf(stored)) - inlineBytesOf(element)
+    const list: BoundListType = { kind: type.kind, element, paddingBytes }
+    return list
   }
   const fields = bindStruct(columns, source)
   return { fields, isComplete }

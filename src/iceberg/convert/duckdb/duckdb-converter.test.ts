@@ -240,6 +240,16 @@ describe('the DuckDB converter', async () => {
     assert.equal(readdirSync(`${folder}/convert`).length, files.length - 1)
   })
 
+  test("counts a list's elements at the size of the table's struct, however few fields the record has", async () => {
+    const registry = new Registry()
+    const version = (fields: Record<string, unknown>) => registry.avro({ items: list(avroRecord('Item', fields)) })
+    const wide = version(Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`s${i}`, 'string'])))
+    const narrow = version({ flag: 'boolean' })
+    const items = Array.from({ length: 25_000 }, () => ({ flag: true }))
+    const { file } = await convert(registry, [wide({ items: [] }), narrow({ items })])
+    assert.match((await select(file, '_kafka_error'))[1]!, /more than 64 MiB as columns/)
+  })
+
   test('fills the declared fields of JSON, and never rounds', async () => {
     const registry = new Registry()
     const inner = '{"properties":{"__proto__":{"type":"integer"},"__duckdb_field_id":{"type":"integer"}}}'

@@ -1,17 +1,28 @@
-// A column buffer that reports text which it cannot hold exactly. It is a subclass because even a disabled check slows SQL by 5%.
+// A column buffer that reports text which it cannot hold exactly, and counts a list's elements at their size in the table. It is a
+// subclass because even a disabled check slows SQL by 5%.
 
 import { isUtf8 } from 'node:buffer'
 import { type BufferPlace, ColumnBuffer, type ScanState } from '../../../query/columns/buffer.ts'
 import type { ColumnType } from '../../../query/columns/types.ts'
+import type { BoundListType } from '../columns/match-fields.ts'
 
 const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 
 export class CheckedBuffer extends ColumnBuffer {
   readonly #checksText: boolean
+  readonly #state: ScanState
+  readonly #paddingBytes: number
 
   constructor(type: ColumnType, place: BufferPlace, state: ScanState) {
     super(type, place, state)
     this.#checksText = state.onLoss !== undefined && type.kind !== 'BLOB'
+    this.#state = state
+    this.#paddingBytes = (type as Partial<BoundListType>).paddingBytes ?? 0
+  }
+
+  override addElement(row: number): number {
+    this.#state.bytes += this.#paddingBytes
+    return super.addElement(row)
   }
 
   override setBytes(row: number, bytes: Uint8Array, start: number, end: number): void {
