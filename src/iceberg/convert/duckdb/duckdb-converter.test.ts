@@ -15,6 +15,8 @@ import { expectedRows, rowDifference } from '../compare-rows.ts'
 import type { Converter, ConvertRequest, RowDigest, ScratchFile } from '../converter.ts'
 import { openDatabase } from './database.ts'
 import { openDuckDbConverter } from './duckdb-converter.ts'
+import { checkMerged } from './merge.ts'
+import { writeParquet } from './parquet.ts'
 
 const BASE_COLUMNS = BASE_SCHEMA.fields.length
 const logical = (type: string, logicalType: string, rest = {}): object => ({ type, logicalType, ...rest })
@@ -238,6 +240,24 @@ describe('the DuckDB converter', async () => {
     assert.deepEqual(readdirSync(`${folder}/convert`), files)
     await first.file.remove()
     assert.equal(readdirSync(`${folder}/convert`).length, files.length - 1)
+  })
+
+  test('refuses a merged file in which a value differs, or one row stands for another', async () => {
+    const { connection } = database
+    const fields = BASE_SCHEMA.fields.filter(({ name }) => name === '_kafka_offset' || name === '_kafka_headers')
+    const write = async (rows: string): Promise<string> => {
+      const path = `${folder}/copy-${++copies}`
+      const from = `(SELECT c2::BIGINT AS c2, c6::STRUCT(key VARCHAR, value BLOB)[] AS c6 FROM (VALUES ${rows}) t(c2, c6))`
+      await writeParquet(connection, { from, fields, path })
+      return path
+    }
+    const header = (value: string) => `[{key: 'k', value: '${value}'}]`
+    const inputs = [await write('(1, [])'), await write(`(2, ${header('a')})`)]
+    const check = async (rows: string) => checkMerged(connection, { fields, inputs, output: await write(rows) })
+    await check(`(2, ${header('a')}), (1, [])`)
+    for (const rows of [`(1, []), (2, ${header('b')})`, `(1, NULL), (2, ${header('a')})`, '(1, []), (1, [])']) {
+      await assert.rejects(check(rows), /has 2 rows with the checksum \d+, but its inputs have 2 rows/)
+    }
   })
 
   test("counts a list's elements at the size of the table's struct, however few fields the record has", async () => {

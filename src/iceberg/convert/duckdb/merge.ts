@@ -13,6 +13,11 @@ export interface MergeJob {
 export async function mergeParquet(connection: DuckDBConnection, { fields, inputs, output }: MergeJob): Promise<void> {
   await checkFieldIds(connection, inputs, { fields, isExhaustive: true })
   await writeParquet(connection, { from: parquetSource(inputs, fields), fields, path: output })
+  await checkMerged(connection, { fields, inputs, output })
+}
+
+/** Throws unless the output has the rows of the inputs. */
+export async function checkMerged(connection: DuckDBConnection, { fields, inputs, output }: MergeJob): Promise<void> {
   const before = await checksumOf(connection, inputs, fields)
   const after = await checksumOf(connection, [output], fields)
   if (before !== after) throw new Error(`The merged file has ${after}, but its inputs have ${before}.`)
@@ -24,8 +29,10 @@ async function checksumOf(
   paths: readonly string[],
   fields: readonly IcebergField[],
 ): Promise<string> {
+  // DuckDB gives a null the same hash as an empty list, and as a struct of nulls.
+  const nested = fields.filter(({ type }) => typeof type !== 'string').map((field) => `${columnAlias(field)} IS NULL`)
   const result = await connection.runAndReadAll(
-    `SELECT count(*), sum(hash(${fields.map(columnAlias).join()})) FROM ${parquetSource(paths, fields)}`,
+    `SELECT count(*), sum(hash(${[...fields.map(columnAlias), ...nested].join()})) FROM ${parquetSource(paths, fields)}`,
   )
   const [count, sum] = result.getRows()[0] as [bigint, bigint]
   return `${count} rows with the checksum ${sum}`
