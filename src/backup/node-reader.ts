@@ -262,7 +262,12 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
   /** Updates the fetch position, unless the host has dropped the partition. */
   #updatePlace(led: LedPartition<P>): void {
     const key = fetchPositionKey(led.partition)
-    if (this.#led.get(key) === led) this.#places.set(key, led.partition.place(led.epoch))
+    if (this.#led.get(key) !== led) return
+    const place = led.partition.place(led.epoch)
+    // Without a session, the broker fills each response in the order of the request, so a partition that was served goes last.
+    if (this.#host.limits.isSessionless === true && place.offset !== this.#places.get(key)?.offset)
+      this.#places.delete(key)
+    this.#places.set(key, place)
   }
 
   #onFetchError(led: LedPartition<P>, code: number, lost: LedPartition<P>[]): void {

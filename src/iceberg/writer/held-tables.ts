@@ -1,6 +1,5 @@
 // The tables that a writer holds, and their reconciliation with the cluster's metadata.
 
-import { messageOfError } from '../../base/error-text.ts'
 import type { IcebergTableState } from '../../base/iceberg-table.ts'
 import {
   claimIcebergTable,
@@ -98,17 +97,29 @@ export class HeldTables {
     topic: IcebergTopic | undefined,
     record: IcebergTableState | undefined,
   ): Promise<void> {
-    const { cluster, log } = this.#services
+    const { log, limits } = this.#services
     const { claim, lostTo } = table
     const isClaimed =
       record?.tableId === claim.tableId && record.generation === claim.generation && record.writerId === this.#writerId
     if (topic !== undefined) table.topic = topic
+    table.limitCache(limits.cachedSnapshotsMax / this.#tables.size)
     if (!isClaimed || topic === undefined || lostTo !== undefined) table.retire()
     if (!table.isRetiring || table.isBusy) return
-    if (isClaimed) await releaseIcebergTable(cluster, claim)
+    // A table is also missing from the description if this writer may no longer describe its topic. Another writer may.
+    if (isClaimed || record === undefined) await this.#release(claim)
     if (lostTo !== undefined && lostTo > claim.generation) this.#generationsSeen.set(claim.topicId, lostTo)
     this.#tables.delete(claim.topicId)
     log.info('no longer writing an Iceberg table', { topic: claim.topic })
+  }
+
+  /** A refusal concerns this table alone, so it must not end the reconciliation of the others. */
+  async #release(claim: IcebergTableState): Promise<void> {
+    try {
+      await releaseIcebergTable(this.#services.cluster, claim)
+    } catch (error) {
+      if (!isRefusalOfTable(error)) throw error
+      this.#services.log.warn('an Iceberg table could not be released', { topic: claim.topic, reason: error.message })
+    }
   }
 
   async #claim(topic: IcebergTopic, record: IcebergTableState | undefined, clusterId: string): Promise<void> {
@@ -128,16 +139,18 @@ export class HeldTables {
       this.#tables.set(topicId, new TableWriter(this.#services, { claim, topic, clusterId }))
       log.info('writing an Iceberg table', { topic: name, generation })
     } catch (error) {
-      if (!(error instanceof KafkaError) || error.retriable || error.error === 'CLUSTER_AUTHORIZATION_FAILED')
-        throw error
+      if (!isRefusalOfTable(error)) throw error
       const grant = `; run "chronik acl add --user WRITER --allow read --topic ${name}"`
-      const reason = messageOfError(error) + (error.error === 'TOPIC_AUTHORIZATION_FAILED' ? grant : '')
+      const reason = error.message + (error.error === 'TOPIC_AUTHORIZATION_FAILED' ? grant : '')
       if (this.#refusals.get(topicId)?.reason !== reason)
         log.warn('the cluster refuses this writer a table', { topic: name, reason })
       this.#refusals.set(topicId, { topic: name, reason, untilMs: cluster.env.clock.monotonicMs() + limits.retryMsMax })
     }
   }
 }
+
+const isRefusalOfTable = (error: unknown): error is KafkaError =>
+  error instanceof KafkaError && !error.retriable && error.error !== 'CLUSTER_AUTHORIZATION_FAILED'
 
 const keysOf = <T>(map: ReadonlyMap<string, T>, includes: (value: T) => boolean): Set<string> =>
   new Set([...map].filter(([, value]) => includes(value)).map(([key]) => key))

@@ -104,10 +104,14 @@ export class IcebergWriter {
       this.#stopping.abort()
       this.#tables.close()
       this.#scheduler.stop()
-      // Wait for the loops too, so that no late renewal undoes the release.
-      await raceTimeout(timers, Promise.all([turns, ...loops]), stopMs)
+      await raceTimeout(timers, turns, stopMs)
       for (const reader of this.#readers) reader.close()
-      if (this.#hasLease) await raceTimeout(timers, this.#release(), RELEASE_MS)
+      // The loops must end first, so that no late renewal undoes the release.
+      await raceTimeout(
+        timers,
+        Promise.all(loops).then(() => this.#release()),
+        RELEASE_MS,
+      )
     }
   }
 
@@ -145,8 +149,8 @@ export class IcebergWriter {
   }
 
   /** If it fails, the lease expires a little later. */
-  #release(): Promise<void> {
-    return this.#renew(0).catch((error: unknown) => this.#warn('release its tables', error))
+  async #release(): Promise<void> {
+    if (this.#hasLease) await this.#renew(0).catch((error: unknown) => this.#warn('release its tables', error))
   }
 
   /** Runs `step`, which returns the pause before the next, until the writer stops. */

@@ -40,6 +40,8 @@ export interface WriterLimits {
   /** The size of the batches that are fetched for one conversion. */
   readonly chunkBytes: number
   readonly filesPerCommitMax: number
+  /** Over all tables. A table with more than its share of these is loaded again for each round. */
+  readonly cachedSnapshotsMax: number
   /** A round with a backlog commits after this long, or after `commit.ms` if that is shorter. */
   readonly roundMsMax: number
   /** The same limit while other tables wait for their turn. */
@@ -65,6 +67,7 @@ export const WRITER_LIMITS: WriterLimits = {
   roundsMax: 4,
   chunkBytes: CONVERT_BYTES_TARGET,
   filesPerCommitMax: 100,
+  cachedSnapshotsMax: 20_000,
   roundMsMax: 60_000,
   contendedRoundMsMax: 5_000,
   stallMs: 5_000,

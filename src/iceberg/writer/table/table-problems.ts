@@ -1,6 +1,7 @@
 // The reasons why a table does not advance, each with its remedy, as `chronik iceberg status` prints them.
 
 import { messageOfError } from '../../../base/error-text.ts'
+import { Failure } from '../../../base/failure.ts'
 import type { IcebergProblem, IcebergTableRecord } from '../../../base/iceberg-table.ts'
 import { ClientError, KafkaError, RequestError } from '../../../client/client-error.ts'
 import { DiskError } from '../../../env/disk.ts'
@@ -82,6 +83,7 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
   if ([KafkaError, RequestError, ClientError].some((type) => error instanceof type)) {
     return blocked('cluster', true, 'Check that the writer reaches every node, and run "chronik cluster status".')
   }
+  if (error instanceof Failure) return blocked('settings', false, "Correct the writer's settings, and start it again.")
   if (error instanceof DiskError) {
     return blocked(
       'scratch',

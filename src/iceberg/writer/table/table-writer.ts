@@ -96,6 +96,12 @@ export class TableWriter {
     return this.#reporter.problem
   }
 
+  /** Forgets the table's metadata between two turns if it has more snapshots than this. */
+  limitCache(snapshotsMax: number): void {
+    const committer = this.isBusy ? undefined : this.#open?.committer
+    if (committer?.table !== undefined && committer.table.ancestry.length > snapshotsMax) committer.table = undefined
+  }
+
   /** Lets a running turn commit what it has read, and starts no other. */
   retire(): void {
     this.#isRetiring = true
@@ -229,7 +235,7 @@ export class TableWriter {
     const { counts, log } = this.#services
     const problem = problemOfError(error, this.claim)
     counts.failures += 1
-    if (problem.kind === UNEXPECTED && !this.#isRetiring) {
+    if (problem.kind === UNEXPECTED && problem.message !== this.problem?.message && !this.#isRetiring) {
       log.error('an Iceberg table could not be written', { topic: this.topic.name, error: stackOfError(error) })
     }
     return problem
