@@ -38,6 +38,7 @@ const queryTests = (file: string, ...flags: string[]): Command => [
 
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
 const LINK_CASES: Command = ['node', 'verify/sim/features/link/cases.ts']
+const ICEBERG_CASES: Command = ['node', 'verify/sim/features/iceberg/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
 export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
@@ -175,6 +176,12 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     full: [task('sim', '--mode link --seeds 500'), task('sim', '--mode link --bugs --nodes 1'), LINK_CASES],
     sample: [task('sim', '--mode link --seeds 100 --minutes 0.2'), LINK_CASES],
+  },
+  {
+    name: 'iceberg-simulation',
+    what: 'Iceberg writers under kills, pauses and lost responses in the simulation: every snapshot has each record once',
+    full: [task('sim', '--mode iceberg --seeds 500'), task('sim', '--mode iceberg --bugs'), ICEBERG_CASES],
+    sample: [task('sim', '--mode iceberg --seeds 100 --minutes 0.1'), ICEBERG_CASES],
   },
   {
     name: 'combined',

@@ -1,6 +1,7 @@
 // The features of the simulation, and the profiles that `--mode` names. A profile is a list of features and a kind of fault plan.
 
 import { consumers } from './features/consumers/feature.ts'
+import { iceberg } from './features/iceberg/feature.ts'
 import { link } from './features/link/feature.ts'
 import { membership } from './features/membership/feature.ts'
 import { operators } from './features/operators/feature.ts'
@@ -28,6 +29,7 @@ export const FEATURES: readonly Feature[] = [
   replication,
   tiering,
   shards,
+  iceberg,
 ]
 
 export interface Profile {
@@ -65,6 +67,7 @@ export const PROFILES = {
   registry: { faults: 'aimed', features: [registry] },
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
+  iceberg: { faults: 'own', features: [iceberg] },
   combined: {
     faults: 'aimed',
     features: [membership, transactions, queues, registry, link, tiering],

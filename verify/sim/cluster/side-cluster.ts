@@ -58,6 +58,24 @@ export class SecondaryCluster implements ClusterHandle {
     this.#restartAtMs.set(id, this.#world.nowMs + downMs)
   }
 
+  /** Replaces the node's disk with an empty one, and accepts the loss of the partitions that had no other replica. */
+  async loseDisk(id: number): Promise<void> {
+    this.crash(id, 'kill', Infinity)
+    this.host(id).wipe()
+    const refusal = await this.#nodes.begin(id).then(() => 'it started', String)
+    this.#nodes.lostDirectories.set(id, /--lost-directory (\S+):/.exec(refusal)![1]!)
+    this.crash(id, 'kill', 0)
+    const { losses } = this.#nodes.node(this.ids.find((other) => other !== id)!)
+    for (let hasAccepted = false; ; await this.#world.sleep(500)) {
+      const found = await losses.losses()
+      if (found === undefined || !this.isServing) continue
+      const { newDisks, partitions } = found
+      if (hasAccepted && newDisks.length === 0 && partitions.length === 0) return
+      const done = await losses.acceptLoss({ newDisks, partitions: partitions.filter(({ why }) => why === null) })
+      hasAccepted ||= (done?.partitions.length ?? 0) > 0
+    }
+  }
+
   /** Starts each stopped node whose restart is due. The cluster's owner calls this every `RESTART_CHECK_INTERVAL_MS`. */
   supervise(): void {
     for (const id of this.ids) {

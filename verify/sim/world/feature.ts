@@ -4,6 +4,7 @@ import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { BuildMix } from '../cluster/builds.ts'
 import type { ForcedPlanChoices, Plan, PlanOverrides } from '../cluster/plan.ts'
+import type { ForcedIcebergChoices } from '../features/iceberg/plan.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
@@ -11,7 +12,11 @@ import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
 /** The choices that a profile, a feature or a planted bug fixes, instead of leaving them to the seed. */
-export type SeedConstraints = ForcedPlanChoices & ForcedLinkChoices & ForcedMembershipChoices & ForcedOperatorChoices
+export type SeedConstraints = ForcedPlanChoices &
+  ForcedLinkChoices &
+  ForcedMembershipChoices &
+  ForcedOperatorChoices &
+  ForcedIcebergChoices
 
 /** The inputs from which a seed's plans are drawn. */
 export interface SeedSpec {

@@ -1,0 +1,277 @@
+// Cases of the Iceberg writer that random seeds reach rarely or never. `npm run verify iceberg-simulation` runs this file.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { addAcls, removeAcls } from '../../../../src/client/admin/acls.ts'
+import { alterConfig } from '../../../../src/client/admin/configs.ts'
+import { describeIceberg, dropIcebergTable } from '../../../../src/client/admin/iceberg.ts'
+import { alterQuotas } from '../../../../src/client/admin/quotas.ts'
+import { deleteTopic } from '../../../../src/client/admin/topics.ts'
+import { findOffsets } from '../../../../src/client/partition-offsets.ts'
+import type { Env } from '../../../../src/env/env.ts'
+import { sleepFor } from '../../../../src/env/retry.ts'
+import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
+import { answerOf, FAKE_CATALOG_URL, FakeRestCatalog } from '../../../../src/iceberg/testing/fake-rest-catalog.ts'
+import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
+import { SIM_S3_CONFIGS, SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
+import { fetch } from '../../../../src/protocol/messages/fetch.ts'
+import { type AclBinding, PatternType, Permission } from '../../../../src/security/acl-binding.ts'
+import { AclOperation, AclResource } from '../../../../src/security/acl-operations.ts'
+import { IcebergCluster } from '../../../../src/server/testing/iceberg-writers.ts'
+import { rewriteResponses, writeBatch } from '../../../../src/server/testing/linked.ts'
+
+const A = { topic: 'a', partition: 0 }
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+
+/** Writes each value as a batch of its own, and returns the values. */
+async function fill({ client, settle }: IcebergCluster, place: typeof A, count: number, bytes = 0): Promise<string[]> {
+  const values = Array.from({ length: count }, (_, i) => String(i))
+  for (const value of values) await settle(writeBatch(client, place, [value.padEnd(bytes)]))
+  return values
+}
+
+const problemOf = async (lake: IcebergCluster, topic: string) => (await lake.stateOf(topic)).report.problem
+
+async function tablesPerWriter({ client, settle }: IcebergCluster): Promise<number[]> {
+  const { tables, writers } = await settle(describeIceberg(client))
+  return writers.map((id) => tables.filter(({ writerId }) => writerId === id).length).toSorted((a, b) => a - b)
+}
+
+function catalogOf({ clock }: Pick<Env, 'clock'>, outgoingHttp: FakeRestCatalog) {
+  const url = FAKE_CATALOG_URL
+  return { url, client: new RestCatalogClient({ env: { clock, outgoingHttp }, url, properties: {} }) }
+}
+
+/** A converter that takes this long for each chunk. */
+function slowConverter({ timers }: Env, delayMs: number): MemoryConverter {
+  const converter = new MemoryConverter()
+  const convert = converter.convert.bind(converter)
+  converter.convert = (request) => sleepFor(timers, delayMs).then(() => convert(request))
+  return converter
+}
+
+test('writers share the tables, and take over at once from one that stops', async () => {
+  const lake = await IcebergCluster.start()
+  for (const name of 'abcde') await lake.create(name)
+  const first = lake.startWriter()
+  await lake.nodes.pass(3_000)
+  lake.startWriter()
+  await lake.nodes.pass(10_000)
+  assert.deepEqual(await tablesPerWriter(lake), [2, 3])
+  await first.stop()
+  await lake.nodes.pass(2_500)
+  assert.deepEqual(await tablesPerWriter(lake), [5])
+})
+
+test('a writer keeps, without flapping, the tables that another writer cannot take', async () => {
+  const lake = await IcebergCluster.start()
+  const names = ['a', 'b', 'c', 'd']
+  for (const name of names) await lake.create(name)
+  lake.startWriter()
+  await lake.nodes.pass(3_000)
+  // The tables belong to the built-in catalog, so the cluster refuses them to this writer.
+  const other = lake.startWriter((env) => ({ externalCatalog: catalogOf(env, new FakeRestCatalog()) }))
+  await lake.nodes.pass(25_000)
+  const generations = async () =>
+    (await lake.settle(describeIceberg(lake.client))).tables.map(({ generation }) => generation)
+  const before = await generations()
+  await lake.nodes.pass(40_000)
+  assert.deepEqual(
+    [await tablesPerWriter(lake), await generations(), other.writer.progress.commits],
+    [[0, 4], before, 0],
+  )
+})
+
+test('a writer without Read on a topic says so, writes the others, and continues once it has the ACL', async () => {
+  const lake = await IcebergCluster.start({ config: AUTHORIZER })
+  const { client, settle, nodes } = lake
+  for (const name of 'ab') await lake.create(name)
+  const anyone = {
+    resourceType: AclResource.topic,
+    resourceName: 'a',
+    patternType: PatternType.literal,
+    principal: 'User:*',
+    host: '*',
+  }
+  const acls: AclBinding[] = [{ ...anyone, operation: AclOperation.write, permission: Permission.allow }]
+  await settle(addAcls(client, acls))
+  const { writer } = lake.startWriter()
+  for (const topic of 'ab') await fill(lake, { topic, partition: 0 }, 1)
+  await nodes.pass(3_000)
+  assert.match(writer.progress.tables.find(({ topic }) => topic === 'a')!.problem!, /acl add .* --allow read --topic a/)
+  assert.deepEqual(await lake.valuesOf('b'), ['0'])
+  await settle(removeAcls(client, acls))
+  await nodes.pass(35_000)
+  assert.deepEqual(await lake.valuesOf('a'), ['0'])
+
+  await settle(addAcls(client, acls))
+  await nodes.pass(3_000)
+  assert.equal((await problemOf(lake, 'a'))?.kind, 'not-authorized')
+  await settle(removeAcls(client, acls))
+  await nodes.pass(10_000)
+  assert.equal(await problemOf(lake, 'a'), null)
+})
+
+test('a writer without Alter on the cluster exits', async () => {
+  const lake = await IcebergCluster.start({ config: AUTHORIZER })
+  await lake.create('a')
+  const onCluster = {
+    resourceType: AclResource.cluster,
+    resourceName: 'kafka-cluster',
+    patternType: PatternType.literal,
+  }
+  const acl = {
+    ...onCluster,
+    principal: 'User:*',
+    host: '*',
+    operation: AclOperation.describe,
+    permission: Permission.allow,
+  }
+  await lake.settle(addAcls(lake.client, [acl]))
+  await assert.rejects(lake.settle(lake.startWriter().ended), /Alter ACL on the cluster/)
+})
+
+test('a re-created topic gets a new table', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  lake.startWriter()
+  await fill(lake, A, 3)
+  await lake.nodes.pass(3_000)
+  const old = await lake.tableOf('a')
+  await lake.settle(deleteTopic(lake.client, 'a'))
+  await lake.create('a')
+  await lake.settle(writeBatch(lake.client, A, ['new']))
+  await lake.nodes.pass(6_000)
+  assert.deepEqual(await lake.valuesOf('a'), ['new'])
+  assert.equal((await lake.rowsOf((await lake.settle(old.reload()))!)).length, 3)
+})
+
+test('tables that wait for a registry that hangs do not delay another', async () => {
+  const lake = await IcebergCluster.start()
+  for (const topic of 'bcdefghi') {
+    await lake.create(topic, { configs: { 'chronik.iceberg.mode': 'schema' } })
+    await fill(lake, { topic, partition: 0 }, 1)
+  }
+  await lake.create('a')
+  lake.startWriter(({ timers }) => {
+    const hang = () => sleepFor(timers, 20_000).then(() => Promise.reject(new Error('timed out')))
+    return { registry: { byId: hang, versions: hang } }
+  })
+  await lake.nodes.pass(90_000)
+  const values = await fill(lake, A, 2)
+  await lake.nodes.pass(1_500)
+  assert.deepEqual([await lake.valuesOf('a'), await lake.valuesOf('b')], [values, []])
+  assert.equal((await problemOf(lake, 'b'))?.kind, 'registry')
+})
+
+test('a partition without a leader is reported, and the others are still committed', async () => {
+  const lake = await IcebergCluster.start({ nodes: 3 })
+  await lake.create('a', { assignments: [[1], [2]] })
+  lake.startWriter()
+  await lake.nodes.pass(3_000)
+  lake.nodes.kill(2)
+  await lake.nodes.pass(20_000)
+  const values = await fill(lake, A, 2)
+  await lake.nodes.pass(70_000)
+  assert.deepEqual(
+    [await lake.valuesOf('a'), (await problemOf(lake, 'a'))?.message],
+    [values, 'partition 1 cannot be fetched'],
+  )
+})
+
+test('a backlog is committed in steps that reach every partition, while the lease is kept and no fetch session is left', async () => {
+  const lake = await IcebergCluster.start()
+  const partitions = 12
+  await lake.create('a', { partitions })
+  for (let partition = 0; partition < partitions; partition++) await fill(lake, { topic: 'a', partition }, 20, 500)
+  const { cluster, stop, writer } = lake.startWriter((env) => ({
+    converter: slowConverter(env, 4_000),
+    limits: { chunkBytes: 12_000, leaseMs: 2_000 },
+  }))
+  const sessionIds = new Set<number>()
+  rewriteResponses(cluster, fetch, (response) => (sessionIds.add(response.sessionId), response))
+  await lake.nodes.pass(18_000)
+  const { offsets } = await lake.stateOf('a')
+  assert.ok(
+    [...offsets.values()].every((offset) => offset > 0 && offset < 20),
+    JSON.stringify([...offsets]),
+  )
+  assert.deepEqual([await tablesPerWriter(lake), [...sessionIds]], [[1], [0]])
+  const { records } = writer.progress
+  await stop()
+  assert.ok(writer.progress.records > records, 'a stop commits the conversion that is under way')
+  lake.startWriter()
+  await lake.nodes.pass(2_000)
+  assert.equal((await lake.valuesOf('a')).length, partitions * 20)
+})
+
+test('a writer whose fetches are throttled for longer than a stall still catches up', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  const values = await fill(lake, A, 40, 1_000)
+  await lake.settle(alterQuotas(lake.client, { user: null }, { consumer_byte_rate: 500 }))
+  lake.startWriter(() => ({ limits: { stallMs: 500 } }))
+  await lake.nodes.pass(240_000)
+  assert.deepEqual(await lake.valuesOf('a'), values)
+})
+
+test('a new table is filled from tiered storage, even if that is slow', async () => {
+  const lake = await IcebergCluster.start({
+    config: { ...SIM_S3_CONFIGS, 'log.segment.bytes': '4096', 'log.retention.check.interval.ms': '500' },
+    bounds: { storage: { directBytesMin: 1 } },
+  })
+  const { client, settle, nodes } = lake
+  const s3 = new SimS3(nodes.simulation)
+  await nodes.create('a', { configs: { 'remote.storage.enable': 'true', 'local.retention.ms': '1' } })
+  const values = await fill(lake, A, 30, 430)
+  await nodes.pass(120_000)
+  assert.ok((await settle(findOffsets(client, [{ ...A, at: 'local' }])))[0]!.offset > 0)
+  s3.faults.slowMs = 8_000
+  await settle(alterConfig(client, { type: 'topic', name: 'a' }, { 'chronik.iceberg.mode': 'raw' }))
+  lake.startWriter()
+  await nodes.pass(120_000)
+  assert.deepEqual(await lake.valuesOf('a'), values)
+})
+
+test('a table in an external catalog survives a lost response and a drop, and stops for a new topic or if it vanishes', async () => {
+  const lake = await IcebergCluster.start()
+  const { client, settle, nodes } = lake
+  const catalog = new FakeRestCatalog()
+  const start = () => lake.startWriter((env) => ({ externalCatalog: catalogOf(env, catalog) }))
+  const progress = async () => {
+    const rows = await lake.rowsOf(await lake.tableOf('a', catalogOf(client.env, catalog)))
+    return [rows.map(({ offset }) => offset), (await lake.stateOf('a')).offsets.get(0)]
+  }
+  await lake.create('a')
+  const first = start()
+  await nodes.pass(2_000)
+  await first.stop()
+  start()
+  await nodes.pass(2_000)
+  catalog.nextResponse = answerOf(504, {})
+  await fill(lake, A, 2)
+  await nodes.pass(3_000)
+  assert.deepEqual(await progress(), [[0, 1], 2])
+
+  // The controller forgets the generation, which the table still has.
+  await settle(dropIcebergTable(client, await lake.stateOf('a')))
+  await nodes.pass(8_000)
+  await fill(lake, A, 1)
+  await nodes.pass(3_000)
+  assert.deepEqual(await progress(), [[0, 1, 2], 3])
+
+  const { metadata } = catalog
+  catalog.metadata = undefined
+  await fill(lake, A, 1)
+  await nodes.pass(15_000)
+  assert.equal((await problemOf(lake, 'a'))?.kind, 'table-missing')
+  catalog.metadata = metadata
+  await settle(deleteTopic(client, 'a'))
+  await lake.create('a')
+  await fill(lake, A, 5)
+  await nodes.pass(8_000)
+  assert.deepEqual([(await problemOf(lake, 'a'))?.kind, catalog.metadata], ['other-topic', metadata])
+})

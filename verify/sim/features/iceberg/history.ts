@@ -1,0 +1,207 @@
+// Records which versions of each table were ever current, and checks each of them: every retained snapshot holds each committed record
+// below its offsets exactly once, apart from recorded gaps, and every file that it refers to exists.
+
+import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
+import { BuiltInCatalog } from '../../../../src/iceberg/catalog/built-in-catalog.ts'
+import { isCheckpointSuccessor, type TableCheckpoint } from '../../../../src/iceberg/table/checkpoint.ts'
+import { IcebergTable } from '../../../../src/iceberg/table/table.ts'
+import { Warehouse } from '../../../../src/iceberg/table/warehouse.ts'
+import { type MemoryRow, memoryRowsOf } from '../../../../src/iceberg/testing/memory-converter.ts'
+import { ControllerPointer } from '../../../../src/iceberg/writer/table-contexts.ts'
+import { ledgerOf } from '../../../../src/iceberg/writer/table-ledger.ts'
+import type { ObjectStore } from '../../../../src/objects/object-store.ts'
+import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
+import type { LogDump } from '../../../../src/server/testing/linked.ts'
+import { replaceMethod } from '../../world/replace.ts'
+import type { Lakehouse } from './lakehouse.ts'
+import { COMPACTED, ORDERS } from './plan.ts'
+import { isUndecodable, type RecordLedger, textOf } from './records.ts'
+import { WAREHOUSE_ADDRESS } from './warehouse.ts'
+
+/** What the topics are known to hold. `logs` has each topic's partitions as a `read_committed` consumer sees them at the end. */
+export interface Truth {
+  readonly ledger: RecordLedger
+  readonly logs: ReadonlyMap<string, readonly LogDump[]>
+}
+
+interface Version {
+  readonly name: string
+  readonly table: IcebergTable
+  /** The rows of its current snapshot. */
+  readonly rows: readonly MemoryRow[]
+}
+
+export class TableHistory {
+  readonly #lake: Lakehouse
+  /** Every attempt to commit, by the name of its metadata. */
+  readonly #attempts = new Map<string, { readonly replaces: string | undefined; readonly atMs: number }>()
+  /** The names of the metadata that is known to have been current. */
+  readonly #current = new Set<string>()
+  readonly #checked = new Set<string>()
+  readonly #rows = new Map<string, readonly MemoryRow[]>()
+  /** The manifest list, manifests and data files of each snapshot. */
+  readonly #objects = new Map<bigint, readonly string[]>()
+
+  constructor(lake: Lakehouse) {
+    this.#lake = lake
+    const note = (name: string | undefined): void => void (name === undefined || this.#current.add(name))
+    lake.world.instrument(
+      replaceMethod(ControllerPointer.prototype, 'swap', async (_self, swap, [change]) => {
+        this.#attempts.set(change.metadataName, { replaces: change.replaces, atMs: lake.world.nowMs })
+        const outcome = await swap(change)
+        if (outcome === 'committed') note(change.metadataName)
+        return outcome
+      }),
+      replaceMethod(ControllerPointer.prototype, 'read', async (_self, read) => {
+        const name = await read()
+        note(name)
+        return name
+      }),
+    )
+  }
+
+  /** Checks the tables that have not been checked yet, dropped ones included. */
+  async check(truth: Truth): Promise<void> {
+    const byFolder = Map.groupBy(this.#current, (name) => name.slice(0, name.lastIndexOf('/metadata/')))
+    for (const [folder, names] of byFolder) {
+      if (this.#checked.has(folder)) continue
+      this.#checked.add(folder)
+      const topic = folder.split('/')[1]!
+      const chain = this.#chainOf(topic, names)
+      let previous: Version | undefined
+      let first: TableCheckpoint | undefined
+      for (const [i, name] of chain.entries()) {
+        const version = await this.#read(folder, name, this.#attempts.get(chain[i + 1] ?? '')?.atMs ?? Infinity)
+        first ??= version.table.checkpoint
+        const fault = successionFault(previous, version) ?? rowFault(version, { topic, first, ...truth })
+        if (fault !== undefined) return this.#lake.report('table-differs', topic, `${name}: ${fault}`)
+        this.#count(previous, version, truth.ledger.committedIn(topic, 0), topic)
+        previous = version
+      }
+    }
+  }
+
+  /** Orders the versions. An attempt whose outcome nobody saw belongs to them if a later one replaced it. */
+  #chainOf(topic: string, names: readonly string[]): string[] {
+    const chain: string[] = []
+    const newest = names.reduce((a, b) => (this.#attempts.get(a)!.atMs > this.#attempts.get(b)!.atMs ? a : b))
+    for (let name: string | undefined = newest; name !== undefined; name = this.#attempts.get(name)!.replaces) {
+      chain.unshift(name)
+    }
+    const lost = names.find((name) => !chain.includes(name))
+    if (lost !== undefined)
+      this.#lake.report('table-differs', topic, `${lost} was committed, but ${newest} does not follow it`)
+    return chain
+  }
+
+  /** Reads a version as an engine would, and checks that a reader who began before `replacedAtMs` had time to finish. */
+  async #read(folder: string, name: string, replacedAtMs: number): Promise<Version> {
+    const { warehouse, plan } = this.#lake
+    const read: string[] = []
+    const load = async (): Promise<IcebergTable> => {
+      const archive = new Warehouse(WAREHOUSE_ADDRESS, archiveOf(warehouse.written, read))
+      const { env } = this.#lake.client
+      const pointer = { read: () => Promise.resolve(name), swap: refuse }
+      const catalog = new BuiltInCatalog({ warehouse: archive, folder, pointer, random: env.random })
+      return (await IcebergTable.load({ catalog, warehouse: archive, env }))!
+    }
+    const table = await load()
+    read.length = 0
+    const files = (await table.dataFiles()).files.map((file) => file.name)
+    if (table.snapshotId !== undefined) this.#objects.set(table.snapshotId, [...read, ...files])
+    for (const object of new Set([name, ...table.snapshots.flatMap(({ id }) => this.#objects.get(id) ?? [])])) {
+      const deletedAtMs = warehouse.written.has(object) ? (warehouse.deletedAtMs.get(object) ?? Infinity) : -Infinity
+      if (deletedAtMs === Infinity || deletedAtMs >= replacedAtMs + plan.maintenanceLimits.deletionDelayMs) continue
+      const times = `deleted at ${deletedAtMs} ms, and the version was replaced at ${replacedAtMs} ms`
+      this.#lake.report('table-file-missing', folder, `${name} refers to ${object}, which was ${times}`)
+    }
+    const rowsOf = (file: string): readonly MemoryRow[] =>
+      getOrInsert(this.#rows, file, () => memoryRowsOf(warehouse.written.get(file) ?? Buffer.from('[]')))
+    return { name, table, rows: files.flatMap(rowsOf) }
+  }
+
+  #count(
+    previous: Version | undefined,
+    { table, rows }: Version,
+    committed: ReadonlyMap<number, string>,
+    topic: string,
+  ): void {
+    const { world } = this.#lake
+    world.count('snapshots checked')
+    world.count('rows checked', rows.length)
+    if (previous === undefined) return
+    const [before, after] = [ledgerOf(previous.table.properties), ledgerOf(table.properties)]
+    world.count('offsets missed', after.missedOffsets - before.missedOffsets)
+    world.count('undecodable rows', after.undecodableRecords - before.undecodableRecords)
+    world.count('snapshots expired', previous.table.snapshots.length + 1 - table.snapshots.length)
+    world.count('columns added', table.schema.lastColumnId - previous.table.schema.lastColumnId)
+    world.count('partitions added', table.checkpoint.partitions.size - previous.table.checkpoint.partitions.size)
+    world.count('takeovers', Number(table.checkpoint.generation > previous.table.checkpoint.generation))
+    if (topic !== COMPACTED) return
+    const [from, to] = [previous.table, table].map(({ checkpoint }) => checkpoint.partitions.get(0)!.nextOffset)
+    const written = [...committed.keys()].filter((offset) => offset >= from! && offset < to!).length
+    world.count('offsets compacted', Math.max(0, written - (rows.length - previous.rows.length)))
+  }
+}
+
+const refuse = (): Promise<never> => Promise.reject(new Error('the checker changes nothing'))
+
+/** A store that has every object that was ever written, and notes the names that are read. */
+function archiveOf(written: ReadonlyMap<string, Uint8Array>, read: string[]): ObjectStore {
+  const get: ObjectStore['get'] = (name, range) => {
+    read.push(name)
+    const bytes = written.get(name)?.subarray(range?.from, range?.to)
+    return bytes === undefined ? Promise.reject(new ObjectStoreError('not-found', name)) : Promise.resolve(bytes)
+  }
+  return { get, put: refuse, delete: refuse, list: refuse }
+}
+
+function successionFault(previous: Version | undefined, { table }: Version): string | undefined {
+  if (previous === undefined) return undefined
+  if (table.commitCount !== previous.table.commitCount + 1)
+    return `it does not build on ${previous.name}, which it replaced`
+  return isCheckpointSuccessor(previous.table.checkpoint, table.checkpoint)
+    ? undefined
+    : 'its checkpoint has moved back'
+}
+
+/** `first` is the checkpoint with which the table was created. */
+function rowFault(
+  { table, rows }: Version,
+  truth: Truth & { topic: string; first: TableCheckpoint },
+): string | undefined {
+  const { topic, first, ledger, logs } = truth
+  const { gaps, undecodableRecords } = ledgerOf(table.properties)
+  const errors = rows.filter(({ error }) => error !== null).length
+  if (errors !== undecodableRecords) return `it has ${errors} undecodable rows, but counts ${undecodableRecords}`
+  const byPartition = Map.groupBy(rows, ({ partition }) => partition)
+  for (const [partition, log] of logs.get(topic)!.entries()) {
+    const next = table.checkpoint.partitions.get(partition)?.nextOffset ?? 0
+    const start = { from: 0, to: first.partitions.get(partition)?.nextOffset ?? 0 }
+    const skipped = [start, ...gaps.filter((gap) => gap.partition === partition)].filter(({ from, to }) => to > from)
+    // The hold protects this topic from retention.
+    const unjustified = skipped.find(({ to }) => to > log.start || topic === ORDERS)
+    if (unjustified !== undefined)
+      return `it skips offsets ${unjustified.from} to ${unjustified.to} of partition ${partition} without cause`
+    const isCovered = (offset: number): boolean =>
+      offset < next && !skipped.some(({ from, to }) => offset >= from && offset < to)
+    const committed = ledger.committedIn(topic, partition)
+    const seen = new Set<number>()
+    for (const { offset, value, error } of byPartition.get(partition) ?? []) {
+      const row = `offset ${offset} of partition ${partition}`
+      const text = textOf(value)
+      if (seen.has(offset)) return `${row} has two rows`
+      if (!isCovered(offset)) return `${row} has a row, but lies beyond the checkpoint or in a gap`
+      if (!ledger.permitted.has(text)) return `${row} was not committed`
+      if ((committed.get(offset) ?? text) !== text) return `${row} has another record's value`
+      if ((error !== null) !== isUndecodable(value)) return `${row} has the error ${error}`
+      seen.add(offset)
+    }
+    // Compaction may remove a record before it is read, unless it is still in the log at the end.
+    const retained = log.records.filter(({ value }) => value !== 'marker').map(({ offset }) => offset)
+    const required = topic === COMPACTED ? retained : [...retained, ...committed.keys()]
+    const missing = required.find((offset) => isCovered(offset) && !seen.has(offset))
+    if (missing !== undefined) return `offset ${missing} of partition ${partition} has no row`
+  }
+  return undefined
+}

@@ -1,0 +1,122 @@
+// The Iceberg feature's plan for one seed, and its topics. Limits are so small that one run covers a table's whole life: commits that end
+// inside a batch, merges, expiry, deletions and sweeps of orphans.
+
+import type { NewTopic } from '../../../../src/client/admin/topics.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { MaintenanceLimits } from '../../../../src/iceberg/maintenance/limits.ts'
+import type { WriterLimits } from '../../../../src/iceberg/writer/writer-types.ts'
+
+/** Avro records and transactions. It gains partitions, and only the hold keeps its retention from outrunning the table. */
+export const ORDERS = 'orders'
+/** Loses records to DeleteRecords, and has its mode switched off and on. */
+export const TRIMMED = 'trimmed'
+/** Is compacted without waiting for its table. */
+export const COMPACTED = 'compacted'
+/** Has one replica, which the ending `lose-log` destroys. */
+export const FRAGILE = 'fragile'
+
+export const TIMELINE_MS = 9_000
+const FAULTS = [
+  'kill-writer',
+  'kill-writer',
+  'stop-writer',
+  'pause-writer',
+  'pause-writer',
+  'crash-node',
+  'isolate-node',
+  'store-down',
+  'store-flaky',
+  'store-slow',
+  'registry-down',
+  'mode-off',
+  'drop-table',
+] as const
+
+export interface ForcedIcebergChoices {
+  /** Whether the seed ends with an accepted loss of records that a table holds. */
+  readonly losesLog?: boolean
+  /** The probability that a commit is hit: its response is lost, it arrives late, or its writer is killed or paused. */
+  readonly commitFaults?: number
+}
+
+export interface IcebergFault {
+  readonly index: number
+  readonly name: (typeof FAULTS)[number]
+  readonly atMs: number
+  readonly forMs: number
+}
+
+export interface IcebergPlan extends Required<ForcedIcebergChoices> {
+  readonly nodes: number
+  readonly writers: number
+  readonly commitMs: number
+  readonly snapshotRetentionMs: number
+  readonly conversionBytesMax: number
+  readonly limits: WriterLimits
+  readonly maintenanceLimits: Partial<MaintenanceLimits> & Pick<MaintenanceLimits, 'deletionDelayMs'>
+  readonly faults: readonly IcebergFault[]
+}
+
+export function planIceberg(chance: Prng, nodes: number | undefined, given: ForcedIcebergChoices): IcebergPlan {
+  const { losesLog = chance.chance(0.15) && nodes !== 1 } = given
+  return {
+    losesLog,
+    // The controller must survive the loss, so that the table remembers the records.
+    nodes: losesLog ? 3 : (nodes ?? chance.pick([1, 1, 3])),
+    writers: chance.pick([1, 2, 2]),
+    commitMs: chance.pick([500, 1_000]),
+    snapshotRetentionMs: chance.pick([1_000, 3_000]),
+    commitFaults: given.commitFaults ?? chance.pick([0.05, 0.15, 0.3]),
+    conversionBytesMax: chance.pick([300, 2_000, 1_000_000]),
+    limits: {
+      leaseMs: 1_600,
+      warehouseLeaseMs: 700,
+      discoveryMs: 500,
+      roundsMax: chance.pick([1, 2, 4]),
+      chunkBytes: chance.pick([1_000, 6_000, 1_000_000]),
+      filesPerCommitMax: chance.pick([2, 5, 100]),
+      cachedSnapshotsMax: chance.pick([6, 1_000]),
+      roundMsMax: 1_000,
+      contendedRoundMsMax: 200,
+      stallMs: 600,
+      retryMsMax: 1_500,
+      reportAfterMs: 1_000,
+      openTransactionMs: 1_000,
+      maintenanceMs: 1_000,
+      stopMs: 2_000,
+    },
+    maintenanceLimits: {
+      deletionDelayMs: 1_000,
+      orphanAgeMs: chance.pick([1_500, 4_000]),
+      orphanSweepIntervalMs: 3_000,
+      smallFilesMax: chance.pick([3, 6]),
+      manifestsMax: 4,
+      retryMs: 1_000,
+    },
+    faults: Array.from({ length: chance.between(3, 9) }, (_, index) => ({
+      index,
+      name: chance.pick(FAULTS),
+      atMs: chance.between(0, TIMELINE_MS),
+      forMs: chance.between(100, 3_500),
+    })),
+  }
+}
+
+export function topicsOf({ commitMs, snapshotRetentionMs, losesLog }: IcebergPlan): NewTopic[] {
+  const configs = {
+    'chronik.iceberg.mode': 'raw',
+    'chronik.iceberg.commit.ms': String(commitMs),
+    'chronik.iceberg.snapshot.retention.ms': String(snapshotRetentionMs),
+    'retention.ms': '-1',
+  }
+  const topics: NewTopic[] = [
+    { name: ORDERS, partitions: 1, configs: { ...configs, 'chronik.iceberg.mode': 'schema', 'retention.bytes': '1' } },
+    { name: TRIMMED, partitions: 1, configs },
+    {
+      name: COMPACTED,
+      partitions: 1,
+      configs: { ...configs, 'cleanup.policy': 'compact', 'chronik.iceberg.hold.ms': '0' },
+    },
+  ]
+  return losesLog ? [...topics, { name: FRAGILE, partitions: 1, replicationFactor: 1, configs }] : topics
+}
