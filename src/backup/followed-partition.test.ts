@@ -81,6 +81,14 @@ test('a log start offset that came from another topic of the same name is discar
   assert.deepEqual([piece?.from, piece?.missed], [5, 1])
 })
 
+test('reading continues when a new leader still has the records that were skipped', () => {
+  const partition = followed(4)
+  partition.skipToLogStart(9)
+  assert.equal(partition.take(answer(partition, new Uint8Array(0), { logStart: 0 }), 10), undefined)
+  const piece = partition.take(answer(partition, testRecordRange(4, 6).batches, { logStart: 0 }), 10)
+  assert.deepEqual([piece?.from, piece?.to, piece?.missed], [4, 6, 0])
+})
+
 test("a log that ends before the backup's position has diverged, and is read again from its start", () => {
   const partition = followed(9)
   assert.equal(partition.skipToLogStart(2), false)

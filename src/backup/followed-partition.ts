@@ -38,7 +38,7 @@ export class FollowedPartition implements FollowedPartitionId {
   #hasMoved = false
   /**
    * The position to return to if a skip to the log start offset proves wrong. That offset is looked up by topic name, so it may
-   * belong to a re-created topic.
+   * belong to a re-created topic, and a new leader may not have learned it.
    */
   #before: { readonly position: BackupPosition; readonly missed: number } | undefined
   /** The high watermark in the last fetch response, or Infinity before the first. */
@@ -91,6 +91,7 @@ export class FollowedPartition implements FollowedPartitionId {
     if (this.#before !== undefined && logStart < from) {
       this.#position = this.#before.position
       this.#missed = this.#before.missed
+      this.#before = undefined
       return undefined
     }
     this.#before = undefined
