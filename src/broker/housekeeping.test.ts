@@ -19,6 +19,7 @@ function rig({ writesSnapshots = false } = {}) {
     },
     freeDiskSpace: () => Promise.resolve(void done.push(`room ${name}`)),
     isCompacted: name !== 'kept whole',
+    heldMs: name === 'b' ? 0 : undefined,
     compact: (pause: () => Promise<void>) => {
       done.push(`compact ${name}`)
       return compacts(pause, name)
@@ -32,7 +33,7 @@ function rig({ writesSnapshots = false } = {}) {
     'log.retention.check.interval.ms': HOUR_MS,
     'producer.id.expiration.ms': 77,
   }
-  const host = { storageFull: false, peerStorageFull: false }
+  const host = { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false }
   const housekeeping = new Housekeeping({
     env: { timers: time.timers, log },
     config,
@@ -164,6 +165,14 @@ test('while the disk of another node is full, retention does not wait for its in
   housekeeping.close()
 })
 
+test('on a nearly full disk, retention that waits for a table does not wait for its interval', async () => {
+  const { time, done, host, housekeeping } = rig()
+  host.isShortOfDisk = () => true
+  await time.advance(11_000)
+  assert.deepEqual(done, ['retention b'])
+  housekeeping.close()
+})
+
 test('slow or failing retention on one partition does not block the others', async () => {
   const time = new FakeClock()
   const done: string[] = []
@@ -175,6 +184,7 @@ test('slow or failing retention on one partition does not block the others', asy
     },
     freeDiskSpace: () => Promise.resolve(),
     isCompacted: false,
+    heldMs: undefined,
     compact: () => Promise.resolve(undefined),
     producers: { expire() {} },
     checkpoint: () => false,
@@ -192,7 +202,7 @@ test('slow or failing retention on one partition does not block the others', asy
       'producer.id.expiration.ms': 77,
     },
     partitions: { all: () => all },
-    host: { storageFull: false, peerStorageFull: false },
+    host: { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false },
   })
   housekeeping.start()
   await time.advance(12_000)
@@ -211,6 +221,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
     applyRetention: () => Promise.resolve(++looked < 0),
     freeDiskSpace: () => Promise.resolve(),
     isCompacted: false,
+    heldMs: undefined,
     compact: () => Promise.resolve(undefined),
     producers: { expire: () => {} },
     checkpoint: () => false,
@@ -229,7 +240,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
       'producer.id.expiration.ms': 77,
     },
     partitions: { all: () => Array.from({ length: 2_000 }, () => partition) },
-    host: { storageFull: false, peerStorageFull: false },
+    host: { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false },
   })
   housekeeping.start()
   await time.advance(1_000)

@@ -32,7 +32,7 @@ const PARTITIONS_PER_TURN = 200
 /** The parts of a partition that housekeeping uses. */
 type MaintainedPartition = Pick<
   Partition,
-  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'freeDiskSpace'
+  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'freeDiskSpace' | 'heldMs'
 > & { readonly producers: Pick<Partition['producers'], 'expire'> }
 
 interface HousekeepingServices {
@@ -43,7 +43,7 @@ interface HousekeepingServices {
     'log.cleaner.backoff.ms' | 'log.retention.check.interval.ms' | 'producer.id.expiration.ms'
   >
   readonly partitions: { all(): Iterable<MaintainedPartition> }
-  readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull'>
+  readonly host: Pick<ReplicatedLogHost, 'storageFull' | 'peerStorageFull' | 'isShortOfDisk'>
 }
 
 /** A periodic task. */
@@ -141,7 +141,12 @@ export class Housekeeping {
     const { storageFull, peerStorageFull } = this.#services.host
     if (storageFull) await this.#forEachPartition(this.#freeingSpace, (partition) => partition.freeDiskSpace())
     // Apply retention even if only a peer's disk is full, because a follower frees space only when its leader applies retention.
-    if (storageFull || peerStorageFull) await this.#applyRetention()
+    if (storageFull || peerStorageFull) return this.#applyRetention()
+    // Records that wait for an Iceberg table must go before the disk is full, which may be long before the next retention check.
+    if (!this.#services.host.isShortOfDisk([])) return
+    await this.#forEachPartition(this.#retaining, async (partition) => {
+      if (partition.heldMs !== undefined) await partition.applyRetention()
+    })
   }
 
   /** Runs `act` on each partition in sequence. A slow partition delays the next only briefly, and a failure does not stop the rest. */

@@ -297,7 +297,9 @@ export class Partition {
     const { role } = this.log
     const { config } = this
     if (!config['cleanup.policy'].includes('delete')) return isReleased
-    if (this.#closed || role.kind !== 'leader' || !role.established) return isReleased
+    const mayDelete = role.kind === 'leader' && role.established
+    // A follower counts the wait for a table too, or every new leader would begin it again.
+    if (this.#closed || (!mayDelete && this.#currentHolds() === undefined)) return isReleased
     const expired = await this.#retention.expired(config).catch((error: unknown) => {
       // The object store reader has already logged the failure, and the next retention check retries.
       if (error instanceof ObjectStoreError) return undefined
@@ -306,7 +308,7 @@ export class Partition {
     if (expired === undefined) this.#currentHolds()?.retention.pause()
     if (expired === undefined || this.#closed || this.log.role !== role) return isReleased
     const start = this.#allowedByTable('retention', expired)
-    if (start < expired && start <= this.log.logStart) return isReleased
+    if (!mayDelete || (start < expired && start <= this.log.logStart)) return isReleased
     // Continue even if the producer snapshot cannot be saved (full disk), because each replica retries that before moving its log start.
     await this.producers.ensureSnapshotCovers(start)
     if (this.#closed || this.log.role !== role) return isReleased
@@ -322,7 +324,10 @@ export class Partition {
   #allowedByTable(work: 'retention' | 'compaction', due: Offset): Offset {
     const hold = this.#currentHolds()?.[work]
     if (hold === undefined || this.#table === undefined) return due
-    return hold.allow(due, { ...this.#table(), holdMs: this.config['chronik.iceberg.hold.ms'] })
+    const { offset, isDiskShort } = this.#table()
+    const holdMs = this.config['chronik.iceberg.hold.ms']
+    // Deleting records that are only in tiered storage would free no disk space.
+    return hold.allow(due, { offset, holdMs, isDiskShort: isDiskShort && due > this.log.localStart })
   }
 
   /** Undefined while the topic's Iceberg mode is off. Forgets the waits that a changed config has ended. */

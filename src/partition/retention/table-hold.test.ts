@@ -25,7 +25,7 @@ function expiring(config: Partial<TopicConfigs> = {}) {
   }
   const configure = (changes: Partial<TopicConfigs>): void =>
     void (partition.config = { ...partition.config, ...changes })
-  return { table, partition, write, startAfter, configure }
+  return { log, table, partition, write, startAfter, configure }
 }
 
 test('retention follows the table, and each record waits for hold.ms from when it became due', async () => {
@@ -41,6 +41,16 @@ test('retention follows the table, and each record waits for hold.ms from when i
   assert.equal(await startAfter(1), 2)
   assert.equal(await startAfter(HOLD_MS / 2), 4)
   assert.equal(partition.heldMs, undefined)
+})
+
+test('a new leader continues the wait that it has counted as a follower', async () => {
+  const { log, write, startAfter } = expiring()
+  await write()
+  log.loseLeadership()
+  await startAfter(0)
+  assert.equal(await startAfter(HOLD_MS), 0, 'a follower deletes nothing')
+  log.lead()
+  assert.equal(await startAfter(0), 2)
 })
 
 test('the size limit waits too', async () => {

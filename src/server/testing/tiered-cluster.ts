@@ -24,8 +24,8 @@ export class TieredStorageSimulation {
   readonly s3 = new SimS3(this.simulation)
 
   /** Creates a cluster without starting any node. */
-  cluster(hostPrefix: string, nodes: number): TieredCluster {
-    const config = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '200' }
+  cluster(hostPrefix: string, nodes: number, brokerConfigs: Readonly<Record<string, string>> = {}): TieredCluster {
+    const config = { ...SIM_S3_CONFIGS, 'log.retention.check.interval.ms': '200', ...brokerConfigs }
     const { simulation } = this
     const bounds = { tiering: { pace: PACE }, storage: { directBytesMin: 1 } }
     return new TieredCluster(SimCluster.off({ simulation, hostPrefix, nodes, config, bounds }))
