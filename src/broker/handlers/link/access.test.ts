@@ -57,3 +57,18 @@ test('the link APIs check their ACLs, and never touch a topic that is not linked
   authorizer.may = (operation, resource) => operation !== AclOperation.create && resource !== AclResource.group
   assert.deepEqual(await errors(), [TOPIC, FENCED, ErrorCode.GROUP_AUTHORIZATION_FAILED])
 })
+
+test('a link needs Read to create a topic with an Iceberg table', async (t) => {
+  const { authorizer, client } = await accessRig(t)
+  authorizer.may = (operation) => operation !== AclOperation.read
+  const changes = ['raw', 'off'].map((value) => ({
+    ...CREATE,
+    name: value,
+    configs: [{ name: 'chronik.iceberg.mode', value }],
+  }))
+  const { results } = await client.send(link.alterLinksApi, 0, { changes })
+  assert.deepEqual(
+    results.map(({ errorCode }) => errorCode),
+    [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.NONE],
+  )
+})

@@ -23,7 +23,7 @@ const AUDITED = [
 
 const DENIED = {
   errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-  errorMessage: 'A link needs the Create and Write ACLs on the topic.',
+  errorMessage: 'A link needs the Create and Write ACLs on the topic, and Read to set chronik.iceberg.mode.',
 }
 
 export function alterLinksHandler(services: Services): ApiHandler<Request, Response> {
