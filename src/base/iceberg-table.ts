@@ -91,6 +91,14 @@ export const EMPTY_ICEBERG_REPORT: IcebergReport = {
   externalLocation: null,
 }
 
+/** A writer's message may quote a column or a value, so a caller who may not read the topic gets only the kind and the remedy. */
+export function withoutProblemMessage(report: IcebergReport): IcebergReport {
+  const { problem } = report
+  if (problem === null) return report
+  const message = `the writer reports "${problem.kind}"; its message needs the Read ACL on the topic`
+  return { ...report, problem: { ...problem, message } }
+}
+
 export interface IcebergTableState extends IcebergTableRecord {
   /** The first offset that the table does not cover yet, by partition. A partition that is missing has not been read. */
   readonly offsets: ReadonlyMap<number, number>

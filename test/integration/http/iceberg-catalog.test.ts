@@ -15,7 +15,7 @@ import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../src/base/iceberg-table.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import * as iceberg from '../../../src/client/admin/iceberg.ts'
-import { createTopic } from '../../../src/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import type { UserImage } from '../../../src/controller/metadata/metadata-image.ts'
@@ -110,6 +110,31 @@ test('the status and the metrics follow a table from waiting to stopped', async 
   const { text } = await ask('/metrics')
   assert.match(text, /chronik_iceberg_table_stopped\{topic="orders"\} 1/)
   assert.match(text, /chronik_iceberg_lag_offsets\{topic="orders"\} 2/)
+})
+
+test('the status names a gap while no writer is there to record it', async () => {
+  const table = await tableOf('behind')
+  for (const value of 'ab') await api.call('produce', { params: { name: 'behind' }, body: { value } })
+  await deleteRecordsBefore(client, [{ topic: 'behind', partition: 0, offset: 2 }])
+  const gapsOf = async () => (await rowsOf('behind')).map((row) => [row.gapCount, row.missedOffsets, row.gaps])
+  assert.deepEqual(await gapsOf(), [[0, 0, []]])
+  await iceberg.releaseIcebergTable(client, table)
+  assert.deepEqual(await gapsOf(), [[1, 2, [{ partition: 0, from: 0, to: 2 }]]])
+})
+
+test("a writer's message needs Read, because it may name a column", async () => {
+  const table = await tableOf('quoting')
+  const problem = { isStopped: true, kind: 'unusable-schema', message: 'the column salary', remedy: 'drop it' }
+  await iceberg.reportIcebergTable(client, table, { ...EMPTY_ICEBERG_REPORT, problem })
+  const shown = async () =>
+    [await rowsOf('quoting'), await iceberg.describeIceberg(client, table)]
+      .map((response) => JSON.stringify(response))
+      .flatMap((text) => [text.includes('unusable-schema'), text.includes('salary')])
+  assert.deepEqual(await shown(), [true, true, true, true])
+  await denying(
+    (operation) => operation === AclOperation.read,
+    async () => assert.deepEqual(await shown(), [true, false, true, false]),
+  )
 })
 
 test('the catalog passes metadata on unparsed, finds SQL spellings, and refuses writes', async () => {

@@ -1,6 +1,13 @@
 // The status of Iceberg tables, from this node's metadata and the partitions' leaders.
 
-import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../base/iceberg-table.ts'
+import {
+  EMPTY_ICEBERG_REPORT,
+  ICEBERG_GAPS_MAX,
+  type IcebergGap,
+  icebergLocationOf,
+  type IcebergTableState,
+  withoutProblemMessage,
+} from '../../../base/iceberg-table.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
 import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
@@ -11,7 +18,7 @@ import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { authorizationError } from '../access.ts'
 import type { Handlers } from '../context.ts'
 import { type ByPartition, fetchPartitionOffsetBounds, type PartitionOffsetBounds } from '../leaders.ts'
-import type { OperationResponse } from '../operation.ts'
+import type { IsAuthorized, OperationResponse } from '../operation.ts'
 import type { icebergOperations } from '../operations/iceberg.ts'
 
 type Row = OperationResponse<(typeof icebergOperations)['icebergStatus']>['tables'][number]
@@ -23,19 +30,21 @@ const GAP_REMEDY =
 export const icebergHandlers: Handlers<typeof icebergOperations> = {
   icebergStatus: async ({ query }, here, may) => {
     const { iceberg, timers } = here
-    const entries = iceberg
-      .entries()
-      .filter(({ topic }) => query.topic === undefined || topic === query.topic)
-      .filter((entry) => mayAccessTable(may, AclOperation.describe, entry))
-      .toSorted((a, b) => compareByCodeUnit(a.topic, b.topic) || compareByCodeUnit(a.name, b.name))
-    const copied = entries.flatMap(({ topic, mode, image }) =>
+    const listEntries = (): IcebergEntry[] =>
+      iceberg
+        .entries()
+        .filter(({ topic }) => query.topic === undefined || topic === query.topic)
+        .filter((entry) => mayAccessTable(may, AclOperation.describe, entry))
+        .toSorted((a, b) => compareByCodeUnit(a.topic, b.topic) || compareByCodeUnit(a.name, b.name))
+    const copied = listEntries().flatMap(({ topic, mode, image }) =>
       mode === 'off' ? [] : (image?.partitions.map(({ index }) => ({ topic, partition: index })) ?? []),
     )
     const bounds = await fetchPartitionOffsetBounds(here, copied, 'read_committed')
     const turns = new Turns(timers)
     const tables: Row[] = []
-    for (const entry of entries) {
-      const row = rowOf(entry, iceberg.conditionOf(entry), bounds)
+    // List them again, because retention may have followed a commit meanwhile, which would look like a gap.
+    for (const entry of listEntries()) {
+      const row = rowOf(entry, iceberg.conditionOf(asShownTo(may, entry)), bounds)
       tables.push(query.topic === undefined ? { ...row, partitions: [] } : row)
       await turns.take(1 + row.partitions.length)
     }
@@ -63,11 +72,28 @@ export const icebergHandlers: Handlers<typeof icebergOperations> = {
 
 const locationOf = (table: IcebergTableState): string => table.report.externalLocation ?? icebergLocationOf(table)
 
-function rowOf(
-  { image, table, ...names }: IcebergEntry,
-  condition: IcebergCondition,
+function asShownTo(may: IsAuthorized, entry: IcebergEntry): IcebergEntry {
+  const { table } = entry
+  if (table === undefined || mayAccessTable(may, AclOperation.read, entry)) return entry
+  return { ...entry, table: { ...table, report: withoutProblemMessage(table.report) } }
+}
+
+/** The offsets that are already deleted, and that a writer will record as gaps once the table continues. */
+function unrecordedGaps(
+  { topic, image, table }: IcebergEntry,
   bounds: ByPartition<PartitionOffsetBounds>,
-): Row {
+): IcebergGap[] {
+  // Records that are deleted before the first commit are no gap.
+  if (image === undefined || table === undefined || table.committedAtMs < 0) return []
+  return image.partitions.flatMap(({ index: partition }) => {
+    const from = table.offsets.get(partition) ?? 0
+    const to = bounds.get(clientPartitionKey({ topic, partition }))?.logStart ?? from
+    return to > from ? [{ partition, from, to }] : []
+  })
+}
+
+function rowOf(entry: IcebergEntry, condition: IcebergCondition, bounds: ByPartition<PartitionOffsetBounds>): Row {
+  const { image, table, ...names } = entry
   const partitions = (image?.partitions ?? []).map(({ index: partition }) => {
     const offset = table?.offsets.get(partition) ?? null
     const log = bounds.get(clientPartitionKey({ topic: names.topic, partition }))
@@ -78,7 +104,11 @@ function rowOf(
     }
   })
   const isLagKnown = names.mode !== 'off' && partitions.every(({ lag }) => lag !== null)
-  const { undecodableRecords, gapCount, missedOffsets, gaps } = table?.report ?? EMPTY_ICEBERG_REPORT
+  const report = table?.report ?? EMPTY_ICEBERG_REPORT
+  // A running writer may have read the deleted records for its next commit, and otherwise records the gap with that commit.
+  const unrecorded = condition.state === 'running' ? [] : unrecordedGaps(entry, bounds)
+  const gapCount = report.gapCount + unrecorded.length
+  const missedOffsets = unrecorded.reduce((sum, { from, to }) => sum + (to - from), report.missedOffsets)
   return {
     ...names,
     ...condition,
@@ -89,10 +119,10 @@ function rowOf(
     generation: table?.generation ?? 0,
     committedAtMs: table === undefined || table.committedAtMs < 0 ? null : table.committedAtMs,
     lag: isLagKnown ? partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0) : null,
-    undecodableRecords,
+    undecodableRecords: report.undecodableRecords,
     gapCount,
-    missedOffsets,
-    gaps,
+    missedOffsets: Math.min(missedOffsets, Number.MAX_SAFE_INTEGER),
+    gaps: [...report.gaps, ...unrecorded].slice(-ICEBERG_GAPS_MAX),
     gapRemedy: gapCount === 0 ? null : GAP_REMEDY,
     partitions,
   }

@@ -66,10 +66,12 @@ export const icebergOperations = {
     method: 'GET',
     path: '/iceberg',
     quota: 'request',
-    needs: { each: { topic: [AclOperation.describe], cluster: [AclOperation.describe, AclOperation.alter] } },
+    needs: {
+      each: { topic: [AclOperation.describe, AclOperation.read], cluster: [AclOperation.describe, AclOperation.alter] },
+    },
     subject: 'Topics',
     summary: 'Lists the Iceberg tables, and the topics that wait for one, sorted by topic',
-    details: `A table needs Describe on its topic. ${DELETED}`,
+    details: `A table needs Describe on its topic, and a writer's message about a problem needs Read. ${DELETED}`,
     query: z.strictObject({ topic: withDescription('Only the tables of this topic name.', z.optional(textField())) }),
     answer: z.strictObject({
       warehouse: optionalText(

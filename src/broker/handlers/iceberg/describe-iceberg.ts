@@ -1,7 +1,7 @@
 // DescribeIceberg: the topics that writers should copy, the tables, and the live writers.
 
 import { warehouseUrlOf } from '../../../base/config/iceberg-configs.ts'
-import { icebergOffsetsOf, liveWriterIds } from '../../../base/iceberg-table.ts'
+import { icebergOffsetsOf, liveWriterIds, withoutProblemMessage } from '../../../base/iceberg-table.ts'
 import { isReadyForIceberg } from '../../../controller/iceberg/iceberg-rules.ts'
 import type { TopicImage } from '../../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
@@ -43,6 +43,8 @@ export function describeIcebergHandler(
       const authorizer = withoutDenialLogging(services.authorizer)
       const mayDescribe = (topic: string): boolean =>
         authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
+      const mayRead = (topic: string): boolean =>
+        authorizer.allows(context, AclOperation.read, AclResource.topic, topic)
       const seesDeleted = allowsOnCluster(authorizer, context, AclOperation.alter)
       const isDetailed = request.topicId !== ZERO_UUID
       const asked = <T extends object>(byTopicId: ReadonlyMap<string, T>): T[] =>
@@ -56,11 +58,15 @@ export function describeIcebergHandler(
           .map((topic) => describeTopic(services, topic)),
         tables: asked(image.icebergTables)
           .filter(({ topic, topicId }) => (image.topicsById.has(topicId) ? mayDescribe(topic) : seesDeleted))
-          .map((table) => ({
-            ...table,
-            offsets: isDetailed ? icebergOffsetsOf(table) : [],
-            report: isDetailed ? table.report : { ...table.report, gaps: [] },
-          })),
+          .map((table) => {
+            const isShown = table.report.problem === null || mayRead(table.topic)
+            const report = isShown ? table.report : withoutProblemMessage(table.report)
+            return {
+              ...table,
+              offsets: isDetailed ? icebergOffsetsOf(table) : [],
+              report: isDetailed ? report : { ...report, gaps: [] },
+            }
+          }),
         writers: liveWriterIds(image.icebergWriters, services.env.clock.nowMs()),
         warehouseLease: image.warehouseLease ?? null,
         isCopy,
