@@ -171,6 +171,7 @@ test('retention drops whole days, and never rows without a timestamp', async () 
   table = await lake.maintain(table, TABLE_DAY_MS - 1)
   assert.deepEqual(await lake.rows(table), [1, 2, 3])
   assert.deepEqual([table.snapshots.at(-1)!.operation, table.droppedBeforeDay], ['delete', today - 1])
+  assert.match(lake.env.log.texts[0]!, /retention has dropped rows/)
   assert.deepEqual(await lake.rows(await lake.maintain(table, 1)), [2, 3])
 })
 
@@ -186,6 +187,9 @@ test('manifests are merged and snapshots expire by count, while a damaged file o
   assert.ok(days.get(7)!.length === 5 && days.get(lake.today)!.length < 4)
   assert.equal(lake.env.log.lines.length, 1)
   assert.equal(table.recordCount, 21)
+  assert.equal(lake.maintenance.failure, undefined)
+  await lake.maintain(table, HOUR_MS)
+  assert.match(String(lake.maintenance.failure), /no such object/)
 })
 
 test('a writer whose clock is ahead drops no day and expires no snapshot early', async () => {

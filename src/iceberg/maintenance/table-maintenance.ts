@@ -68,6 +68,8 @@ export class TableMaintenance {
   readonly #deletions: DeletionQueue
   /** The steps that must wait, with the monotonic time at which each may run again. */
   readonly #pausedUntilMs = new Map<string, number>()
+  /** The steps whose latest attempt failed. `error` is set from the second failure in a row. */
+  readonly #failures = new Map<string, { readonly error: Error | undefined; readonly atMs: number }>()
   /** The commit count at the latest search for superseded metadata files. */
   #sweptCommitCount = -1
 
@@ -81,6 +83,12 @@ export class TableMaintenance {
     // search reads every manifest, which a process that keeps crashing should not repeat.
     this.#pause('find orphans', deletionDelayMs / METADATA_SWEEPS_PER_DELAY)
     this.#pause('compare clocks', this.#limits.retryMs)
+  }
+
+  /** Why a step keeps failing, if one does. A step that is no longer tried, such as the merge of a dropped day, is forgotten. */
+  get failure(): Error | undefined {
+    const sinceMs = this.#options.env.clock.monotonicMs() - 2 * this.#limits.retryMs
+    return [...this.#failures.values()].find(({ error, atMs }) => error !== undefined && atMs > sinceMs)?.error
   }
 
   /** Must not run concurrently with an append. If it throws, reload the table. */
@@ -131,6 +139,11 @@ export class TableMaintenance {
     // An unknown outcome proves nothing. Whatever it leaves behind, a later search finds as orphans.
     if (outcome.kind !== 'committed') return { ...unchanged, table: undefined }
     this.#queueOrphans(orphans, outcome.table)
+    const droppedRecords = files.operation === 'delete' ? rowsIn(files.removed) : 0
+    if (droppedRecords > 0) {
+      const { droppedBeforeDay: beforeDay } = outcome.table
+      this.#options.env.log.info('retention has dropped rows of an Iceberg table', { rows: droppedRecords, beforeDay })
+    }
     if (expired.length > 0) {
       await this.#attempt('find expired files', async () => {
         this.#deletions.add(await findExpiredObjects(outcome.table, expired), outcome.table)
@@ -141,7 +154,7 @@ export class TableMaintenance {
       mergedFiles: files.operation === 'replace' ? files.removed.length : 0,
       expiredSnapshots: expired.length,
       deletedObjects,
-      droppedRecords: files.operation === 'delete' ? rowsIn(files.removed) : 0,
+      droppedRecords,
     }
   }
 
@@ -266,9 +279,12 @@ export class TableMaintenance {
     if (clock.monotonicMs() < (this.#pausedUntilMs.get(step) ?? -Infinity)) return undefined
     this.#pausedUntilMs.delete(step)
     try {
-      return await work()
+      const result = await work()
+      this.#failures.delete(step)
+      return result
     } catch (error) {
-      if (error instanceof AssertionError) throw error
+      if (error instanceof AssertionError || !(error instanceof Error)) throw error
+      this.#failures.set(step, { error: this.#failures.has(step) ? error : undefined, atMs: clock.monotonicMs() })
       log.warn('a step of table maintenance failed; retrying later', { step, error: messageOfError(error) })
       this.#pause(step, this.#limits.retryMs)
       return undefined
