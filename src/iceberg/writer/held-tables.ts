@@ -9,6 +9,7 @@ import {
 } from '../../client/admin/iceberg.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { TableSharing } from './table-sharing.ts'
+import { GENERATION_MAX } from './table/table-committer.ts'
 import type { TableServices } from './table/table-services.ts'
 import { TableWriter } from './table/table-writer.ts'
 import type { WriterTableProgress } from './writer-types.ts'
@@ -125,7 +126,8 @@ export class HeldTables {
   async #claim(topic: IcebergTopic, record: IcebergTableState | undefined, clusterId: string): Promise<void> {
     const { cluster, log, limits } = this.#services
     const { topicId, name } = topic
-    const generation = Math.max(record?.generation ?? 0, this.#generationsSeen.get(topicId) ?? 0) + 1
+    const highest = Math.max(record?.generation ?? 0, this.#generationsSeen.get(topicId) ?? 0)
+    const generation = Math.min(highest + 1, GENERATION_MAX)
     try {
       const claim = await claimIcebergTable(cluster, {
         writerId: this.#writerId,

@@ -52,8 +52,8 @@ export interface WriterLimits {
   readonly retryMsMax: number
   /** A failure that may pass by itself is reported once it has lasted this long. It is longer than an election takes. */
   readonly reportAfterMs: number
-  /** A transaction that has held a partition back for this long is reported. */
-  readonly openTransactionMs: number
+  /** A partition that has stood still for this long, as at an open transaction, is reported. */
+  readonly standstillMs: number
   /** The interval of maintenance on a table that gets no commits. */
   readonly maintenanceMs: number
   /** How long a stopping writer waits for the commits that are under way. */
@@ -73,7 +73,7 @@ export const WRITER_LIMITS: WriterLimits = {
   stallMs: 5_000,
   retryMsMax: 30_000,
   reportAfterMs: 10_000,
-  openTransactionMs: 120_000,
+  standstillMs: 120_000,
   maintenanceMs: 60_000,
   stopMs: 10_000,
 }

@@ -15,7 +15,7 @@ test('a table gets committed records only, passes markers, reports an open trans
   const lake = await IcebergCluster.start()
   const { client, settle, nodes } = lake
   await lake.create('a')
-  const { stop } = lake.startWriter(() => ({ limits: { openTransactionMs: 2_000 } }))
+  const { stop } = lake.startWriter(() => ({ limits: { standstillMs: 2_000 } }))
   const producer = await settle(initTransactionalProducer(client, 'p'))
   await settle(runScriptedTransaction(producer, { topic: 'a', values: ['kept'], end: 'commit' }))
   await settle(runScriptedTransaction(producer, { topic: 'a', values: ['aborted'], end: 'open' }))

@@ -81,6 +81,8 @@ export class PartitionCursor implements FetchablePartition {
   take(fetched: SessionFetchResult, askedMs: number): FetchedRange | undefined {
     const { offset } = this
     if (fetched.isOther) {
+      // A leader that has not committed its epoch may have been deposed, and its own log may be the one that differs.
+      if (askedMs === -Infinity) return undefined
       const from = Math.min(fetched.divergesAt ?? offset, offset - 1)
       this.divergence = `${this.name} has lost or replaced its records from offset ${from} or earlier`
       return undefined

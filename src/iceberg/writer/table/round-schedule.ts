@@ -7,7 +7,9 @@ import type { RoundResult } from './table-round.ts'
 
 const FIRST_RETRY_MS = 500
 
-export interface HoldingTransaction {
+/** A partition that stays at one offset although its log goes on: at an open transaction, or because fetches return no records. */
+export interface PartitionStandstill {
+  readonly cause: 'open-transaction' | 'no-records'
   readonly partition: number
   readonly offset: number
   readonly sinceMs: number
@@ -25,7 +27,7 @@ export class RoundSchedule {
   #troubles = 0
   /** Consecutive rounds that stalled without a commit. */
   #fruitless = 0
-  #openTransactions = new Map<number, HoldingTransaction>()
+  #standstills = new Map<number, PartitionStandstill>()
 
   constructor(limits: WriterLimits, random: Random, nowMs: number) {
     this.#limits = limits
@@ -44,10 +46,10 @@ export class RoundSchedule {
     return backoffMs({ firstMs: stallMs, maxMs: Math.max(stallMs, retryMsMax) }, this.#fruitless + 1)
   }
 
-  /** The transaction that has held a partition back for longest, if that is long enough to report. */
-  longTransaction(nowMs: number): HoldingTransaction | undefined {
-    const [oldest] = [...this.#openTransactions.values()].toSorted((a, b) => a.sinceMs - b.sinceMs)
-    return oldest !== undefined && nowMs - oldest.sinceMs >= this.#limits.openTransactionMs ? oldest : undefined
+  /** The oldest standstill, if it has lasted long enough to report. */
+  longStandstill(nowMs: number): PartitionStandstill | undefined {
+    const [oldest] = [...this.#standstills.values()].toSorted((a, b) => a.sinceMs - b.sinceMs)
+    return oldest !== undefined && nowMs - oldest.sinceMs >= this.#limits.standstillMs ? oldest : undefined
   }
 
   /** Takes `commitMs` each time, so that a change of the config applies to the wait that is under way. */
@@ -69,22 +71,28 @@ export class RoundSchedule {
     const starved = unfinished.find(({ hasMoved }) => !hasMoved)?.partition
     this.firstPartition =
       starved === undefined || starved === this.firstPartition ? (this.firstPartition + 1) % cursors.length : starved
-    const before = this.#openTransactions
-    this.#openTransactions = new Map()
-    for (const { partition, openTransactionAt: offset } of cursors) {
-      if (offset === undefined) continue
-      const known = before.get(partition)
-      this.#openTransactions.set(
-        partition,
-        known?.offset === offset ? known : { partition, offset, sinceMs: startedMs },
-      )
-    }
+    this.#noteStandstills(result, startedMs)
   }
 
   failed(nowMs: number): void {
     this.#troubles += 1
     this.#caughtUpMs = undefined
     this.#retryAtMs = nowMs + this.#backoffMs(this.#limits.retryMsMax)
+  }
+
+  #noteStandstills({ cursors, unfinished }: RoundResult, startedMs: number): void {
+    const before = this.#standstills
+    const unserved = new Set(unfinished.filter(({ hasAnswered, hasMoved }) => hasAnswered && !hasMoved))
+    this.#standstills = new Map()
+    for (const cursor of cursors) {
+      const { partition } = cursor
+      const cause = unserved.has(cursor) ? 'no-records' : 'open-transaction'
+      const offset = unserved.has(cursor) ? cursor.offset : cursor.openTransactionAt
+      if (offset === undefined) continue
+      const known = before.get(partition)
+      const isSame = known?.offset === offset && known.cause === cause
+      this.#standstills.set(partition, isSame ? known : { cause, partition, offset, sinceMs: startedMs })
+    }
   }
 
   #backoffMs(maxMs: number): number {

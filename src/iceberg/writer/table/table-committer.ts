@@ -12,6 +12,8 @@ import type { CommitDraft } from './commit-draft.ts'
 import { TableStopped } from './table-problems.ts'
 
 const ATTEMPTS_MAX = 4
+/** A claim's generation has 32 bits. */
+export const GENERATION_MAX = 0x7fff_ffff
 
 /** The table has been written under a later generation than the claim's. */
 export class NewerGeneration extends Error {
@@ -59,6 +61,12 @@ export class TableCommitter {
       throw new TableStopped(
         'other-topic',
         `the table holds the records of an earlier topic of this name, with id ${topicId}`,
+      )
+    }
+    if (generation >= GENERATION_MAX) {
+      throw new IcebergTableError(
+        'invalid',
+        `the table's generation has been changed to ${generation}, which no claim can exceed`,
       )
     }
     if (generation > this.claim.generation) throw new NewerGeneration(generation)

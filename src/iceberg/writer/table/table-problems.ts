@@ -10,6 +10,7 @@ import { UnusableTableError } from '../../convert/converter.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { SchemaLookUpError } from '../cached-schemas.ts'
 import type { PartitionCursor } from '../reading/partition-cursor.ts'
+import type { PartitionStandstill } from './round-schedule.ts'
 
 export interface TableProblem extends IcebergProblem {
   /** True if it often passes by itself, and is therefore reported only once it has lasted. */
@@ -114,14 +115,19 @@ export function unreadableProblem(topic: string, cursors: readonly PartitionCurs
   }
 }
 
-export function openTransactionProblem(topic: string, partition: number, offset: number): TableProblem {
-  return {
-    isStopped: false,
-    mayPass: false,
-    kind: 'open-transaction',
-    message: `a transaction that is still open holds partition ${partition} at offset ${offset}`,
-    remedy: `Wait for it, or find it with "chronik transaction list --topic ${topic}" and end it with "chronik transaction abort".`,
-  }
+export function standstillProblem(topic: string, { cause, partition, offset }: PartitionStandstill): TableProblem {
+  const [message, remedy] =
+    cause === 'open-transaction'
+      ? [
+          `a transaction that is still open holds partition ${partition} at offset ${offset}`,
+          `Wait for it, or find it with "chronik transaction list --topic ${topic}" and end it with "chronik transaction abort".`,
+        ]
+      : [
+          `fetches of partition ${partition} return no records at offset ${offset}`,
+          'If the topic is tiered, run "chronik tier check". If compaction has removed its last records, nothing is missing, ' +
+            'and the table continues with the next one.',
+        ]
+  return { isStopped: false, mayPass: false, kind: cause, message, remedy }
 }
 
 /** Rows are still added, so it is never a stop. A table that is unusable fails its next round too. */

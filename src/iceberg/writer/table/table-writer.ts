@@ -14,8 +14,8 @@ import { NewerGeneration, TableCommitter } from './table-committer.ts'
 import {
   DIVERGED,
   maintenanceProblem,
-  openTransactionProblem,
   problemOfError,
+  standstillProblem,
   type TableProblem,
   UNEXPECTED,
   unreadableProblem,
@@ -188,13 +188,10 @@ export class TableWriter {
     await this.#noteTable(committer.table)
     this.#schedule.ended(result, { startedMs, nowMs: clock.monotonicMs(), commitMs: topic.commitMs })
     if (upkeep.isDue || (result.hasCommitted && this.#maintenanceProblem === undefined)) await this.#maintain(upkeep)
-    // A partition that responds without records is waiting for tiered storage, or ends in offsets that compaction has emptied.
-    const silent = result.end === 'stalled' ? result.unfinished.filter(({ hasAnswered }) => !hasAnswered) : []
+    const silent = result.unfinished.filter(({ hasAnswered }) => !hasAnswered)
     if (silent.length > 0) return unreadableProblem(topic.name, silent)
-    const held = this.#schedule.longTransaction(clock.monotonicMs())
-    return held === undefined
-      ? this.#maintenanceProblem
-      : openTransactionProblem(topic.name, held.partition, held.offset)
+    const standstill = this.#schedule.longStandstill(clock.monotonicMs())
+    return standstill === undefined ? this.#maintenanceProblem : standstillProblem(topic.name, standstill)
   }
 
   async #noteTable(table: IcebergTable | undefined): Promise<void> {

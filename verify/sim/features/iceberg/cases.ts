@@ -218,7 +218,7 @@ test('a writer whose fetches are throttled for longer than a stall still catches
   assert.deepEqual(await lake.valuesOf('a'), values)
 })
 
-test('a new table is filled from tiered storage, even if that is slow', async () => {
+test('a new table is filled from tiered storage, even if that is slow, and says if it hangs', async () => {
   const lake = await IcebergCluster.start({
     config: { ...SIM_S3_CONFIGS, 'log.segment.bytes': '4096', 'log.retention.check.interval.ms': '500' },
     bounds: { storage: { directBytesMin: 1 } },
@@ -229,10 +229,13 @@ test('a new table is filled from tiered storage, even if that is slow', async ()
   const values = await fill(lake, A, 30, 430)
   await nodes.pass(120_000)
   assert.ok((await settle(findOffsets(client, [{ ...A, at: 'local' }])))[0]!.offset > 0)
-  s3.faults.slowMs = 8_000
+  s3.faults.isDown = true
   await settle(alterConfig(client, { type: 'topic', name: 'a' }, { 'chronik.iceberg.mode': 'raw' }))
-  lake.startWriter()
-  await nodes.pass(120_000)
+  lake.startWriter(() => ({ limits: { standstillMs: 10_000 } }))
+  await nodes.pass(40_000)
+  assert.match((await problemOf(lake, 'a'))!.remedy, /chronik tier check/)
+  Object.assign(s3.faults, { isDown: false, slowMs: 8_000 })
+  await nodes.pass(240_000)
   assert.deepEqual(await lake.valuesOf('a'), values)
 })
 
@@ -249,7 +252,7 @@ test('a table in an external catalog survives a lost response and a drop, and st
   const first = start()
   await nodes.pass(2_000)
   await first.stop()
-  start()
+  const second = start()
   await nodes.pass(2_000)
   catalog.nextResponse = answerOf(504, {})
   await fill(lake, A, 2)
@@ -263,10 +266,14 @@ test('a table in an external catalog survives a lost response and a drop, and st
   await nodes.pass(3_000)
   assert.deepEqual(await progress(), [[0, 1, 2], 3])
 
+  await second.stop()
   const { metadata } = catalog
+  catalog.apply({ action: 'set-properties', updates: { 'chronik.generation': String(2 ** 40) } })
+  start()
+  await nodes.pass(8_000)
+  assert.equal((await problemOf(lake, 'a'))?.kind, 'invalid')
   catalog.metadata = undefined
-  await fill(lake, A, 1)
-  await nodes.pass(15_000)
+  await nodes.pass(30_000)
   assert.equal((await problemOf(lake, 'a'))?.kind, 'table-missing')
   catalog.metadata = metadata
   await settle(deleteTopic(client, 'a'))

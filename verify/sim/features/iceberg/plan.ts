@@ -81,7 +81,7 @@ export function planIceberg(chance: Prng, nodes: number | undefined, given: Forc
       stallMs: 600,
       retryMsMax: 1_500,
       reportAfterMs: 1_000,
-      openTransactionMs: 1_000,
+      standstillMs: 1_000,
       maintenanceMs: 1_000,
       stopMs: 2_000,
     },
