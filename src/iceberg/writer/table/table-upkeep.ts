@@ -34,6 +34,11 @@ export class TableUpkeep {
     return cluster.env.clock.monotonicMs() - this.#ranAtMs >= limits.maintenanceMs
   }
 
+  /** Why a step keeps failing, if one does. `run` goes on without such a step, and does not throw. */
+  get failure(): Error | undefined {
+    return this.#maintenance.failure
+  }
+
   /** Throws what loading and committing throw. */
   async run({ snapshotRetentionMs, retentionMs }: IcebergTopic): Promise<void> {
     const { cluster, counts } = this.#services

@@ -209,7 +209,8 @@ export class TableWriter {
     if (this.#isRetiring) return
     try {
       await upkeep.run(this.topic)
-      this.#maintenanceProblem = undefined
+      const { failure } = upkeep
+      this.#maintenanceProblem = failure && maintenanceProblem(problemOfError(failure, this.claim))
     } catch (error) {
       if (error instanceof ClaimLost || error instanceof NewerGeneration) throw error
       this.#maintenanceProblem = maintenanceProblem(this.#problemOf(error))

@@ -282,3 +282,20 @@ test('a table in an external catalog survives a lost response and a drop, and st
   await nodes.pass(8_000)
   assert.deepEqual([(await problemOf(lake, 'a'))?.kind, catalog.metadata], ['other-topic', metadata])
 })
+
+test('a merge that keeps failing is reported, while rows are still added', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  const converter = new MemoryConverter()
+  converter.merge = () => Promise.reject(new Error('the checksums differ'))
+  lake.startWriter(() => ({ converter, maintenanceLimits: { smallFilesMax: 2, retryMs: 1_000 } }))
+  for (let i = 0; i < 6; i++) {
+    await fill(lake, A, 1)
+    await lake.nodes.pass(1_500)
+  }
+  const { kind, message } = (await problemOf(lake, 'a'))!
+  assert.deepEqual(
+    [kind, message, (await lake.valuesOf('a')).length],
+    ['maintenance', 'maintenance fails: the checksums differ', 6],
+  )
+})
