@@ -28,6 +28,8 @@ const MOODS: Readonly<Record<Row['state'], string>> = {
 
 const nameOf = ({ namespace, name }: Row): string => `${namespace}.${name}`
 
+const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
+
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'Table', value: nameOf, show: (t) => <ClientSuppliedName text={nameOf(t)} /> },
   {
@@ -85,7 +87,7 @@ function Tables({ status, search }: { readonly status: IcebergStatus; readonly s
       <EmptyPlaceholder title="There are no Iceberg tables">
         {status.warehouse === null && (
           <>
-            Start the nodes with the config <code>chronik.iceberg.warehouse</code>.{' '}
+            The nodes need the config <code>chronik.iceberg.warehouse</code>.{' '}
           </>
         )}
         To keep a topic as a table, set its config <code>chronik.iceberg.mode</code> to <code>schema</code> or{' '}
@@ -142,6 +144,11 @@ function Tables({ status, search }: { readonly status: IcebergStatus; readonly s
 
 function Problems({ table }: { readonly table: Row }) {
   const { problem, gaps, gapCount } = table
+  const name = (
+    <strong>
+      <ClientSuppliedName text={nameOf(table)} />
+    </strong>
+  )
   const latest = gaps
     .slice(-GAPS_MAX)
     .map(({ partition, from, to }) => `${from} to ${to - 1} of partition ${partition}`)
@@ -149,19 +156,18 @@ function Problems({ table }: { readonly table: Row }) {
     <>
       {problem !== null && (
         <WarningBanner>
-          <span class={`mark ${MOODS[table.state]}`}>{table.state}</span> <ClientSuppliedName text={nameOf(table)} />:{' '}
-          {problem.message}
+          <span class={`mark ${MOODS[table.state]}`}>{table.state}</span> {name}: {problem.message}
           <br />
-          {problem.remedy}
+          {capitalized(problem.remedy)}
         </WarningBanner>
       )}
       {gapCount > 0 && (
         <WarningBanner>
-          <span class="mark warn">{pluralize(gapCount, 'gap')}</span> <ClientSuppliedName text={nameOf(table)} /> lacks{' '}
-          {pluralize(table.missedOffsets, 'offset')}, deleted before a writer read them: {latest.join(', ')}
+          <span class="mark warn">{pluralize(gapCount, 'gap')}</span> {name} lacks{' '}
+          {pluralize(table.missedOffsets, 'offset')}: {latest.join(', ')}
           {gapCount > latest.length && ', and earlier ones'}.
           <br />
-          {table.gapRemedy}
+          {capitalized(table.gapRemedy ?? '')}
         </WarningBanner>
       )}
     </>

@@ -23,7 +23,7 @@ const ORPHANED_STOP_MS_MAX = 1500
 export async function icebergRunAction(world: IcebergCliContext, given: IcebergRunOptions): Promise<void> {
   const log = createLogger({ json: given.json === true, write: (line) => world.say(line.trimEnd()) })
   using stopping = listenForStop(world, given, log)
-  await withTableAccess(world, given, async (access) => {
+  await withTableAccess(world, given, 'alter', async (access) => {
     const metrics = new Metrics()
     const writer = new IcebergWriter({ ...access, log, metrics, name: world.hostName })
     const listener = await serveMetrics(world, given, metrics)

@@ -62,8 +62,9 @@ export async function icebergStatusAction(
 }
 
 const NO_TABLES =
-  'There are no Iceberg tables. To create one: chronik topic alter TOPIC --config chronik.iceberg.mode=schema\n'
-const NO_WAREHOUSE = 'none: start the nodes with --set chronik.iceberg.warehouse=s3://bucket/prefix, or a directory'
+  'There are no Iceberg tables that you may describe. To create one, set the topic config chronik.iceberg.mode to raw or schema.\n'
+/** A node does not show the warehouse to a user who may describe neither the cluster nor a table. */
+const NO_WAREHOUSE = 'none, or hidden from you; the nodes need the config chronik.iceberg.warehouse'
 
 export const qualifiedName = ({ namespace, name }: TableStatus): string => `${namespace}.${name}`
 
@@ -96,7 +97,7 @@ function problemsOf(table: TableStatus): StatusProblem[] {
     const lines = gaps.map(({ partition, from, to }) => `\n    partition ${partition}, offsets ${from} to ${to - 1}`)
     const earlier = gapCount > gaps.length ? `\n    and ${plural(gapCount - gaps.length, 'earlier gap')}` : ''
     const missed = plural(table.missedOffsets, 'offset')
-    const message = `the table lacks ${missed}, deleted before a writer read them:${lines.join('')}${earlier}`
+    const message = `the table lacks ${missed}:${lines.join('')}${earlier}`
     problems.push({ topic, severity: 'warning', kind: 'gap', message, remedy: table.gapRemedy ?? '' })
   }
   if (undecodableRecords > 0) {

@@ -1,6 +1,7 @@
 // What `run` and `verify` need to work on tables: the cluster, its registry, DuckDB, the warehouses and the catalog.
 
 import { Failure, usageError } from '../../base/failure.ts'
+import { KafkaError } from '../../client/client-error.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RestCatalogClient } from '../../iceberg/catalog/rest/rest-client.ts'
 import type { Converter } from '../../iceberg/convert/converter.ts'
@@ -27,10 +28,14 @@ export type TableAccess = Pick<
   'cluster' | 'converter' | 'registry' | 'openWarehouse' | 'externalCatalog'
 >
 
-/** Checks the options and the installation before it connects, so that a usage error is not hidden by a cluster that is down. */
+/**
+ * Checks the options and the installation before it connects, so that a usage error is not hidden by a cluster that is down.
+ * `needs` is the command's ACL operation on the cluster.
+ */
 export async function withTableAccess<T>(
   world: IcebergCliContext,
   given: TableAccessOptions,
+  needs: 'alter' | 'describe',
   action: (access: TableAccess) => Promise<T>,
 ): Promise<T> {
   const openWarehouse = await objectStoreOpener(world, given, 'the warehouse')
@@ -43,7 +48,9 @@ export async function withTableAccess<T>(
     const converter = await openConverter(world, temporary?.path ?? world.absolute(given.scratchDir!))
     try {
       return await withCluster(world, given, (cluster) =>
-        action({ cluster, converter, registry, openWarehouse, externalCatalog }),
+        action({ cluster, converter, registry, openWarehouse, externalCatalog }).catch((error: unknown) => {
+          throw explainDenial(error, needs)
+        }),
       )
     } finally {
       await converter.close()
@@ -51,6 +58,16 @@ export async function withTableAccess<T>(
   } finally {
     await temporary?.remove()
   }
+}
+
+function explainDenial(error: unknown, needs: string): unknown {
+  if (!(error instanceof KafkaError) || !error.error.endsWith('_AUTHORIZATION_FAILED')) return error
+  return new Failure(
+    `${error.error}: this command needs an ACL on the cluster, and Read on the topics and their subjects. To add them:\n` +
+      `  chronik acl add --user USER --allow ${needs} --cluster\n` +
+      '  chronik acl add --user USER --allow read --topic TOPIC --topic /subjects/TOPIC-value',
+    { cause: error },
+  )
 }
 
 async function openExternalCatalog(

@@ -12,7 +12,7 @@ export async function icebergVerifyAction(
   topic: string,
   given: TableAccessOptions,
 ): Promise<void> {
-  const { snapshotId, findings } = await withTableAccess(world, given, async (access) => {
+  const { snapshotId, findings } = await withTableAccess(world, given, 'describe', async (access) => {
     // Ctrl-C must not leave the sorted rows in the scratch directory.
     const interrupted = new AbortController()
     const off = world.onStop(() => interrupted.abort(new Failure('the comparison was interrupted')))
