@@ -14,9 +14,12 @@ const ENTRY_CHARACTERS = 1024
 export class SchemaLookUpError extends Error {
   override readonly name = 'SchemaLookUpError'
   readonly subject: string
-  constructor(subject: string, cause: unknown) {
-    super(`the schemas of ${subject} cannot be read: ${messageOfError(cause)}`, { cause })
+  readonly schemaId: FramedSchemaId | undefined
+  constructor(subject: string, schemaId: FramedSchemaId | undefined, cause: unknown) {
+    const wanted = schemaId === undefined ? `the schemas of ${subject}` : `the schema with ${schemaIdText(schemaId)}`
+    super(`${wanted} cannot be read: ${messageOfError(cause)}`, { cause })
     this.subject = subject
+    this.schemaId = schemaId
   }
 }
 
@@ -32,13 +35,13 @@ export class CachedSchemas implements SchemaSource {
 
   async byId(schemaId: FramedSchemaId, subject: string): Promise<SchemaWithReferences | string> {
     const key = `${schemaIdText(schemaId)} ${subject}`
-    const found = this.#schemas.get(key) ?? (await ask(subject, () => this.#registry.byId(schemaId, subject)))
+    const found = this.#schemas.get(key) ?? (await ask(subject, schemaId, () => this.#registry.byId(schemaId, subject)))
     if (typeof found !== 'string' && !this.#schemas.has(key)) this.#remember(key, found)
     return found
   }
 
   versions(subject: string): Promise<readonly SchemaWithReferences[]> {
-    return ask(subject, () => this.#registry.versions(subject))
+    return ask(subject, undefined, () => this.#registry.versions(subject))
   }
 
   #remember(key: string, schema: SchemaWithReferences): void {
@@ -55,10 +58,10 @@ export class CachedSchemas implements SchemaSource {
 const charactersOf = ({ text, references }: SchemaWithReferences): number =>
   references.reduce((sum, reference) => sum + reference.text.length, ENTRY_CHARACTERS + text.length)
 
-async function ask<T>(subject: string, request: () => Promise<T>): Promise<T> {
+async function ask<T>(subject: string, schemaId: FramedSchemaId | undefined, request: () => Promise<T>): Promise<T> {
   try {
     return await request()
   } catch (error) {
-    throw new SchemaLookUpError(subject, error)
+    throw new SchemaLookUpError(subject, schemaId, error)
   }
 }

@@ -71,10 +71,11 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
   }
   if (error instanceof SchemaLookUpError) {
     const grant = `chronik acl add --user WRITER --allow read --topic /subjects/${error.subject}`
+    const other = error.schemaId === undefined ? '' : ' If the schema belongs to another subject, grant that one.'
     return blocked(
       'registry',
       true,
-      `Check that the writer reaches the schema registry, and may read the subject: "${grant}".`,
+      `Check that the writer reaches the schema registry, and may read the subject: "${grant}".${other}`,
     )
   }
   if (error instanceof KafkaError && error.error === 'TOPIC_AUTHORIZATION_FAILED') {
