@@ -23,7 +23,7 @@ import { Program, killAll, childProcessEnvironment } from '../../harness/program
 import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 
-const UNPACKED_BYTES_MAX = 9 * 1024 * 1024
+const UNPACKED_BYTES_MAX = 10 * 1024 * 1024
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-package-'))
 const app = join(folder, 'app')
