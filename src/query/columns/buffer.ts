@@ -117,7 +117,7 @@ export class ColumnBuffer {
     this.view = new DataView(this.data.buffer)
     this.children = childrenOf(new.target, type, place, state)
     this.#state = state
-    this.#range = rangeOf(type)
+    this.#range = rangeOf(this.rangeTypeOf(type))
     this.#min = Number(this.#range[0])
     this.#max = Number(this.#range[1])
     this.#rowBytes =
@@ -178,6 +178,11 @@ export class ColumnBuffer {
   trySetScaled(row: number, value: number | bigint, factor: number): boolean {
     const product = typeof value === 'number' ? value * factor : Infinity
     return this.trySetInteger(row, Number.isSafeInteger(product) ? product : BigInt(value) * BigInt(factor))
+  }
+
+  /** The type whose range limits the values. The constructor calls it, so an override can't use its own fields. */
+  protected rangeTypeOf(type: ColumnType): ColumnType {
+    return type
   }
 
   #trySetBigInt(row: number, value: bigint): boolean {

@@ -173,6 +173,17 @@ describe('the DuckDB converter', async () => {
     }
   })
 
+  test('holds the lowest and the highest count of nanoseconds', async () => {
+    const registry = new Registry()
+    const id = registry.add('AVRO', avroRecord('Row', { nanos: logical('long', 'timestamp-nanos') }))
+    const zigzags = [0xff, 0xfe].map((first) => Buffer.of(first, ...Buffer.alloc(8, 0xff), 1))
+    const { file } = await convert(
+      registry,
+      zigzags.map((bytes) => frameWithSchemaId(id, bytes)),
+    )
+    assert.deepEqual(await select(file, 'nanos, _kafka_error'), [`${-(2n ** 63n)} | NULL`, `${2n ** 63n - 1n} | NULL`])
+  })
+
   test('keeps a value wherever its columns lose something', async () => {
     const registry = new Registry()
     const avro = registry.avro({ text: 'string', tags: map('int'), at: logical('int', 'time-millis') })

@@ -25,6 +25,11 @@ export class CheckedBuffer extends ColumnBuffer {
     return super.addElement(row)
   }
 
+  /** Nanoseconds are stored as a long, so they may also have the values that DuckDB's timestamps reserve for the infinities. */
+  protected override rangeTypeOf(type: ColumnType): ColumnType {
+    return type.kind === 'TIMESTAMP_NS' ? { kind: 'BIGINT' } : type
+  }
+
   override setBytes(row: number, bytes: Uint8Array, start: number, end: number): void {
     if (this.#checksText && mayBeRepairedText(bytes, start, end)) this.reportLoss()
     super.setBytes(row, bytes, start, end)
