@@ -34,6 +34,8 @@ export async function writeParquet(
     'COMPRESSION zstd',
     'COMPRESSION_LEVEL 1',
     `ROW_GROUP_SIZE_BYTES ${ROW_GROUP_BYTES}`,
+    // DuckDB 1.5 misreads the Bloom filter of a binary column, so `WHERE _kafka_key = …` would silently miss rows.
+    'WRITE_BLOOM_FILTER false',
     `FIELD_IDS {${fieldIdEntries(fields).join()}}`,
   ]
   await connection.run(`COPY (SELECT ${columns.join()} FROM ${from}) TO ${quoteString(path)} (${options.join()})`)
