@@ -227,6 +227,12 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     sample: [task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual sql')],
   },
   {
+    name: 'iceberg-engines',
+    what: 'PyIceberg, DuckDB and Spark read every type and evolution, also behind a login and in an external catalog',
+    full: [task('compat', 'iceberg')],
+    sample: [],
+  },
+  {
     name: 'failures',
     what: 'real processes killed, paused, cut off and upgraded under real clients',
     full: [

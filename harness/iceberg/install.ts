@@ -8,7 +8,7 @@ import { installPythonPackages } from '../install/python.ts'
 
 const PYARROW = 'pyarrow==25.0.1'
 const PYTHON_PACKAGES = [
-  'pyiceberg==0.12.0',
+  'pyiceberg[pyiceberg-core]==0.12.0',
   PYARROW,
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
   'grpcio-tools==1.86.0',

@@ -11,6 +11,7 @@ import { consumerProtocolSuite } from './suites/consumer-protocol.ts'
 import { delegationTokensSuite } from './suites/delegation-tokens.ts'
 import { ecosystemSuite } from './suites/ecosystem.ts'
 import { groupsSuite } from './suites/groups.ts'
+import { icebergSuite } from './suites/iceberg.ts'
 import { kcatSuite } from './suites/kcat.ts'
 import { installsSuite } from './suites/installs.ts'
 import { librarySuites } from './suites/libraries.ts'
@@ -68,6 +69,7 @@ export const suites: readonly Suite[] = [
   sqlSuite,
   sqlKafkaSuite,
   icebergDevSuite,
+  icebergSuite,
   s3ClientSuite,
   tieringSuite,
   ...objectStoreSuites,
