@@ -66,6 +66,7 @@ export class FailureTestBench {
   readonly watch: ProduceTrafficMonitor
   /** By node id. Empty if the scenario needs no small disks, or if they can't be mounted. */
   readonly disks = new Map<number, SmallDisk>()
+  readonly #totalOutages: { readonly fromMs: number; readonly toMs: number }[] = []
   readonly #drivers: LoadDriver[] = []
   readonly #groups: Group[] = []
   #monitor: MetadataMonitor | undefined
@@ -227,9 +228,19 @@ export class FailureTestBench {
     throw new Error(`not whole again within ${timeoutMs} ms: ${missing.slice(0, 4).join('; ')}`)
   }
 
+  /** Runs a step that takes all nodes down and brings them back. */
+  async totalOutage(step: () => Promise<void>): Promise<void> {
+    const fromMs = nowMs()
+    await step()
+    this.#totalOutages.push({ fromMs, toMs: nowMs() })
+  }
+
   /** Reports a problem if any of these records was not acknowledged, unless its client gives up by design. */
   requireAcknowledged(what: string, deliveries: readonly ProduceAttempt[]): void {
-    const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
+    // kcat exits when no node is reachable.
+    const isExcused = ({ settledMs = Infinity }: ProduceAttempt): boolean =>
+      this.client === 'kcat' && this.#totalOutages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
+    const failed = deliveries.filter((one) => one.outcome !== 'ok' && !isExcused(one))
     const first = failed[0]
     if (first === undefined) return
     const text = `${what}: ${failed.length} of ${deliveries.length} not acknowledged, the first: ${describeProduceAttempt(first)}`

@@ -57,8 +57,10 @@ async function killMajority(bench: FailureTestBench, driver: LoadDriver): Promis
 }
 
 async function killAll(bench: FailureTestBench, driver: LoadDriver): Promise<void> {
-  await Promise.all(bench.cluster.ids.map((id) => bench.cluster.kill(id)))
-  await startAgain(bench, driver, bench.cluster.ids)
+  await bench.totalOutage(async () => {
+    await Promise.all(bench.cluster.ids.map((id) => bench.cluster.kill(id)))
+    await startAgain(bench, driver, bench.cluster.ids)
+  })
 }
 
 async function startAgain(bench: FailureTestBench, driver: LoadDriver, ids: readonly number[]): Promise<void> {

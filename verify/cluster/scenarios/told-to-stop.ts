@@ -29,25 +29,16 @@ export const controlledShutdown: Scenario = {
     const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
     await driver.send(30, driver.rate)
     const load = driver.start(driver.rate)
-    const outages: { readonly fromMs: number; readonly toMs: number }[] = []
     for (let i = 0; i < options.repeat; i++) {
       const sinceMs = nowMs()
       for (const id of cluster.ids) await stopAndStart(bench, id, 'a node went')
       const [one = 1, two = 2] = cluster.ids.toSorted(() => Math.random() - 0.5)
       await Promise.all([one, two].map((id) => stopAndStart(bench, id, 'one of two went')))
       figureOfWaits(bench, driver, sinceMs)
-      const fromMs = nowMs()
-      await stopAll(bench, driver)
-      outages.push({ fromMs, toMs: nowMs() })
+      await bench.totalOutage(() => stopAll(bench, driver))
     }
     await load.stop()
-    // Excuse kcat's failures during a total outage, because kcat exits when no node is reachable.
-    const isExcused = ({ settledMs = Infinity }: ProduceAttempt): boolean =>
-      bench.client === 'kcat' && outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
-    bench.requireAcknowledged(
-      'under load',
-      driver.deliveries.filter((one) => !isExcused(one)),
-    )
+    bench.requireAcknowledged('under load', driver.deliveries)
   },
 }
 
