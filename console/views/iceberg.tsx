@@ -122,6 +122,7 @@ function Tables({ status, search }: { readonly status: IcebergStatus; readonly s
           first={search}
         />
       )}
+      <Notes tables={tables} />
       <Panel title="Catalog and writers">
         <dl class="headers facts">
           {Object.entries({
@@ -139,6 +140,25 @@ function Tables({ status, search }: { readonly status: IcebergStatus; readonly s
         </dl>
       </Panel>
     </>
+  )
+}
+
+function Notes({ tables }: { readonly tables: readonly Row[] }) {
+  const notes = tables.flatMap((table) => table.notes.map((note) => ({ table, ...note })))
+  if (notes.length === 0) return null
+  return (
+    <Panel title="Notes">
+      {notes.slice(0, BANNERS_MAX).map(({ table, kind, message, remedy }) => (
+        <p key={`${table.topicId} ${kind}`}>
+          <ClientSuppliedName text={nameOf(table)} />: {message}. {remedy}
+        </p>
+      ))}
+      {notes.length > BANNERS_MAX && (
+        <p>
+          <code>chronik iceberg status</code> lists all {pluralize(notes.length, 'note')}.
+        </p>
+      )}
+    </Panel>
   )
 }
 

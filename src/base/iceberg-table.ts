@@ -60,6 +60,14 @@ export interface IcebergGap {
   readonly to: number
 }
 
+/**
+ * The `from` of an entry that only says where a table begins, because the log started at `to` when the table was created. Nobody knows
+ * whether the earlier records were deleted before or after the mode was turned on, so it does not count as a gap.
+ */
+export const ICEBERG_LATE_START = -1
+
+export const isLateStart = ({ from }: IcebergGap): boolean => from === ICEBERG_LATE_START
+
 export interface IcebergProblem {
   /** True if the table needs an operator, and false if the writer keeps trying. */
   readonly isStopped: boolean
@@ -73,7 +81,7 @@ export interface IcebergProblem {
 export interface IcebergReport {
   readonly problem: IcebergProblem | null
   readonly undecodableRecords: number
-  /** The latest gaps, oldest first. */
+  /** The late starts, and then the latest gaps, oldest first. */
   readonly gaps: readonly IcebergGap[]
   readonly gapCount: number
   /** The total length of all gaps. */

@@ -16,6 +16,7 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Clock } from '../../env/env.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { IsAuthorized } from '../api/operation.ts'
+import { noWriterProblem, reportedProblem, unclaimedProblem } from './status-texts.ts'
 
 /** A table, or a topic that is to have one. */
 export interface IcebergEntry {
@@ -43,13 +44,6 @@ const RESTORING = {
   kind: 'restoring',
   message: 'the topic is being restored',
   remedy: 'wait until "chronik restore" has finished',
-}
-const NO_WRITER = { kind: 'no-writer', message: 'no writer is running', remedy: 'start one with "chronik iceberg run"' }
-const UNCLAIMED = {
-  kind: 'unclaimed',
-  message: 'no running writer has taken the table',
-  remedy:
-    "if this lasts, read the writers' logs: a writer needs the Read ACL on the topic, and must use the table's catalog",
 }
 const NO_WAREHOUSE = {
   kind: 'no-warehouse',
@@ -99,9 +93,8 @@ export class IcebergTables {
     if (mode === 'off') return { state: 'off', problem: null, writer: null }
     const lease = this.#metadata.image.icebergWriters.get(table?.writerId ?? '')
     const writer = lease !== undefined && isWriterLive(lease, this.#clock.nowMs()) ? lease.writerId : null
-    const reported = table?.report.problem ?? null
-    const problem = reported && { kind: reported.kind, message: reported.message, remedy: reported.remedy }
-    if (reported?.isStopped === true) return { state: 'stopped', problem, writer }
+    const problem = table === undefined ? null : reportedProblem(table, this.warehouse)
+    if (table?.report.problem?.isStopped === true) return { state: 'stopped', problem, writer }
     if (writer !== null) return { state: problem === null ? 'running' : 'blocked', problem, writer }
     return { state: 'waiting', problem: this.#whyWaiting(image, table), writer }
   }
@@ -109,7 +102,7 @@ export class IcebergTables {
   #whyWaiting(image: TopicImage, table: IcebergTableState | undefined): IcebergCondition['problem'] {
     if (!isReadyForIceberg(image)) return RESTORING
     if (table === undefined && this.warehouse === undefined) return NO_WAREHOUSE
-    return this.writers.length === 0 ? NO_WRITER : UNCLAIMED
+    return this.writers.length === 0 ? noWriterProblem(table) : unclaimedProblem(image.name, table)
   }
 }
 

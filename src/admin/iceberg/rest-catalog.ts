@@ -118,6 +118,16 @@ export class IcebergRestCatalog {
     const isTopic = isOfTopics && this.#metadata.image.topics.has(name) && may(describe, AclResource.topic, name)
     const [alike, another] = isTopic ? [] : visible.filter((entry) => sqlSpelling(entry.name) === sqlSpelling(name))
     if (alike !== undefined && another === undefined) return alike
+    const external = this.#tables
+      .entries()
+      .find((entry) => entry.namespace === namespace && entry.name === name && mayAccessTable(may, describe, entry))
+      ?.table?.catalog
+    if (typeof external === 'string') {
+      throw notFound(
+        'NoSuchTableException',
+        `the table ${namespace}.${name} is in the catalog ${external}, not in this one`,
+      )
+    }
     const missing = `there is no table ${namespace}.${name} that you may describe`
     const hint =
       alike === undefined

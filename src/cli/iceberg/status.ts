@@ -47,6 +47,9 @@ export async function icebergStatusAction(
   const paragraphs = [
     tables.length === 0 ? NO_TABLES : tablesText(tables, world.env.clock.nowMs()),
     ...problems.map(({ topic, severity, message, remedy }) => `${severity}: ${topic}: ${message}\n  ${remedy}\n`),
+    ...tables.flatMap((table) =>
+      table.notes.map(({ message, remedy }) => `note: ${qualifiedName(table)}: ${message}\n  ${remedy}\n`),
+    ),
     `warehouse  ${status.warehouse ?? NO_WAREHOUSE}\nwriters    ${status.writers.join(', ') || 'none'}\n`,
   ]
   await world.output.write(

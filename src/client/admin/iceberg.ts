@@ -9,6 +9,7 @@ import {
   type IcebergOffset,
   type IcebergReport,
   type IcebergTableState,
+  isLateStart,
 } from '../../base/iceberg-table.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
@@ -150,7 +151,7 @@ export function reportIcebergTable(cluster: Cluster, claim: IcebergClaim, full: 
       remedy: cut(problem.remedy),
     },
     gaps: gaps.slice(-ICEBERG_GAPS_MAX),
-    gapCount: Math.max(gapCount, gaps.length),
+    gapCount: Math.max(gapCount, gaps.filter((gap) => !isLateStart(gap)).length),
     externalLocation: externalLocation && cut(externalLocation),
   }
   return alter(cluster, { action: IcebergAction.report, ...idsOf(claim), report })

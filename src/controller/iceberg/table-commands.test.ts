@@ -131,6 +131,17 @@ test('an unchanged report or offset writes nothing, and reports and writers are 
   )
 })
 
+test('a free table may change its catalog until its first commit', async () => {
+  const { renew, claim, table, commit } = await claimed()
+  assert.equal(await claim('b', 2, 'https://mistyped'), 'INVALID_CONFIG')
+  await renew('a', 0)
+  assert.deepEqual([await claim('b', 2, 'https://catalog'), table().catalog], ['NONE', 'https://catalog'])
+  await commit({ metadata: null, offsets: [{ partition: 0, offset: 0 }] })
+  await renew('b', 0)
+  await renew('a')
+  assert.equal(await claim('a', 3), 'INVALID_CONFIG')
+})
+
 test('a dropped table is replaced by one that its old claim cannot reach', async () => {
   const { controller, run, claim, table, ids, commit } = await claimed()
   const [old, { folder }] = [ids(), table()]

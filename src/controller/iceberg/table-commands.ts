@@ -5,6 +5,7 @@ import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
 import {
   ICEBERG_GAPS_MAX,
   ICEBERG_ID_LENGTH_MAX,
+  ICEBERG_LATE_START,
   ICEBERG_TABLES_MAX,
   ICEBERG_TEXT_LENGTH_MAX,
   type IcebergOffset,
@@ -12,6 +13,7 @@ import {
   type IcebergTableRecord,
   type IcebergTableState,
   isIcebergMetadataName,
+  isLateStart,
   isWriterLive,
 } from '../../base/iceberg-table.ts'
 import { json } from '../../protocol/json.ts'
@@ -104,14 +106,16 @@ function decideClaim(
   }
   if (topic === undefined || !isReadyForIceberg(topic) || !isLive(writerId) || generation < 1) return FENCED
   if (table === undefined) return create(state, topic, { writerId, generation, catalog }, context)
-  if (table.catalog !== catalog) {
+  const isHeld = table.writerId !== null && isLive(table.writerId)
+  // Only a commit binds a table to its catalog, so that a mistyped URL can be corrected.
+  if (table.catalog !== catalog && (isHeld || table.committedAtMs >= 0)) {
     const owner = table.catalog === null ? 'the built-in catalog' : `the catalog ${table.catalog}`
     const remedy = 'use a writer for that catalog, or start a new table with "chronik iceberg drop"'
     return refused('INVALID_CONFIG', `The table of '${topic.name}' is in ${owner}: ${remedy}.`)
   }
   if (table.writerId === writerId && table.generation === generation) return changed([])
-  const isTaken = table.writerId !== null && table.writerId !== writerId && isLive(table.writerId)
-  return isTaken || generation <= table.generation ? FENCED : stored({ ...table, writerId, generation })
+  const isTaken = isHeld && table.writerId !== writerId
+  return isTaken || generation <= table.generation ? FENCED : stored({ ...table, writerId, generation, catalog })
 }
 
 /** The URL is shown to everybody who may describe the topic. */
@@ -171,8 +175,9 @@ function isWithinBounds({ problem, gaps, externalLocation, ...counts }: IcebergR
     [problem?.message, problem?.remedy, externalLocation].every(
       (text) => (text?.length ?? 0) <= ICEBERG_TEXT_LENGTH_MAX,
     ) &&
-    gaps.length <= Math.min(ICEBERG_GAPS_MAX, counts.gapCount) &&
-    gaps.every(({ partition, from, to }) => partition >= 0 && from >= 0 && to > from) &&
+    gaps.length <= ICEBERG_GAPS_MAX &&
+    gaps.filter((gap) => !isLateStart(gap)).length <= counts.gapCount &&
+    gaps.every(({ partition, from, to }) => partition >= 0 && from >= ICEBERG_LATE_START && to > Math.max(0, from)) &&
     counts.undecodableRecords >= 0 &&
     counts.missedOffsets >= 0
   )

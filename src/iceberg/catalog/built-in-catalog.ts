@@ -17,7 +17,7 @@ import {
   type StoredIcebergSchema,
 } from '../table/metadata.ts'
 import { IcebergTableError } from '../table/table-error.ts'
-import type { Warehouse } from '../table/warehouse.ts'
+import { isMissingObject, type Warehouse } from '../table/warehouse.ts'
 import type { CatalogOutcome, TableCatalog, TableDefinition, TableUpdate, TableVersion } from './catalog.ts'
 
 /** The name of a table's current metadata file in the warehouse, which the controller holds. */
@@ -64,15 +64,11 @@ export class BuiltInCatalog implements TableCatalog {
       const parsed = parseIcebergJson(await warehouse.store.get(name), metadataUrl)
       return { metadata: checkIcebergMetadata(parsed, metadataUrl), metadataUrl }
     } catch (error) {
-      if (!(error instanceof ObjectStoreError) || error.code !== 'not-found') throw error
+      if (!isMissingObject(error)) throw error
       // This process may have been paused for so long that a newer writer has replaced and deleted the file.
       if ((await pointer.read()) !== name)
         throw new IcebergTableError('unavailable', 'The table changed while it was loaded.')
-      throw new IcebergTableError(
-        'refused',
-        `The table's metadata file ${metadataUrl} does not exist. Check that this writer sees the same warehouse as the others. ` +
-          'If the file is lost, or the cluster was rolled back, start a new table with "chronik iceberg drop".',
-      )
+      throw new ObjectStoreError('not-found', `the table's metadata file ${metadataUrl} does not exist`)
     }
   }
 

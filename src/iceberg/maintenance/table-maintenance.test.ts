@@ -187,8 +187,10 @@ test('manifests are merged and snapshots expire by count, while a damaged file o
   assert.ok(days.get(7)!.length === 5 && days.get(lake.today)!.length < 4)
   assert.equal(lake.env.log.lines.length, 1)
   assert.equal(table.recordCount, 21)
+  assert.match(String(lake.maintenance.failure), /no such object/)
+  lake.maintenance.resume()
   assert.equal(lake.maintenance.failure, undefined)
-  await lake.maintain(table, HOUR_MS)
+  await lake.maintain(table)
   assert.match(String(lake.maintenance.failure), /no such object/)
 })
 

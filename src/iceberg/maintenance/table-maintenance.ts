@@ -4,12 +4,14 @@
 import { assert, AssertionError } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
 import type { Env } from '../../env/env.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { TABLE_DAY_MS } from '../table/layout.ts'
 import { liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
 import type { IcebergSnapshot } from '../table/metadata.ts'
 import { MANIFEST_ENTRIES_MAX } from '../table/snapshot-builder.ts'
 import { DROPPED_BEFORE_DAY_PROPERTY, type IcebergTable } from '../table/table.ts'
+import { isMissingObject } from '../table/warehouse.ts'
 import { type DeletionFence, DeletionQueue } from './deletion-queue.ts'
 import { chooseExpiredSnapshots, findExpiredObjects } from './expiry.ts'
 import { DataFileIndex, type IndexedFile, type IndexedManifest, readLiveFiles } from './file-index.ts'
@@ -68,8 +70,10 @@ export class TableMaintenance {
   readonly #deletions: DeletionQueue
   /** The steps that must wait, with the monotonic time at which each may run again. */
   readonly #pausedUntilMs = new Map<string, number>()
-  /** The steps whose latest attempt failed. `error` is set from the second failure in a row. */
-  readonly #failures = new Map<string, { readonly error: Error | undefined; readonly atMs: number }>()
+  /** The steps whose latest attempt failed. */
+  readonly #failures = new Map<string, { readonly error: Error; readonly isLasting: boolean; readonly atMs: number }>()
+  /** In a table that others may change, a missing file may only mean that they have expired its snapshot. */
+  #isExclusive = false
   /** The commit count at the latest search for superseded metadata files. */
   #sweptCommitCount = -1
 
@@ -88,13 +92,23 @@ export class TableMaintenance {
   /** Why a step keeps failing, if one does. A step that is no longer tried, such as the merge of a dropped day, is forgotten. */
   get failure(): Error | undefined {
     const sinceMs = this.#options.env.clock.monotonicMs() - 2 * this.#limits.retryMs
-    return [...this.#failures.values()].find(({ error, atMs }) => error !== undefined && atMs > sinceMs)?.error
+    return [...this.#failures.values()].find(({ isLasting, atMs }) => isLasting && atMs > sinceMs)?.error
+  }
+
+  /** Lets the next run repeat the steps that failed in the warehouse. */
+  resume(): void {
+    for (const [step, { error }] of this.#failures) {
+      if (!(error instanceof ObjectStoreError)) continue
+      this.#failures.delete(step)
+      this.#pausedUntilMs.delete(step)
+    }
   }
 
   /** Must not run concurrently with an append. If it throws, reload the table. */
   async run(known: IcebergTable, settings: MaintenanceSettings): Promise<MaintenanceResult> {
+    this.#isExclusive = known.context.catalog.isExclusive
     const expired = this.#chooseExpired(known, settings)
-    if (known.context.catalog.isExclusive || expired.length === 0) return this.#run(known, settings, expired)
+    if (this.#isExclusive || expired.length === 0) return this.#run(known, settings, expired)
     // A commit does not conflict with a tag or branch that was created since `known`, and the catalog would drop it with its snapshot.
     const table = await known.reload()
     const isSame = table?.uuid === known.uuid && table.snapshotId === known.snapshotId
@@ -284,7 +298,8 @@ export class TableMaintenance {
       return result
     } catch (error) {
       if (error instanceof AssertionError || !(error instanceof Error)) throw error
-      this.#failures.set(step, { error: this.#failures.has(step) ? error : undefined, atMs: clock.monotonicMs() })
+      const isLasting = this.#failures.has(step) || (this.#isExclusive && isMissingObject(error))
+      this.#failures.set(step, { error, isLasting, atMs: clock.monotonicMs() })
       log.warn('a step of table maintenance failed; retrying later', { step, error: messageOfError(error) })
       this.#pause(step, this.#limits.retryMs)
       return undefined

@@ -187,6 +187,14 @@ export class IcebergTable {
     return this.#manifests
   }
 
+  /** Reads one byte of the current manifest list, and of the metadata file unless an external catalog keeps that. */
+  async checkFilesExist(): Promise<void> {
+    const { catalog, warehouse } = this.context
+    const urls = [this.ancestry.at(-1)?.['manifest-list'], catalog.isExclusive ? this.version.metadataUrl : undefined]
+    const names = urls.filter((url) => url !== undefined).map((url) => warehouse.nameOf(url))
+    await Promise.all(names.map((name) => warehouse.store.get(name, { from: 0, to: 1 })))
+  }
+
   /** Lists the live data files of a retained snapshot. With `hasDeleteFiles`, another writer has deleted some of their rows. */
   async dataFiles(snapshotId = this.snapshotId): Promise<{ files: DataFileRef[]; hasDeleteFiles: boolean }> {
     const snapshot = this.version.metadata.snapshots?.find((one) => one['snapshot-id'] === snapshotId)

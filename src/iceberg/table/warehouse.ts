@@ -1,8 +1,11 @@
 // The object store that holds the tables. Iceberg's metadata refers to files by absolute URL, and the store by relative name.
 
 import { isObjectName } from '../../base/object-name.ts'
-import type { ObjectStore } from '../../objects/object-store.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { IcebergTableError } from './table-error.ts'
+
+export const isMissingObject = (error: unknown): boolean =>
+  error instanceof ObjectStoreError && error.code === 'not-found'
 
 export class Warehouse {
   /** Rooted at the warehouse's address. */

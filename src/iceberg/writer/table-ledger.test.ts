@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ICEBERG_GAPS_MAX } from '../../base/iceberg-table.ts'
-import { ledgerOf, ledgerProperties, withGap } from './table-ledger.ts'
+import { ledgerOf, ledgerProperties, reportedLedgerOf, withGap } from './table-ledger.ts'
 
 test('the stored form of a ledger stays readable', () => {
   const properties = {
@@ -16,6 +16,8 @@ test('the stored form of a ledger stays readable', () => {
   ]
   assert.deepEqual(ledgerOf(properties), { gaps, gapCount: 5, missedOffsets: 40, undecodableRecords: 2 })
   assert.deepEqual(ledgerProperties(ledgerOf(properties)), properties)
+  const reported = reportedLedgerOf({ ...properties, 'chronik.late-starts': '2:9' })
+  assert.deepEqual([reported.gaps, reported.gapCount], [[{ partition: 2, from: -1, to: 9 }, ...gaps], 5])
 })
 
 test('a gap extends the one before it, and old gaps are only counted', () => {

@@ -1,7 +1,8 @@
 // What a table says about the records that it could not hold as they were: gaps and undecodable records. It is stored in the table's
 // properties, so it changes atomically with the offsets and survives snapshot expiry.
 
-import { ICEBERG_GAPS_MAX, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
+import { ICEBERG_GAPS_MAX, ICEBERG_LATE_START, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
+import type { TablePosition } from '../table/checkpoint.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 
 export type TableLedger = Pick<IcebergReport, 'gaps' | 'gapCount' | 'missedOffsets' | 'undecodableRecords'>
@@ -11,14 +12,17 @@ const GAPS = 'chronik.gaps'
 const GAP_COUNT = 'chronik.gap-count'
 const MISSED_OFFSETS = 'chronik.missed-offsets'
 const UNDECODABLE_RECORDS = 'chronik.undecodable-records'
+/** A list such as `0:10,3:7` of partitions and the offsets above 0 at which the table began. It never changes. */
+const LATE_STARTS = 'chronik.late-starts'
+
+function numbersOf(name: string, text: string, pattern: RegExp): number[] {
+  const numbers = pattern.exec(text)?.slice(1).map(Number)
+  if (numbers?.every(Number.isSafeInteger) === true) return numbers
+  throw new IcebergTableError('invalid', `the table property ${name} has been changed to a value that is not valid`)
+}
 
 /** Throws IcebergTableError if somebody has put other text in the properties. */
 export function ledgerOf(properties: Readonly<Record<string, string>>): TableLedger {
-  const numbersOf = (name: string, text: string, pattern: RegExp): number[] => {
-    const numbers = pattern.exec(text)?.slice(1).map(Number)
-    if (numbers?.every(Number.isSafeInteger) === true) return numbers
-    throw new IcebergTableError('invalid', `the table property ${name} has been changed to a value that is not valid`)
-  }
   const count = (name: string): number => numbersOf(name, properties[name] ?? '0', /^(\d+)$/)[0]!
   const listed = properties[GAPS] ?? ''
   return {
@@ -30,6 +34,24 @@ export function ledgerOf(properties: Readonly<Record<string, string>>): TableLed
     missedOffsets: count(MISSED_OFFSETS),
     undecodableRecords: count(UNDECODABLE_RECORDS),
   }
+}
+
+/** The ledger as a report has it: with the late starts before the gaps, as far as there is room. */
+export function reportedLedgerOf(properties: Readonly<Record<string, string>>): TableLedger {
+  const ledger = ledgerOf(properties)
+  const listed = properties[LATE_STARTS]?.split(',') ?? []
+  const starts = listed.slice(0, ICEBERG_GAPS_MAX - ledger.gaps.length).map((text) => {
+    const [partition, to] = numbersOf(LATE_STARTS, text, /^(\d{1,9}):([1-9]\d*)$/) as [number, number]
+    return { partition, from: ICEBERG_LATE_START, to }
+  })
+  return { ...ledger, gaps: [...starts, ...ledger.gaps] }
+}
+
+/** The properties of a new table that begins at these positions. */
+export function lateStartProperties(partitions: ReadonlyMap<number, TablePosition>): Record<string, string> {
+  const late = [...partitions].filter(([, { nextOffset }]) => nextOffset > 0).toSorted(([a], [b]) => a - b)
+  const listed = late.slice(0, ICEBERG_GAPS_MAX).map(([partition, { nextOffset }]) => `${partition}:${nextOffset}`)
+  return listed.length === 0 ? {} : { [LATE_STARTS]: listed.join(',') }
 }
 
 export function ledgerProperties(ledger: TableLedger): Record<string, string> {

@@ -11,6 +11,7 @@ import {
   issueCatalogToken,
   userOfCatalogToken,
 } from '../../../src/admin/iceberg/catalog-tokens.ts'
+import { reportedProblem } from '../../../src/admin/iceberg/status-texts.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../src/base/iceberg-table.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
@@ -120,6 +121,37 @@ test('the status names a gap while no writer is there to record it', async () =>
   assert.deepEqual(await gapsOf(), [[0, 0, []]])
   await iceberg.releaseIcebergTable(client, table)
   assert.deepEqual(await gapsOf(), [[1, 2, [{ partition: 0, from: 0, to: 2 }]]])
+})
+
+test('the status says where a table begins and ends, and both it and the catalog name an external catalog', async () => {
+  const [params, catalog] = [{ name: 'late' }, 'https://catalog.test']
+  await api.call('createTopic', { body: { ...params, configs: RAW } })
+  await api.call('produce', { params, body: { value: 'a' } })
+  await deleteRecordsBefore(client, [{ topic: 'late', partition: 0, offset: 1 }])
+  const row = async () => (await rowsOf('late'))[0]!
+  assert.match((await row()).notes[0]!.message, /will begin at offset 1 of partition 0/)
+  const { topicId } = await row()
+  const table = (await iceberg.claimIcebergTable(client, { writerId: 'w', topicId, generation: 1, catalog }))!
+  await iceberg.recordIcebergOffsets(client, table, [{ partition: 0, offset: 1 }])
+  const gaps = [{ partition: 0, from: -1, to: 1 }]
+  await iceberg.reportIcebergTable(client, table, { ...EMPTY_ICEBERG_REPORT, gaps })
+  await iceberg.releaseIcebergTable(client, table)
+  assert.match((await row()).problem!.remedy, /--allow read --topic late.*--catalog https:..catalog\.test/)
+  assert.match((await ask('namespaces/chronik/tables/late')).text, /is in the catalog https:..catalog\.test/)
+  await api.call('deleteTopic', { params })
+  const deleted = await row()
+  assert.deepEqual([deleted.gapCount, deleted.gaps], [0, []])
+  assert.match(deleted.notes.map(({ message }) => message).join(), /begins at offset 1 .* ends before offset 1 /)
+  await iceberg.dropIcebergTable(client, table)
+})
+
+test('the remedy for a table in an earlier warehouse names both', async () => {
+  const table = await tableOf('moved')
+  const problem = { isStopped: false, kind: 'warehouse', message: 'there is no directory', remedy: 'check it' }
+  const remedyIn = (configured: string) =>
+    reportedProblem({ ...table, report: { ...table.report, problem } }, configured)!.remedy
+  assert.equal(remedyIn(table.warehouse), 'check it')
+  assert.match(remedyIn('file:///new'), /stays in file:.*now file:...new.*symbolic link/)
 })
 
 test("a writer's message needs Read, because it may name a column", async () => {

@@ -32,7 +32,7 @@ test('a table gets committed records only, passes markers, reports an open trans
   assert.deepEqual((await settle(describeIceberg(client))).writers, [])
 })
 
-test('a table begins inside a batch without a gap, and records what was deleted while the mode was off', async () => {
+test('a table begins late inside a batch, and records what was deleted while the mode was off', async () => {
   const lake = await IcebergCluster.start()
   const { client, settle, nodes } = lake
   const setMode = (mode: string) =>
@@ -46,10 +46,12 @@ test('a table begins inside a batch without a gap, and records what was deleted 
   await nodes.pass(4_500)
   await settle(writeBatch(client, A, ['3', '4', '5']))
   await settle(deleteRecordsBefore(client, [{ ...A, offset: 5 }]))
-  assert.deepEqual([await lake.valuesOf('a'), (await lake.stateOf('a')).report.gaps], [['1', '2'], []])
+  const lateStart = { partition: 0, from: -1, to: 1 }
+  const { gaps, gapCount } = (await lake.stateOf('a')).report
+  assert.deepEqual([await lake.valuesOf('a'), gaps, gapCount], [['1', '2'], [lateStart], 0])
 
   await setMode('raw')
   await nodes.pass(3_000)
   assert.deepEqual(await lake.valuesOf('a'), ['1', '2', '5'])
-  assert.deepEqual((await lake.stateOf('a')).report.gaps, [{ partition: 0, from: 3, to: 5 }])
+  assert.deepEqual((await lake.stateOf('a')).report.gaps, [lateStart, { partition: 0, from: 3, to: 5 }])
 })

@@ -5,7 +5,9 @@ import {
   ICEBERG_GAPS_MAX,
   type IcebergGap,
   icebergLocationOf,
+  icebergOffsetsOf,
   type IcebergTableState,
+  isLateStart,
   withoutProblemMessage,
 } from '../../../base/iceberg-table.ts'
 import { clientPartitionKey } from '../../../client/partition-offsets.ts'
@@ -13,6 +15,7 @@ import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { type IcebergCondition, type IcebergEntry, mayAccessTable } from '../../iceberg/iceberg-tables.ts'
+import { deletedTopicNote, lateStartNote, type StatusText } from '../../iceberg/status-texts.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { authorizationError } from '../access.ts'
@@ -83,13 +86,29 @@ function unrecordedGaps(
   { topic, image, table }: IcebergEntry,
   bounds: ByPartition<PartitionOffsetBounds>,
 ): IcebergGap[] {
-  // Records that are deleted before the first commit are no gap.
+  // Records that are deleted before the first commit are a late start.
   if (image === undefined || table === undefined || table.committedAtMs < 0) return []
   return image.partitions.flatMap(({ index: partition }) => {
     const from = table.offsets.get(partition) ?? 0
     const to = bounds.get(clientPartitionKey({ topic, partition }))?.logStart ?? from
     return to > from ? [{ partition, from, to }] : []
   })
+}
+
+function notesOf({ topic, image, table }: IcebergEntry, bounds: ByPartition<PartitionOffsetBounds>): StatusText[] {
+  const isCreated = table !== undefined && table.committedAtMs >= 0
+  const starts = isCreated
+    ? table.report.gaps.filter(isLateStart).map(({ partition, to }) => ({ partition, offset: to }))
+    : (image?.partitions ?? [])
+        .map(({ index: partition }) => ({
+          partition,
+          offset: bounds.get(clientPartitionKey({ topic, partition }))?.logStart ?? 0,
+        }))
+        .filter(({ offset }) => offset > 0)
+  return [
+    ...(starts.length > 0 ? [lateStartNote(starts, isCreated)] : []),
+    ...(image === undefined && table !== undefined ? [deletedTopicNote(icebergOffsetsOf(table))] : []),
+  ]
 }
 
 function rowOf(entry: IcebergEntry, condition: IcebergCondition, bounds: ByPartition<PartitionOffsetBounds>): Row {
@@ -122,8 +141,9 @@ function rowOf(entry: IcebergEntry, condition: IcebergCondition, bounds: ByParti
     undecodableRecords: report.undecodableRecords,
     gapCount,
     missedOffsets: Math.min(missedOffsets, Number.MAX_SAFE_INTEGER),
-    gaps: [...report.gaps, ...unrecorded].slice(-ICEBERG_GAPS_MAX),
+    gaps: [...report.gaps.filter((gap) => !isLateStart(gap)), ...unrecorded].slice(-ICEBERG_GAPS_MAX),
     gapRemedy: gapCount === 0 ? null : GAP_REMEDY,
+    notes: notesOf(entry, bounds),
     partitions,
   }
 }

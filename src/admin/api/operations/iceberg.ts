@@ -46,6 +46,10 @@ const tableRow = namedSchema(
       z.array(z.strictObject({ partition: nodeIdOrPartitionField(), from: integerField(), to: integerField() })),
     ),
     gapRemedy: optionalText('What to do about the gaps, if there are any.'),
+    notes: withDescription(
+      'Records that the table may lack, without a known fault: `late-start` or `topic-deleted`.',
+      z.array(z.strictObject({ kind: z.string(), message: z.string(), remedy: z.string() })),
+    ),
     partitions: withDescription(
       'Only if the request names a topic. `offset` is the first one that the table lacks.',
       z.array(

@@ -2,12 +2,13 @@
 // the committer reloads it and believes what it says.
 
 import type { IcebergTableState } from '../../../base/iceberg-table.ts'
+import { isMissingObject } from '../../table/warehouse.ts'
 import { BASE_SCHEMA } from '../../convert/base-schema.ts'
 import { isSameCheckpoint, type TableCheckpoint, type TablePosition } from '../../table/checkpoint.ts'
 import { isSameIcebergSchema } from '../../table/schema.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { IcebergTable, type TableContext } from '../../table/table.ts'
-import { ledgerProperties } from '../table-ledger.ts'
+import { lateStartProperties, ledgerProperties } from '../table-ledger.ts'
 import type { CommitDraft } from './commit-draft.ts'
 import { TableStopped } from './table-problems.ts'
 
@@ -49,7 +50,25 @@ export class TableCommitter {
     }
     if (table !== undefined) this.checkOwnership(table.checkpoint)
     this.#hasExisted ||= table !== undefined
+    // If the manifest list is gone, fail before any records are converted.
+    await table?.manifests()
     return (this.table = table)
+  }
+
+  /**
+   * A commit builds on a version in memory, and would hide that its files have been deleted. Resolves to false if the table has moved
+   * on, which explains their deletion, and throws like `load` if it has not.
+   */
+  async isIntact(table: IcebergTable): Promise<boolean> {
+    try {
+      await table.checkFilesExist()
+      return true
+    } catch (error) {
+      if (!isMissingObject(error)) throw error
+      this.table = undefined
+      await this.load()
+      return false
+    }
   }
 
   /** Offsets of another cluster or topic mean other records, so continuing from them would skip records or repeat them. */
@@ -75,7 +94,8 @@ export class TableCommitter {
   /** Creates the table, empty, at the given log start offsets. If another attempt was first, its table is taken. */
   async create(partitions: ReadonlyMap<number, TablePosition>): Promise<void> {
     const checkpoint = this.#checkpointAt(partitions)
-    const outcome = await IcebergTable.create(this.context, { schema: BASE_SCHEMA, checkpoint })
+    const properties = lateStartProperties(partitions)
+    const outcome = await IcebergTable.create(this.context, { schema: BASE_SCHEMA, checkpoint, properties })
     if (outcome.kind === 'committed') this.table = outcome.table
     if ((await this.load()) === undefined) throw new IcebergTableError('unavailable', 'the table could not be created')
     this.#hasExisted = true
@@ -86,6 +106,7 @@ export class TableCommitter {
     const checkpoint = this.#checkpointAt(draft.positions)
     const change = { files: draft.files, schema: draft.schema, checkpoint, properties: ledgerProperties(draft.ledger) }
     let table = draft.base
+    if (!(await this.isIntact(table))) return false
     let reason = ''
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
       this.table = undefined

@@ -59,22 +59,23 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     const remedy =
       table.catalog === null
         ? 'The writer keeps trying.'
-        : "Check the catalog, and the writer's credentials and privileges in it."
+        : "Check the catalog, its URL in the writer's --catalog, and the writer's credentials and privileges in it."
     return blocked('catalog', error.code === 'unavailable', remedy)
   }
+  // The clients of the warehouse and the registry have already retried whatever may pass.
   if (error instanceof ObjectStoreError) {
     const remedy =
       error.code === 'not-found'
         ? `Check that the writer sees the same warehouse as before, and restore the file if it was deleted. ${startAgainRemedy(table)}`
         : "Check that the warehouse is reachable and has space, and the writer's chronik.s3.* configs or file permissions."
-    return blocked('warehouse', error.code !== 'refused', remedy)
+    return blocked('warehouse', false, remedy)
   }
   if (error instanceof SchemaLookUpError) {
     const grant = `chronik acl add --user WRITER --allow read --topic /subjects/${error.subject}`
     const other = error.schemaId === undefined ? '' : ' If the schema belongs to another subject, grant that one.'
     return blocked(
       'registry',
-      true,
+      false,
       `Check that the writer reaches the schema registry, and may read the subject: "${grant}".${other}`,
     )
   }

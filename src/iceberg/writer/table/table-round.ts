@@ -53,7 +53,7 @@ export async function runRound(options: RoundOptions): Promise<RoundResult> {
   )
 }
 
-/** A table begins at each partition's log start offset. Records that were deleted before are not a gap, but any deleted later are. */
+/** A table begins at each partition's log start offset. Records deleted before are a late start, and any deleted later are a gap. */
 async function createTable(read: TopicRead, committer: TableCommitter): Promise<RoundResult> {
   const ranges = await read.next()
   read.throwIfFailed()

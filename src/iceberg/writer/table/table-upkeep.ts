@@ -39,13 +39,20 @@ export class TableUpkeep {
     return this.#maintenance.failure
   }
 
+  /** Call when the warehouse works again, so that the steps that its outage has failed are not reported any longer. */
+  resume(): void {
+    this.#maintenance.resume()
+    this.#ranAtMs = -Infinity
+  }
+
   /** Throws what loading and committing throw. */
   async run({ snapshotRetentionMs, retentionMs }: IcebergTopic): Promise<void> {
     const { cluster, counts } = this.#services
     const committer = this.#committer
     try {
       const table = await committer.load()
-      if (table === undefined) return
+      // A run that is not due follows a commit, which has made this check.
+      if (table === undefined || (this.isDue && !(await committer.isIntact(table)))) return
       const { generation } = committer.claim
       committer.table = undefined
       const done = await this.#maintenance.run(table, { generation, snapshotRetentionMs, retentionMs })

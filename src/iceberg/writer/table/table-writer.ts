@@ -8,7 +8,7 @@ import type { WarehouseFence } from '../../maintenance/warehouse-fence.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import type { TopicReader } from '../reading/topic-reader.ts'
 import { ClaimLost, offsetsOf } from '../table-contexts.ts'
-import { ledgerOf } from '../table-ledger.ts'
+import { reportedLedgerOf } from '../table-ledger.ts'
 import { RoundSchedule } from './round-schedule.ts'
 import { NewerGeneration, TableCommitter } from './table-committer.ts'
 import {
@@ -54,6 +54,8 @@ export class TableWriter {
   /** The reader of the turn that is running. */
   #reader: TopicReader | undefined
   #hasDiverged: boolean
+  /** True from a round that an outage has failed until the next one that ends well. */
+  #hasHadOutage = false
   #isReported = true
   #isRetiring = false
 
@@ -141,6 +143,7 @@ export class TableWriter {
       this.#schedule.failed(this.#services.cluster.env.clock.monotonicMs())
       return { isStopped: false, mayPass: false, kind: 'fenced', message: status.reason, remedy: status.remedy }
     } catch (error) {
+      this.#hasHadOutage ||= isOutage(error)
       // Maintenance goes on, because its deletions may be what frees a full store.
       if (isOutage(error) && open.upkeep.isDue) await this.#maintain(open.upkeep)
       throw error
@@ -187,6 +190,8 @@ export class TableWriter {
     })
     await this.#noteTable(committer.table)
     this.#schedule.ended(result, { startedMs, nowMs: clock.monotonicMs(), commitMs: topic.commitMs })
+    if (this.#hasHadOutage) upkeep.resume()
+    this.#hasHadOutage = false
     if (upkeep.isDue || (result.hasCommitted && this.#maintenanceProblem === undefined)) await this.#maintain(upkeep)
     const silent = result.unfinished.filter(({ hasAnswered }) => !hasAnswered)
     if (silent.length > 0) return unreadableProblem(topic.name, silent)
@@ -197,7 +202,7 @@ export class TableWriter {
   async #noteTable(table: IcebergTable | undefined): Promise<void> {
     if (table === undefined) return
     const isExternal = this.claim.catalog !== null
-    this.#reporter.noteTable(ledgerOf(table.properties), isExternal ? table.location : null)
+    this.#reporter.noteTable(reportedLedgerOf(table.properties), isExternal ? table.location : null)
     if (!isExternal || this.#recordedCommit === table.commitCount) return
     if (!(await recordIcebergOffsets(this.#services.cluster, this.claim, offsetsOf(table.checkpoint)))) {
       throw new ClaimLost('another writer has claimed the table')

@@ -13,6 +13,7 @@ import { sleepFor } from '../../../../src/env/retry.ts'
 import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
 import { answerOf, FAKE_CATALOG_URL, FakeRestCatalog } from '../../../../src/iceberg/testing/fake-rest-catalog.ts'
 import { MemoryConverter } from '../../../../src/iceberg/testing/memory-converter.ts'
+import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
 import { fetch } from '../../../../src/protocol/messages/fetch.ts'
 import { type AclBinding, PatternType, Permission } from '../../../../src/security/acl-binding.ts'
@@ -298,4 +299,59 @@ test('a merge that keeps failing is reported, while rows are still added', async
     [kind, message, (await lake.valuesOf('a')).length],
     ['maintenance', 'maintenance fails: the checksums differ', 6],
   )
+})
+
+for (const suffix of ['.metadata.json', '.list.avro']) {
+  test(`nothing is committed on top of a deleted ${suffix}, and an idle table reports it too`, async () => {
+    const lake = await IcebergCluster.start()
+    for (const topic of 'ab') await lake.create(topic)
+    lake.startWriter(() => ({ limits: { maintenanceMs: 10_000, retryMsMax: 1_000 } }))
+    for (const topic of 'ab') await fill(lake, { topic, partition: 0 }, 1)
+    await lake.nodes.pass(3_000)
+    const { objects } = lake.store
+    const lost = [...objects].filter(([name]) => name.endsWith(suffix))
+    for (const [name] of lost) objects.delete(name)
+    await fill(lake, A, 1)
+    await lake.nodes.pass(2_000)
+    const { offsets, report } = await lake.stateOf('a')
+    assert.deepEqual([offsets.get(0), report.problem?.kind], [1, 'warehouse'])
+    await lake.nodes.pass(10_000)
+    assert.match((await problemOf(lake, 'b'))!.remedy, /restore the file/)
+    for (const [name, object] of lost) objects.set(name, object)
+    await lake.nodes.pass(3_000)
+    assert.deepEqual(
+      [await lake.valuesOf('a'), await problemOf(lake, 'a'), await problemOf(lake, 'b')],
+      [['0', '0'], null, null],
+    )
+  })
+}
+
+test('a failure of the warehouse or the registry shows at once', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: { 'chronik.iceberg.mode': 'schema' } })
+  await fill(lake, A, 1)
+  const list = lake.store.list.bind(lake.store)
+  lake.store.list = () => Promise.reject(new ObjectStoreError('unavailable', 'there is no directory'))
+  const deny = () => Promise.reject(new Error('denied'))
+  lake.startWriter(() => ({ registry: { byId: deny, versions: deny } }))
+  await lake.nodes.pass(1_000)
+  assert.equal((await problemOf(lake, 'a'))?.kind, 'warehouse')
+  lake.store.list = list
+  await lake.nodes.pass(4_000)
+  assert.equal((await problemOf(lake, 'a'))?.kind, 'registry')
+})
+
+test('a writer with a mistyped catalog says why it fails, and leaves the table to a corrected one', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  const values = await fill(lake, A, 1)
+  const wrong = new FakeRestCatalog()
+  wrong.send = () => Promise.resolve(answerOf(400, {}))
+  const { stop } = lake.startWriter((env) => ({ externalCatalog: catalogOf(env, wrong) }))
+  await lake.nodes.pass(1_000)
+  assert.match((await problemOf(lake, 'a'))!.message, /catalog\.test.*HTTP 400/)
+  await stop()
+  lake.startWriter()
+  await lake.nodes.pass(2_000)
+  assert.deepEqual([await lake.valuesOf('a'), await problemOf(lake, 'a')], [values, null])
 })

@@ -6,7 +6,7 @@ import { describeIceberg } from '../../../../src/client/admin/iceberg.ts'
 import { findOffsets } from '../../../../src/client/partition-offsets.ts'
 import { IcebergTable } from '../../../../src/iceberg/table/table.ts'
 import { TableContexts } from '../../../../src/iceberg/writer/table-contexts.ts'
-import { ledgerOf } from '../../../../src/iceberg/writer/table-ledger.ts'
+import { reportedLedgerOf } from '../../../../src/iceberg/writer/table-ledger.ts'
 import { dumpLog, type LogDump } from '../../../../src/server/testing/linked.ts'
 import type { TableHistory } from './history.ts'
 import type { Lakehouse } from './lakehouse.ts'
@@ -84,7 +84,7 @@ export class Ending {
       openWarehouse: () => warehouse.storeOf(cluster.env, () => undefined),
     })
     const table = (await IcebergTable.load(await contexts.of(state)))!
-    const expected = { ...state.report, ...ledgerOf(table.properties) }
+    const expected = { ...state.report, ...reportedLedgerOf(table.properties) }
     if (isDeepStrictEqual({ ...state.report }, expected)) return
     this.#lake.report(
       'table-differs',

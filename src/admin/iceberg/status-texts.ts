@@ -1,0 +1,74 @@
+// What a node adds to a table's status from the cluster's metadata, which its writers do not know or cannot report.
+
+import type { IcebergOffset, IcebergProblem, IcebergTableState } from '../../base/iceberg-table.ts'
+
+export type StatusText = Omit<IcebergProblem, 'isStopped'>
+
+const PARTITIONS_NAMED_MAX = 10
+
+/** A table belongs to a catalog from its first commit. */
+const isBound = (table: IcebergTableState | undefined): table is IcebergTableState =>
+  table !== undefined && table.committedAtMs >= 0
+
+export function noWriterProblem(table: IcebergTableState | undefined): StatusText {
+  const option = isBound(table) && table.catalog !== null ? ` --catalog ${table.catalog}` : ''
+  return { kind: 'no-writer', message: 'no writer is running', remedy: `start one with "chronik iceberg run${option}"` }
+}
+
+export function unclaimedProblem(topic: string, table: IcebergTableState | undefined): StatusText {
+  const message = 'no running writer has taken the table'
+  const remedy = `if this lasts, let the writer's user read the topic: "chronik acl add --user WRITER --allow read --topic ${topic}"`
+  if (!isBound(table)) return { kind: 'unclaimed', message, remedy }
+  const [catalog, option] =
+    table.catalog === null
+      ? ['the built-in catalog', 'without --catalog']
+      : [`the catalog ${table.catalog}`, `with --catalog ${table.catalog}`]
+  return {
+    kind: 'unclaimed',
+    message: `${message}, which is in ${catalog}`,
+    remedy: `${remedy}, and run it ${option}; to start a new table in another catalog, run "chronik iceberg drop ${topic}"`,
+  }
+}
+
+/** The writer's problem. `configured` is the warehouse for new tables. */
+export function reportedProblem(table: IcebergTableState, configured: string | undefined): StatusText | null {
+  if (table.report.problem === null) return null
+  const { kind, message, remedy } = table.report.problem
+  const { warehouse, topic } = table
+  if (kind !== 'warehouse' || configured === undefined || configured === warehouse) return { kind, message, remedy }
+  const moved = `The table stays in ${warehouse}, where it was created, although the warehouse is now ${configured}.`
+  const repair = warehouse.startsWith('file:')
+    ? 'If that directory was moved, a new one does not help: put a symbolic link to it at the old path.'
+    : 'Keep the old one reachable for the writers.'
+  const restart = `To start a new table instead, from the log's start, run "chronik iceberg drop ${topic}".`
+  return { kind, message, remedy: `${moved} ${repair} ${restart}` }
+}
+
+export function lateStartNote(starts: readonly IcebergOffset[], isCreated: boolean): StatusText {
+  return {
+    kind: 'late-start',
+    message:
+      `the table ${isCreated ? 'begins' : 'will begin'} at ${offsetsText(starts)}, ` +
+      'because the earlier records were deleted before a writer created it',
+    remedy:
+      'This is expected if they were deleted before chronik.iceberg.mode was turned on. Otherwise the table has missed them: ' +
+      'start a writer as soon as you turn the mode on.',
+  }
+}
+
+export function deletedTopicNote(ends: readonly IcebergOffset[]): StatusText {
+  const extent = ends.length === 0 ? 'has no records' : `ends before ${offsetsText(ends)}`
+  return {
+    kind: 'topic-deleted',
+    message: `the topic was deleted, and the table ${extent}; any later records of the topic are missing`,
+    remedy: 'Before you delete a topic, let its table catch up with "chronik iceberg status TOPIC --wait SECONDS".',
+  }
+}
+
+function offsetsText(offsets: readonly IcebergOffset[]): string {
+  const named = offsets
+    .toSorted((a, b) => a.partition - b.partition)
+    .slice(0, PARTITIONS_NAMED_MAX)
+    .map(({ partition, offset }) => `offset ${offset} of partition ${partition}`)
+  return named.join(', ') + (offsets.length > named.length ? ' and offsets of further partitions' : '')
+}
