@@ -177,3 +177,13 @@ test('a caller who may not read the subject gets no decoded content', async () =
   const refused = await chronik('consume orders --decode -e')
   assert.deepEqual([refused.code, refused.out], [1, ''])
 })
+
+test('the registry of another cluster is refused', async (t) => {
+  const other = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
+  t.after(() => other.stop())
+  for (const line of ['consume orders --decode -e', 'produce orders --schema orders-value']) {
+    const { code, out, said } = await chronik(`${line} --http ${hostPort(other.http!)}`, '{"id":1,"item":"a"}\n')
+    assert.deepEqual([code, out], [1, ''], said)
+    assert.ok(said.includes(`belongs to the cluster ${other.clusterId}, but the brokers to ${node.clusterId}`), said)
+  }
+})

@@ -2,6 +2,7 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RestCatalogClient } from '../../iceberg/catalog/rest/rest-client.ts'
 import type { Converter } from '../../iceberg/convert/converter.ts'
@@ -10,6 +11,7 @@ import { objectStoreOpener, type BackupStoreOptions } from '../backup/backup-sto
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
 import { type KafkaConnectionOptions, withCluster } from '../connect/cluster-access.ts'
 import { propertiesIn } from '../connect/command-config.ts'
+import { expectedRegistryClusterId } from '../schema/cluster-registry.ts'
 import { RegistryClient } from '../schema/registry-client.ts'
 import { RegistrySchemas } from '../schema/registry-schemas.ts'
 import type { IcebergCliContext } from './context.ts'
@@ -39,7 +41,12 @@ export async function withTableAccess<T>(
   action: (access: TableAccess) => Promise<T>,
 ): Promise<T> {
   const openWarehouse = await objectStoreOpener(world, given, 'the warehouse')
-  const registry = new RegistrySchemas(await RegistryClient.open(world, given))
+  const connected = Promise.withResolvers<Cluster>()
+  // The id is never cached, because a writer may outlive the cluster at its bootstrap address.
+  const registryClient = await RegistryClient.open(world, given, async () =>
+    expectedRegistryClusterId(await connected.promise, { isAddressGiven: false }),
+  )
+  const registry = new RegistrySchemas(registryClient)
   const externalCatalog = await openExternalCatalog(world, given)
   if (given.scratchDir === '') throw usageError('--scratch-dir: the path is empty')
   await loadDuckDb()
@@ -47,11 +54,13 @@ export async function withTableAccess<T>(
   try {
     const converter = await openConverter(world, temporary?.path ?? world.absolute(given.scratchDir!))
     try {
-      return await withCluster(world, given, (cluster) =>
-        action({ cluster, converter, registry, openWarehouse, externalCatalog }).catch((error: unknown) => {
+      return await withCluster(world, given, async (cluster) => {
+        connected.resolve(cluster)
+        await registryClient.refuseOtherCluster()
+        return action({ cluster, converter, registry, openWarehouse, externalCatalog }).catch((error: unknown) => {
           throw explainDenial(error, needs)
-        }),
-      )
+        })
+      })
     } finally {
       await converter.close()
     }

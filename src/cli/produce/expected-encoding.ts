@@ -33,7 +33,7 @@ export async function createEncodingMismatchWarner(
   const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
     (await raceTimeout(world.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
   const [subjects, newest] = await Promise.all([
-    inTime(subjectsOf(world, given, topic)),
+    inTime(subjectsOf(world, cluster, given, topic)),
     inTime(sampleNewestRecords(cluster, topic, LOOKUP_MS_MAX)),
   ])
   const pending = new Map<RecordPart, string>()
@@ -59,8 +59,13 @@ function noEvidence(error: unknown): never[] {
   throw error
 }
 
-async function subjectsOf(world: CliContext, given: EncodingOptions, topic: string): Promise<string[]> {
-  const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` })
+async function subjectsOf(
+  world: CliContext,
+  cluster: Cluster,
+  given: EncodingOptions,
+  topic: string,
+): Promise<string[]> {
+  const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` }, cluster)
   return (await registry?.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)) ?? []
 }
 

@@ -38,6 +38,10 @@ export interface VersionJson extends SchemaJson {
   readonly deleted?: boolean
 }
 
+interface ClusterIdJson {
+  readonly scope?: { readonly clusters?: { readonly 'kafka-cluster'?: string } }
+}
+
 /** An error response of the registry. */
 export class RegistryResponseError extends Failure {
   readonly status: number
@@ -57,6 +61,12 @@ export class NotARegistry extends Failure {}
 /** Thrown if no address of the registry has served the request. */
 export class RegistryUnavailable extends Failure {}
 
+/** Thrown if the addresses lead to the registry of another cluster, whose schema ids mean other schemas. */
+export class RegistryOfOtherCluster extends Failure {}
+
+/** Returns the id of the cluster that the registry must belong to, or undefined if any registry will do. */
+export type ExpectedClusterId = () => Promise<string | undefined>
+
 /** How to reach a registry of another cluster or vendor. */
 export interface SourceRegistryOptions {
   readonly from: string
@@ -67,6 +77,7 @@ export interface SourceRegistryOptions {
 
 interface Endpoint extends HttpTarget {
   readonly basePath: string
+  readonly expectedClusterId?: ExpectedClusterId | undefined
   /** Advice for error messages about a wrong address, missing credentials or an untrusted certificate. */
   readonly hints: { readonly address: string; readonly login: string; readonly truststore?: string }
 }
@@ -109,11 +120,18 @@ export class RegistryClient {
     this.#addresses = endpoint.addresses
   }
 
-  /** The registry of the cluster that the command talks to. Sends nothing yet. */
-  static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<RegistryClient> {
+  /**
+   * The registry of the cluster that the command talks to. Sends nothing yet. With `expectedClusterId`, an address is checked before
+   * each request, because another cluster may come to listen there.
+   */
+  static async open(
+    world: AdminCliContext,
+    access: AdminConnectionOptions,
+    expectedClusterId?: ExpectedClusterId,
+  ): Promise<RegistryClient> {
     const hints = { address: "give a node's HTTP address with --http host:port", login: LOGIN_HINT }
     const target = await resolveHttpTarget(world, access)
-    return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
+    return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints, expectedClusterId })
   }
 
   /** A client for another cluster's or vendor's registry. It never sends this cluster's credentials. */
@@ -200,6 +218,24 @@ export class RegistryClient {
     return this.get(`/subjects/${urlEncodeSubject(subject)}/versions/${version}${query}`)
   }
 
+  /**
+   * Throws RegistryOfOtherCluster if the addresses that respond now all belong to other clusters. Any other fault is left to the
+   * requests, since a command may never need a schema.
+   */
+  async refuseOtherCluster(): Promise<void> {
+    const expected = await this.#endpoint.expectedClusterId?.()
+    let ofOther: RegistryOfOtherCluster | undefined
+    for (const address of this.#addresses) {
+      try {
+        return await this.#checkCluster(address, expected)
+      } catch (error) {
+        if (error instanceof RegistryOfOtherCluster) ofOther ??= error
+        else if (!(error instanceof NetError || error instanceof Failure)) throw error
+      }
+    }
+    if (ofOther !== undefined) throw ofOther
+  }
+
   /** Fails over to the next node, and retries during an election. A deletion whose outcome is unknown is not retried. */
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
     const { entry, hints } = this.#endpoint
@@ -207,11 +243,18 @@ export class RegistryClient {
     const loop = new RetryLoop(this.#env, { delay, timeoutMs: RETRY_TIMEOUT_MS, timeoutFrom: 'first-failure' })
     for (;;) {
       const problems: string[] = []
+      const expected = await this.#endpoint.expectedClusterId?.()
       let isTransient = false
+      let ofOther: RegistryOfOtherCluster | undefined
       for (const address of this.#addresses) {
         try {
+          await this.#checkCluster(address, expected)
           return (await this.#sendTo(address, { method, path, body })) as T
         } catch (error) {
+          if (error instanceof RegistryOfOtherCluster) {
+            ofOther ??= error
+            continue
+          }
           const isUnavailable =
             error instanceof RegistryResponseError && (error.status >= 500 || isRetriableRefusal(error))
           if (!isUnavailable && !(error instanceof NetError)) throw error
@@ -226,24 +269,44 @@ export class RegistryClient {
         }
       }
       if (!isTransient || !(await loop.again())) {
-        throw new RegistryUnavailable(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
+        throw (
+          ofOther ??
+          new RegistryUnavailable(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
+        )
       }
     }
   }
 
+  async #checkCluster(address: Address, expected: string | undefined): Promise<void> {
+    if (expected === undefined) return
+    const answer = await this.#call(address, { method: 'GET', path: '/v1/metadata/id' })
+    // Nodes before 0.3.0 lack the route.
+    if (answer.status === 404) return
+    const found = (this.#valueOf(answer, address) as ClusterIdJson | null)?.scope?.clusters?.['kafka-cluster']
+    if (found === expected) return
+    throw new RegistryOfOtherCluster(
+      `the schema registry at ${hostPort(address)} belongs to the cluster ${found ?? 'without an id'}, but the brokers to ${expected}, ` +
+        "so its schema ids mean other schemas; give the HTTP address of one of the brokers' nodes with --http host:port",
+    )
+  }
+
   async #sendTo(address: Address, call: Pick<HttpCall, 'method' | 'path' | 'body'>): Promise<unknown> {
-    const { entry, basePath } = this.#endpoint
-    const { tls, headers = {} } = entry
-    const timeoutMs = Math.max(this.#endpoint.timeoutMs, call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN)
-    entry.check(address)
-    const path = basePath + call.path
-    const answer = await this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
+    const answer = await this.#call(address, call)
     this.#hasResponded = true
     // A refusal such as "subject not found" also shows that this address works.
     if (answer.status < 500 && !RETRIABLE_STATUSES.includes(answer.status)) {
       this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
     }
     return this.#valueOf(answer, address)
+  }
+
+  #call(address: Address, call: Pick<HttpCall, 'method' | 'path' | 'body'>): Promise<HttpAnswer> {
+    const { entry, basePath } = this.#endpoint
+    const { tls, headers = {} } = entry
+    const timeoutMs = Math.max(this.#endpoint.timeoutMs, call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN)
+    entry.check(address)
+    const path = basePath + call.path
+    return this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
   }
 
   #valueOf({ status, body }: HttpAnswer, address: Address): unknown {

@@ -1,9 +1,11 @@
 // Runs one query for a command: prints its result, reports what the result lacks, and turns errors into failures.
 
 import { Failure } from '../../base/failure.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import { QueryError, type QueryErrorCode, type QueryRequest, type QuerySummary } from '../../query/query.ts'
 import { runQuery } from '../../query/run-query.ts'
 import { withCluster } from '../connect/cluster-access.ts'
+import { expectedRegistryClusterId } from '../schema/cluster-registry.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
 import { suggestedCommand } from '../terminal/suggestion.ts'
 import { QueryDisplay } from './query-display.ts'
@@ -35,7 +37,14 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
   let denial: string | undefined
-  const schemas = await openSchemaSource(world, given, signal, (message) => (denial ??= message))
+  const connected = Promise.withResolvers<Cluster>()
+  const schemas = await openSchemaSource(
+    world,
+    given,
+    signal,
+    (message) => (denial ??= message),
+    async (registry) => expectedRegistryClusterId(await connected.promise, registry),
+  )
   const display = new QueryDisplay(world, {
     format: request.explain === true || request.parquetFile !== undefined ? undefined : format,
     showsProgress: given.quiet !== true,
@@ -45,6 +54,7 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
   let ignoreStopSignals = (): void => undefined
   try {
     summary = await withCluster(world, given, (cluster) => {
+      connected.resolve(cluster)
       // Until now there was nothing to clean up, so Ctrl-C ended the process at once.
       ignoreStopSignals = world.onStop(() => stop.abort())
       return runQuery({ cluster, processes: world.processes, schemas }, { ...request, signal }, display)

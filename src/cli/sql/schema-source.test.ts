@@ -10,16 +10,19 @@ import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
 
 const SCHEMA = { type: 'AVRO', text: '"long"', references: [] }
 
-async function open(given: QueryCommandOptions, properties = '', environment = {}) {
+async function open(given: QueryCommandOptions, properties = '', environment = {}, brokersId?: string) {
   const time = new FakeClock()
   const stop = new AbortController()
-  const network = { calls: [] as string[], down: [] as number[], status: 200 }
+  const network = { calls: [] as string[], down: [] as number[], status: 200, clusterId: 'A' }
   const denials: string[] = []
   const callHttp: SqlCliContext['callHttp'] = async ({ host, port }, { path, headers }) => {
     network.calls.push(
       `${host}:${port}${path.replace(/\/(schemas|subjects)\/.*/, '')} ${headers?.['authorization'] ?? ''}`.trim(),
     )
     if (network.down.includes(port)) throw new NetError('ECONNREFUSED', 'refused')
+    if (path.endsWith('/v1/metadata/id')) {
+      return { status: 200, body: JSON.stringify({ scope: { clusters: { 'kafka-cluster': network.clusterId } } }) }
+    }
     const { status } = network
     if (status !== 200) return { status, body: JSON.stringify({ error_code: status * 100 + 1, message: 'needs read' }) }
     return { status: 200, body: JSON.stringify({ schema: SCHEMA.text }) }
@@ -35,6 +38,7 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
     { commandConfig: 'file', ...given },
     stop.signal,
     (message) => denials.push(message),
+    async () => brokersId,
   )
   return { source, network, denials, time, stop, lookUp: () => source.byId({ id: 1 }, 'orders-value') }
 }
@@ -120,4 +124,13 @@ test('the address that responded is asked first from then on, even if it found n
   network.status = 404
   for (const subject of ['orders-value', 'payments-value']) assert.deepEqual(await source.versions(subject), [])
   assert.deepEqual(network.calls, ['a:1', 'b:2', 'b:2'])
+})
+
+test("another cluster's registry is refused at any request, ignored if it was guessed, and used if --registry names it", async () => {
+  const { network, lookUp } = await open({ http: 'node:1' }, '', {}, 'A')
+  assert.deepEqual(await lookUp(), SCHEMA)
+  network.clusterId = 'B'
+  await assert.rejects(lookUp(), /node:1 belongs to the cluster B, but the brokers to A/)
+  assert.match(String(await (await open({}, '', {}, 'B')).lookUp()), /no registry is known/)
+  assert.deepEqual(await (await open({ registry: 'http://node:1' }, '', {}, 'B')).lookUp(), SCHEMA)
 })

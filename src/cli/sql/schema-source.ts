@@ -6,7 +6,13 @@ import { CLUSTER_HTTP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from '../connect/access-
 import { commandConfigOf, resolveBootstrapServers } from '../connect/cluster-access.ts'
 import type { CommandConfig } from '../connect/command-config.ts'
 import { isDefaultDevelopmentCluster } from '../schema/cluster-registry.ts'
-import { NotARegistry, RegistryClient, RegistryResponseError, RegistryUnavailable } from '../schema/registry-client.ts'
+import {
+  NotARegistry,
+  RegistryClient,
+  RegistryOfOtherCluster,
+  RegistryResponseError,
+  RegistryUnavailable,
+} from '../schema/registry-client.ts'
 import { registrySecurityOf } from '../schema/registry-properties.ts'
 import { RegistrySchemas } from '../schema/registry-schemas.ts'
 import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
@@ -23,13 +29,14 @@ const NO_REGISTRY: SchemaSource = {
 
 /**
  * Sends nothing yet. `signal` ends the source's requests and their retries. `onDenied` is told when a record's value needs a schema
- * that the user may not read.
+ * that the user may not read. `expectedClusterId` is `expectedRegistryClusterId` for the query's cluster.
  */
 export async function openSchemaSource(
   outer: SqlCliContext,
   given: QueryCommandOptions,
   signal: AbortSignal,
   onDenied: (message: string) => void,
+  expectedClusterId: (registry: { readonly isAddressGiven: boolean }) => Promise<string | undefined>,
 ): Promise<SchemaSource> {
   const world: SqlCliContext = {
     ...outer,
@@ -42,7 +49,9 @@ export async function openSchemaSource(
   if (isExternal) return schemasOf(await openExternalRegistry(world, given, config), onDenied)
   const isGiven = (given.http ?? world.environment[CLUSTER_HTTP_ENV_VAR] ?? config?.http) !== undefined
   if (!isGiven && !isDefaultDevelopmentCluster(resolveBootstrapServers(world, given, config))) return NO_REGISTRY
-  const schemas = schemasOf(await RegistryClient.open(world, given), onDenied)
+  let id: Promise<string | undefined> | undefined
+  const expected = () => (id ??= expectedClusterId({ isAddressGiven: isGiven }))
+  const schemas = schemasOf(await RegistryClient.open(world, given, expected), onDenied)
   return isGiven ? schemas : ifItExists(schemas)
 }
 
@@ -116,7 +125,7 @@ function parseRegistryUrls(text: string, place: string): [URL, ...URL[]] {
 
 /**
  * For the default address, which is only a guess: a broker on port 9092 may be Apache Kafka. If the first request finds no registry
- * there, the query has none. Once the registry has responded, its absence fails the query.
+ * there, or another cluster's, the query has none. Once the registry has responded, its absence fails the query.
  */
 function ifItExists(schemas: SchemaSource): SchemaSource {
   let source: SchemaSource | undefined
@@ -127,7 +136,8 @@ function ifItExists(schemas: SchemaSource): SchemaSource {
       source ??= schemas
       return answer
     } catch (error) {
-      if (source === schemas || !(error instanceof RegistryUnavailable || error instanceof NotARegistry)) throw error
+      const isAbsent = [RegistryUnavailable, NotARegistry, RegistryOfOtherCluster].some((kind) => error instanceof kind)
+      if (source === schemas || !isAbsent) throw error
       source = NO_REGISTRY
       return request(source)
     }
