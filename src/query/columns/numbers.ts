@@ -9,6 +9,9 @@ interface DecimalParts {
   readonly exponent: number
 }
 
+/** The limit of `toPrecision`. */
+const PRINTED_DIGITS_MAX = 100
+
 /** The functions of this file take the text of a valid JSON number. */
 function partsOf(text: string): DecimalParts {
   const [, sign, whole = '', fraction = '', power = '0'] = /^(-?)(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(text) ?? []
@@ -43,6 +46,19 @@ export function survivesDouble(text: string): boolean {
   if (printed === text) return true
   const [before, after] = [partsOf(text), partsOf(printed)]
   return before.digits === after.digits && before.exponent === after.exponent
+}
+
+/**
+ * Whether the number is the nearest double printed with more digits than it needs, as `%.17g` prints 0.1 as 0.10000000000000001.
+ * An integer of up to 64 bits never is, because it may be an id.
+ */
+export function isPrintedDouble(text: string): boolean {
+  const double = Number(text)
+  const { digits, exponent } = partsOf(text)
+  if (!Number.isFinite(double) || digits === '' || digits.length > PRINTED_DIGITS_MAX) return false
+  if (Math.abs(double) <= 2 ** 64 && /^-?\d+$/.test(text)) return false
+  const printed = partsOf(double.toPrecision(digits.length))
+  return printed.digits === digits && printed.exponent === exponent
 }
 
 /** Returns the value of big-endian two's complement bytes, as Avro and Confluent's Protobuf type store a decimal's digits. */

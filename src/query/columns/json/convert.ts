@@ -3,7 +3,7 @@
 import { parseIsoDate, parseIsoTime, parseIsoTimestamp } from '../../../schemas/avro/time-text.ts'
 import { isJsonNumberText } from '../../../schemas/exact-json.ts'
 import type { ColumnBuffer } from '../buffer.ts'
-import { NumberRange, scaledInteger, survivesDouble } from '../numbers.ts'
+import { isPrintedDouble, NumberRange, scaledInteger, survivesDouble } from '../numbers.ts'
 import { type ColumnType, DECIMAL_DIGITS_MAX, isIntegerKind, typeText, UNKNOWN_TYPE } from '../types.ts'
 
 /** Returns false if the column cannot hold the number exactly. Only a FLOAT or DOUBLE that the user chose rounds. */
@@ -11,7 +11,7 @@ export function trySetNumber(buffer: ColumnBuffer, row: number, text: string): b
   const { type, place } = buffer
   if (type.kind === 'DOUBLE' || type.kind === 'FLOAT') {
     const value = type.kind === 'FLOAT' ? Math.fround(Number(text)) : Number(text)
-    const isExact = survivesDouble(text) && value === Number(text)
+    const isExact = (survivesDouble(text) || isPrintedDouble(text)) && value === Number(text)
     if (!(place.isDeclared ? Number.isFinite(value) : isExact)) return false
     buffer.setFloat(row, value)
     return true

@@ -39,6 +39,16 @@ test('numbers that a BIGINT or DOUBLE would change get a wider type', async () =
   ])
 })
 
+test('a DOUBLE accepts a double that is printed with more digits than it needs, and no other long number', async () => {
+  const read = (text: string) => new TestTable(['{"a":0.5}', `{"a":${text}}`], { sample: 1 }).column('a')
+  for (const text of ['0.10000000000000001', '1.000000000000000056e-01', '0.10000000000000000555']) {
+    assert.deepEqual(await read(text), ['0.5', '0.1'])
+  }
+  for (const text of ['0.10000000000000000001', '12345678901234567.89', '1e-400']) {
+    await assert.rejects(read(text), /does not fit the type DOUBLE/)
+  }
+})
+
 test('a value that does not fit fails the query, and the suggested --column makes it succeed', async () => {
   const cases = [
     ['1', '1.5', 'a=DOUBLE'],
