@@ -1,5 +1,6 @@
 // Compares a table's rows with the rows that the log's records yield today.
 
+import type { ObjectBody } from '../../objects/object-store.ts'
 import type { Converter, ConvertRequest, RowDigest } from './converter.ts'
 
 const FILES_MAX = 100
@@ -8,17 +9,28 @@ const FILES_MAX = 100
 export async function* expectedRows(
   converter: Converter,
   request: Omit<ConvertRequest, 'filesMax' | 'isForComparison'>,
+  signal?: AbortSignal,
 ): AsyncIterable<readonly RowDigest[]> {
   for (let { runs } = request; runs.length > 0;) {
+    signal?.throwIfAborted()
     const { files, rest } = await converter.convert({ ...request, runs, filesMax: FILES_MAX, isForComparison: true })
     try {
-      yield* converter.readRows({ schema: request.schema, files: files.map(({ body }) => body) })
+      yield* converter.readRows({ schema: request.schema, files: files.map(({ body }) => interruptible(body, signal)) })
     } finally {
       for (const file of files) await file.remove()
     }
     runs = rest === undefined ? [] : [rest.run, ...runs.slice(rest.index + 1)]
   }
 }
+
+/** One run with scattered timestamps makes hundreds of files, which take long to read. */
+const interruptible = (body: ObjectBody, signal: AbortSignal | undefined): ObjectBody => ({
+  bytes: body.bytes,
+  read: async (range) => {
+    signal?.throwIfAborted()
+    return body.read(range)
+  },
+})
 
 /**
  * Whether both rows must have the same fields. Otherwise the stored row has the value's bytes, and may have been written in another
@@ -31,7 +43,10 @@ export const comparesAllFields = (stored: RowDigest, expected: RowDigest): boole
 export function rowDifference(stored: RowDigest, expected: RowDigest): string | undefined {
   const isOnlyInFields = stored.value === null && stored.schemaId !== null
   const comparesFields = comparesAllFields(stored, expected)
+  // Plain JSON is exempt, because its subject may have had no schema, or another one, when the row was written.
+  const isWronglyUndecoded = stored.hasError && !expected.hasError && expected.schemaId !== null
   const columns = [
+    isWronglyUndecoded && '_kafka_error, although the record can be decoded',
     stored.timestamp !== expected.timestamp && '_kafka_timestamp',
     stored.key !== expected.key && '_kafka_key',
     !isOnlyInFields && stored.value !== expected.value && '_kafka_value',

@@ -101,6 +101,8 @@ export interface RowDigest {
   /** Null if `_kafka_value` is null. */
   readonly value: string | null
   readonly schemaId: number | null
+  /** Whether `_kafka_error` is filled. */
+  readonly hasError: boolean
   /** Covers all columns that hold the value's fields. */
   readonly fields: string
   /** A digest for each scalar field outside maps, separated by commas. It is empty where the field is null. */

@@ -84,6 +84,7 @@ export class MemoryConverter implements Converter {
         headers,
         value,
         schemaId: null,
+        hasError: false,
         fields: '',
         scalars: '',
       }

@@ -17,6 +17,7 @@ const row = (offset: number, value = 'v'): RowDigest => ({
   fields: '',
   scalars: '',
   schemaId: null,
+  hasError: false,
   day: 0,
 })
 

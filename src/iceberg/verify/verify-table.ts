@@ -41,9 +41,32 @@ export interface TableVerification {
 
 /** Throws Failure if the table can't be read or belongs to another log, and the client's errors. */
 export async function verifyTable(options: VerifyOptions): Promise<TableVerification> {
+  let missing: { readonly error: unknown; readonly url: string } | undefined
+  // The store's error is in the words of the operating system or of S3.
+  const openWarehouse: VerifyOptions['openWarehouse'] = async (address) => {
+    const store = await options.openWarehouse(address)
+    return {
+      put: (name, body) => store.put(name, body),
+      delete: (names) => store.delete(names),
+      list: (prefix, after) => store.list(prefix, after),
+      get: (name, range) =>
+        store.get(name, range).catch((error: unknown) => {
+          if (error instanceof ObjectStoreError && error.code === 'not-found')
+            missing = { error, url: `${address}/${name}` }
+          throw error
+        }),
+    }
+  }
   try {
-    return await compareTable(options, await openTable(options))
+    return await compareTable(options, await openTable({ ...options, openWarehouse }))
   } catch (error) {
+    if (missing !== undefined && (error === missing.error || (error as Error).cause === missing.error)) {
+      throw new Failure(
+        `cannot read the table of ${options.topic}: its file ${missing.url} is missing. Restore the file, or run ` +
+          `"chronik iceberg drop ${options.topic}" to rebuild the table from the records that the topic still has`,
+        { cause: error },
+      )
+    }
     if (!(error instanceof IcebergTableError || error instanceof ObjectStoreError)) throw error
     throw new Failure(`cannot read the table of ${options.topic}: ${error.message}`, { cause: error })
   }
@@ -75,7 +98,10 @@ async function openTable(options: VerifyOptions) {
       `the table was written from another cluster, or from an earlier topic named ${topic}, so its offsets mean other records`,
     )
   }
-  return { table, store: context.warehouse.store, topicId, partitionCount: partitions.length }
+  // A table has no value columns either if none of its records could be decoded.
+  const hasTriedToDecode = topics[0]?.mode === 'schema' && ledgerOf(table.properties).undecodableRecords > 0
+  const mode = hasValueColumns(table.schema) || hasTriedToDecode ? 'schema' : 'raw'
+  return { table, store: context.warehouse.store, topicId, partitionCount: partitions.length, mode } as const
 }
 
 async function lookUpTopic(cluster: Cluster, name: string) {
@@ -89,7 +115,7 @@ async function compareTable(
   opened: Awaited<ReturnType<typeof openTable>>,
 ): Promise<TableVerification> {
   const { cluster, topic, converter, registry, signal } = options
-  const { table, store, topicId, partitionCount } = opened
+  const { table, store, topicId, partitionCount, mode } = opened
   const { schema, checkpoint } = table
   const { files, hasDeleteFiles } = await table.dataFiles()
   if (hasDeleteFiles)
@@ -102,14 +128,13 @@ async function compareTable(
   findings.notCompared.gaps = ledgerOf(table.properties).missedOffsets
   findings.notCompared.pending = await countPendingOffsets(cluster, partitions, nextOffsetOf)
 
-  const request = { topic, schema, registry, mode: hasValueColumns(schema) ? 'schema' : 'raw' } as const
+  const request = { topic, schema, registry, mode }
   const mayBeDropped = ({ day }: RowDigest): boolean => day !== null && day < (table.droppedBeforeDay ?? -Infinity)
   const rows = new RowCursor(readStoredRows(options, { schema, files, store }), findings)
   const compare = (partition: number): Promise<void> => {
-    const log = readLogChunks(cluster, { topic, topicId, partition, end: nextOffsetOf(partition) }, (run) => {
-      signal.throwIfAborted()
-      return expectedRows(converter, { ...request, runs: [run] })
-    })
+    const log = readLogChunks(cluster, { topic, topicId, partition, end: nextOffsetOf(partition) }, (run) =>
+      expectedRows(converter, { ...request, runs: [run] }, signal),
+    )
     return comparePartition({ partition, log, rows, findings, mayBeDropped })
   }
   try {

@@ -325,6 +325,17 @@ describe('the DuckDB converter', async () => {
         .toSorted()
     }
     assert.deepEqual(await differences(records), [])
+    const stop = new AbortController()
+    const interrupted = collect(expectedRows(converter, registry.request(testBatch(records), { schema }), stop.signal))
+    stop.abort(new Error('interrupted'))
+    await assert.rejects(interrupted, /interrupted/)
+    const { file: withoutSchemas } = await convert(new Registry(), records, { schema })
+    const errors = (await collect(converter.readRows({ schema, files: [withoutSchemas.body] }))).flat()
+    const today = (await collect(expectedRows(converter, registry.request(testBatch(records), { schema })))).flat()
+    assert.deepEqual(
+      errors.map((row) => rowDifference(row, today[row.offset]!)),
+      ['_kafka_error, although the record can be decoded', undefined, undefined, undefined],
+    )
     assert.deepEqual(
       await differences([avro({ n: 1, tags: null }), '{"l":[{"a":3}]}', { value: Buffer.of(1) }, records[3]!]),
       [

@@ -20,6 +20,7 @@ type DigestRow = [
   bigint,
   bigint | null,
   number | null,
+  boolean,
   bigint,
   string,
 ]
@@ -60,6 +61,7 @@ export class DigestTable {
       digestOf([column('headers')]),
       `md5_number_lower(${alias('value')})`,
       alias('schema_id'),
+      `${alias('error')} IS NOT NULL`,
       digestOf(valueFields),
       `concat_ws(',', ${["''", ...scalars.map((digest) => `coalesce((${digest})::VARCHAR, '')`)].join()})`,
     ].join()
@@ -98,6 +100,7 @@ function rowDigestOf([
   headers,
   value,
   schemaId,
+  hasError,
   fields,
   scalars,
 ]: DigestRow): RowDigest {
@@ -110,6 +113,7 @@ function rowDigestOf([
     headers: String(headers),
     value: value === null ? null : String(value),
     schemaId,
+    hasError,
     fields: String(fields),
     scalars,
   }
