@@ -3,8 +3,22 @@
 import { useState } from 'preact/hooks'
 import { useApp } from '../live/app.ts'
 import { href } from '../live/route.ts'
+import { useApiQuery } from '../live/use-api-query.ts'
 import { pluralize } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
+import { WarningBanner } from './state.tsx'
+
+const REFRESH_MS = 2000
+
+/** Warns that a deletion takes records that the topic's Iceberg table does not have yet. */
+function TableShortfall({ topic }: { readonly topic: string }) {
+  const { data } = useApiQuery(`iceberg ${topic}`, (api, signal) => api.get('/iceberg', { topic }, signal), REFRESH_MS)
+  const table = data?.tables.find(({ mode }) => mode !== 'off')
+  if (table === undefined || table.lag === 0) return null
+  const lacks =
+    table.lag === null ? 'may lack the latest messages' : `lacks the messages of ${pluralize(table.lag, 'offset')}`
+  return <WarningBanner>The topic's Iceberg table {lacks}. To keep them, wait until its lag is 0.</WarningBanner>
+}
 
 export function DeleteTopic({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
   const { api, done } = useApp()
@@ -24,6 +38,7 @@ export function DeleteTopic({ name, onClose }: { readonly name: string; readonly
       onClose={onClose}
     >
       <p>The topic and all its messages are deleted from every node. This cannot be undone.</p>
+      <TableShortfall topic={name} />
       <Field label={`Type ${name} to confirm`}>
         <input autofocus autocomplete="off" value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
       </Field>
@@ -55,6 +70,7 @@ export function PurgeTopicDialog(props: {
         All current messages are deleted from every node. This cannot be undone. The topic, its configs and its
         committed offsets are kept.
       </p>
+      <TableShortfall topic={name} />
     </FormDialog>
   )
 }

@@ -2,6 +2,7 @@
 
 import type { PointInTimeBackupView, PartitionRecordRanges } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
+import { ICEBERG_MODE_CONFIG } from '../base/config/iceberg-configs.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 
@@ -10,6 +11,8 @@ export type RestorePlanWarning = { readonly topic: string } & (
   /** At least `bytes` of the topic are already older than `retention.ms`. */
   | { readonly kind: 'expired'; readonly bytes: number }
   | { readonly kind: 'one-replica' }
+  /** The topic's Iceberg table will look for its JSON Schema under the new name. */
+  | { readonly kind: 'renamed-table'; readonly formerName: string }
   /** The old cluster lost records, which the backup as of `atMs` still has. */
   | { readonly kind: 'lost-records'; readonly atMs: number }
 )
@@ -34,6 +37,9 @@ export async function restorePlanWarnings(facts: {
     const bytes = deletes && retentionMs >= 0 ? bytesBefore(partitions, nowMs - retentionMs) : 0
     if (bytes > 0) warnings.push({ topic, kind: 'expired', bytes })
     if (chosen.replicationFactor === 1 && nodes > 1) warnings.push({ topic, kind: 'one-replica' })
+    if (topic !== chosen.formerName && chosen.configs[ICEBERG_MODE_CONFIG]?.trim() === 'schema') {
+      warnings.push({ topic, kind: 'renamed-table', formerName: chosen.formerName })
+    }
     const losses = partitions.flatMap(({ beforeLosses }) => beforeLosses.map(({ atMs }) => atMs))
     const atMs = losses.reduce((min, one) => Math.min(min, one), Infinity)
     if (atMs < Infinity) warnings.push({ topic, kind: 'lost-records', atMs })

@@ -119,6 +119,13 @@ function linesOf(warning: RestorePlanWarning): string[] {
         '(--topic-config retention.ms=-1 keeps them)',
     ]
   }
+  if (warning.kind === 'renamed-table') {
+    return [
+      `the Iceberg table of ${warning.topic} decodes plain JSON with ${warning.topic}-value, not ${warning.formerName}-value: ` +
+        'register the JSON Schema there before the restore ends, or the rows have no fields until "chronik iceberg drop" rebuilds ' +
+        'the table (--topic-config chronik.iceberg.mode=off restores without a table)',
+    ]
+  }
   if (warning.kind !== 'lost-records') return []
   return [
     `the old cluster lost backed-up records of ${warning.topic}: --at "${formatLocalTime(warning.atMs)}" still has them`,

@@ -304,6 +304,7 @@ describe('refusals', { timeout: 60_000 }, () => {
 
   test('the node count is kept across runs, and --reset starts from scratch', async () => {
     await withCluster(['--nodes', '1'], async () => undefined)
+    await withCluster(['--raft-port', String(base + 1)], async () => undefined)
     const { code, said } = await run(new FakeWorld(), '--data-dir', directory, '--nodes', '3')
     assert.equal(code, 2)
     assert.match(said, /holds a cluster of 1, and that number cannot change/)

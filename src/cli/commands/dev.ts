@@ -109,8 +109,8 @@ async function runCluster(given: Given, world: DevCliContext): Promise<void> {
       raftPort: parseWholeNumber(given.raftPort, '--raft-port', 1),
       httpPort: parseWholeNumber(given.httpPort, '--http-port', 1),
     })
-  // Validate the layout before --reset deletes anything.
-  layout(asked ?? NODES_DEFAULT)
+  // Validate the layout before --reset deletes anything. Without it, the directory may hold as few as one node.
+  layout(asked ?? (given.reset === true ? NODES_DEFAULT : 1))
   if (given.reset === true) await directory.reset({ ...world, sure: given.yes === true })
   const nodes = layout(await directory.nodeCount(asked, NODES_DEFAULT))
   // A cluster that was once started with --secure stays secured.

@@ -49,7 +49,12 @@ test('status names each problem with its remedy, and drop asks first', async (t)
   assert.match(await run('iceberg status'), /There are no Iceberg tables/)
   assert.match(await run('iceberg status orders', 1), /orders has no Iceberg table.*"chronik iceberg status --http /)
   assert.equal(isNeeded, false)
-  await run('topic alter orders --config chronik.iceberg.mode=raw')
+  assert.match(await run('topic alter orders --config chronik.iceberg.warehouse=/x', 1), /is a broker config/)
+  assert.match(
+    await run('topic alter orders --config chronik.iceberg.mode=schema'),
+    /until the subject orders-value has a JSON Schema/,
+  )
+  assert.doesNotMatch(await run('topic alter orders --config chronik.iceberg.mode=raw'), /subject/)
   assert.equal(isNeeded, true)
   assert.match(await run('iceberg status', 1), /error: orders: no writer is running\n.*chronik iceberg run/)
   assert.match(await run('iceberg drop orders --yes', 1), /nothing to drop/)
@@ -66,8 +71,11 @@ test('status names each problem with its remedy, and drop asks first', async (t)
     })
   await commit(null, 1)
   assert.match(await run('iceberg status orders --wait 0.001', 1), /not caught up: orders/)
+  assert.match(await run('topic delete orders', 1, { answer: false }), /table of orders lacks the records of 1 offset;/)
   await commit('metadata/1.metadata.json', 2)
-  await run('iceberg status orders --wait 60')
+  await run('iceberg status chronik.orders --wait 60')
+  assert.doesNotMatch(await run('topic delete orders', 1, { answer: false }), /Iceberg/)
+  await run('topic trim orders --partition 0 --before 1 --yes')
   const gaps = [{ partition: 0, from: 5, to: 8 }]
   const report = { ...EMPTY_ICEBERG_REPORT, gaps, gapCount: 2, missedOffsets: 4, undecodableRecords: 1 }
   await reportIcebergTable(cluster, table, report)
@@ -87,13 +95,14 @@ test('status names each problem with its remedy, and drop asks first', async (t)
 
   assert.match(
     await run('iceberg drop orders', 2),
-    /The files stay in file:[^]*starts a new table[^]*iceberg drop orders --http \S+ --yes/,
+    /The files stay in file:[^]*starts a new table[^]*rebuilt:\n +partition 0: offsets below 1\n[^]*iceberg drop orders --http \S+ --yes/,
   )
   assert.match(await run('iceberg drop orders', 1, { answer: false }), /nothing was dropped/)
   assert.equal((await describeIceberg(cluster)).tables.length, 1)
 
   // A topic's name never selects the table of a deleted namesake while the topic has a table of its own.
-  await run('topic delete orders --yes')
+  await run('produce orders', 0, { input: ['c\n'] })
+  assert.match(await run('topic delete orders --yes'), /lacks the records of 1 offset, which are now deleted/)
   await run('topic create orders --partitions 1 --config chronik.iceberg.mode=raw')
   await claim()
   assert.match(await run('iceberg drop orders', 0, { answer: true }), /dropped chronik\.orders\n/)

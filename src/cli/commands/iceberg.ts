@@ -66,7 +66,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .action(async (given: IcebergRunOptions) => (await import('../iceberg/run.ts')).icebergRunAction(world(), given))
   addAdminConnectionOptions(iceberg.command('status'))
     .description('Shows the state and the lag of each table, and every problem with its remedy.')
-    .argument('[topic...]', 'show only the tables of these topics')
+    .argument('[topic...]', 'show only these topics or tables')
     .option('--wait <seconds>', 'first wait at most this long until these tables have the records that exist now')
     .option('--strict', 'exit with 1 also for a gap or an undecodable record')
     .option('--json', 'print one JSON object')
@@ -74,7 +74,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .action((topics: string[], given: IcebergStatusOptions) => icebergStatusAction(world(), topics, given))
   workingOnTables('verify')
     .description("Compares a table's rows with the records of its topic.")
-    .argument('<topic>', 'the topic')
+    .argument('<topic>', 'the topic, or its table')
     .option('--json', 'print one JSON object')
     .addHelpText('after', verifyHelp)
     .action(async (topic: string, given: TableAccessOptions) =>

@@ -13,6 +13,7 @@ import {
   addKafkaConnectionOptions,
   withCluster,
 } from '../connect/cluster-access.ts'
+import { tableShortfallOf, unknownOnFailure, warnOfMissingSubject } from '../notes/iceberg-warnings.ts'
 import { confirm } from '../terminal/confirm.ts'
 import type { CliContext } from '../cli-context.ts'
 import { usageError } from '../../base/failure.ts'
@@ -81,6 +82,7 @@ function create(world: () => CliContext): Command {
           const created = await createTopic(cluster, topic, { repeat: true })
           const count = created.partitions < 0 ? '' : ` with ${plural(created.partitions, 'partition')}`
           here.say(`created ${name}${count}`)
+          await warnOfMissingSubject(here, cluster, given, topic)
         } catch (error) {
           const exists = error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS'
           if (!exists || given.ifNotExists !== true) throw error
@@ -120,10 +122,22 @@ function remove(world: () => CliContext): Command {
     .action(async (name: string, given: KafkaConnectionOptions & { readonly yes?: boolean }, self: Command) => {
       const here = world()
       if (given.yes !== true) {
+        const lacks = await withCluster(here, given, (cluster) => tableShortfallOf(cluster, name)).catch(
+          unknownOnFailure,
+        )
+        if (lacks !== undefined) {
+          here.say(
+            `warning: the Iceberg table of ${name} ${lacks}; to keep them, first run "chronik iceberg status ${name} --wait 600"`,
+          )
+        }
         const question = `Delete topic ${name} and all its records?`
         await confirm(here, { question, command: self })
       }
-      await withCluster(here, given, (cluster) => deleteTopic(cluster, name, { repeat: true }))
+      await withCluster(here, given, async (cluster) => {
+        const lacks = given.yes === true ? await tableShortfallOf(cluster, name) : undefined
+        await deleteTopic(cluster, name, { repeat: true })
+        if (lacks !== undefined) here.say(`warning: the Iceberg table of ${name} ${lacks}, which are now deleted`)
+      })
       here.say(`deleted ${name}`)
     })
 }
@@ -156,6 +170,7 @@ function alter(world: () => CliContext): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         if (Object.keys(changes).length > 0) await alterConfig(cluster, { type: 'topic', name }, changes)
+        await warnOfMissingSubject(here, cluster, given, { name, configs: changes })
         if (factor !== undefined) {
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }

@@ -113,6 +113,7 @@ type Post<Name extends string> = OperationForRoute<'POST', `/cluster/${Name}`>
 
 export type MetadataBackupResponse = OperationResponse<Get<'metadata'>>
 export type IcebergStatus = OperationResponse<Operations['icebergStatus']>
+export type TopicDetail = OperationResponse<Operations['topic']>
 type DroppedIcebergTable = OperationResponse<Operations['dropIcebergTable']>
 
 /** The result of a request to one address: a response, an API error or a network error. */
@@ -218,6 +219,11 @@ export class AdminClient {
       await this.#findNode()
       await this.#request('PATCH', '/configs', body, { base: API_PATH })
     })
+  }
+
+  topic(name: string): Promise<TopicDetail> {
+    const path = `/topics/${encodeURIComponent(name)}`
+    return this.#retrying(() => this.#request<TopicDetail>('GET', path, undefined, { base: API_PATH, isSlow: true }))
   }
 
   /** Fetches the status of all Iceberg tables, or with `topic` that of one topic's tables in more detail. */

@@ -1,5 +1,6 @@
 // Turns the client's errors into failures that name the cause and say what to do.
 
+import { allBrokerConfigs } from '../../base/config/broker-configs.ts'
 import { groupConfigs } from '../../base/config/group-configs.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { Failure } from '../../base/failure.ts'
@@ -74,6 +75,10 @@ function configNameHint(message: string): string | undefined {
   const [, kind, name] = /Unknown (topic|group) config name: (\S+)$/.exec(message) ?? []
   if (name === undefined) return undefined
   const near = nearestName(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
+  // The broker's default of a topic config, such as log.retention.ms, ends with that config's name.
+  if (Object.hasOwn(allBrokerConfigs, name) && (near === undefined || !name.endsWith(near))) {
+    return `that is a broker config: set it on the nodes, as in "chronik start --set ${name}=VALUE"`
+  }
   return near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
 }
 

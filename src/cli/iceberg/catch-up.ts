@@ -1,11 +1,14 @@
 // `chronik iceberg status --wait`: waits until tables have the records that their topics have now.
 
 import { Deadline, poll } from '../../env/retry.ts'
-import type { AdminClient, AdminCliContext, IcebergStatus } from '../connect/admin-client.ts'
+import type { AdminClient, AdminCliContext } from '../connect/admin-client.ts'
 
 const POLL_MS = 500
 
-/** Returns the topics whose tables have not caught up in time, or never will. */
+/** `held` means that the table has all that it may read, and that an open transaction hides the rest. */
+type Progress = 'caught-up' | 'behind' | 'held' | 'never'
+
+/** Returns the topics whose tables have not caught up in time, or never will, each with the reason if the status doesn't show it. */
 export async function awaitCatchUp(
   { env }: AdminCliContext,
   client: AdminClient,
@@ -13,25 +16,43 @@ export async function awaitCatchUp(
   timeoutMs: number,
 ): Promise<string[]> {
   const deadline = new Deadline(env.clock, timeoutMs)
+  const until = (progress: Progress): boolean => progress === 'caught-up' || progress === 'never'
   const late: string[] = []
   for (const topic of topics) {
-    const ends = new Map<number, number>()
-    const policy = { delay: POLL_MS, timeoutMs: deadline.leftMs, until: (progress: Progress) => progress !== 'behind' }
-    const progress = await poll(env, policy, async () => progressOf(await client.icebergStatus(topic), ends))
-    if (progress !== 'caught-up') late.push(topic)
+    const progress = await poll(
+      env,
+      { delay: POLL_MS, timeoutMs: deadline.leftMs, until },
+      progressWatcher(client, topic),
+    )
+    if (progress === 'held')
+      late.push(`${topic} (an open transaction holds records back; see "chronik transaction list")`)
+    else if (progress !== 'caught-up') late.push(topic)
   }
   return late
 }
 
-type Progress = 'caught-up' | 'behind' | 'never'
-
-/** `ends` keeps the first end that was seen of each partition, because the lag of a busy topic is never 0. */
-function progressOf({ tables }: Pick<IcebergStatus, 'tables'>, ends: Map<number, number>): Progress {
-  const table = tables.find(({ state }) => state !== 'topic-deleted')
-  if (table === undefined || table.state === 'stopped' || table.state === 'off') return 'never'
-  const behind = table.partitions.filter(({ partition, offset, lag }) => {
-    if (offset !== null && lag !== null && !ends.has(partition)) ends.set(partition, offset + lag)
-    return lag !== 0 && (offset ?? -1) < (ends.get(partition) ?? Infinity)
-  })
-  return table.committedAtMs !== null && behind.length === 0 ? 'caught-up' : 'behind'
+/**
+ * Aims at each partition's first high watermark. The lag won't do: it is never 0 on a busy topic, and it leaves out the records
+ * behind an open transaction.
+ */
+function progressWatcher(client: AdminClient, topic: string): () => Promise<Progress> {
+  /** The offset that the table must reach. It is 0 for an empty partition, which the table need not know. */
+  const targets = new Map<number, number>()
+  return async () => {
+    const table = (await client.icebergStatus(topic)).tables.find(({ state }) => state !== 'topic-deleted')
+    if (table === undefined || table.state === 'stopped' || table.state === 'off') return 'never'
+    // Only targets that are older than the lag can tell a transaction from a record that has just arrived.
+    const hadTargets = table.partitions.every(({ partition }) => targets.has(partition))
+    for (const { partition, logStart, highWatermark } of hadTargets
+      ? []
+      : (await client.topic(topic)).partitionsDetail) {
+      if (logStart === null || highWatermark === null || targets.has(partition)) continue
+      targets.set(partition, highWatermark > logStart ? highWatermark : 0)
+    }
+    const behind = table.partitions.filter(
+      ({ partition, offset }) => (offset ?? 0) < (targets.get(partition) ?? Infinity),
+    )
+    if (behind.length === 0) return table.committedAtMs === null ? 'behind' : 'caught-up'
+    return hadTargets && behind.every(({ lag }) => lag === 0) ? 'held' : 'behind'
+  }
 }

@@ -3,8 +3,11 @@
 import type { Command } from 'commander'
 import { Failure, usageError } from '../../base/failure.ts'
 import { AdminClient, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { noTableFailure, qualifiedName, type TableStatus } from './status.ts'
+
+const PARTITIONS_SHOWN = 10
 
 export interface IcebergDropOptions extends AdminConnectionOptions {
   readonly yes?: boolean
@@ -17,7 +20,8 @@ export async function icebergDropAction(
   command: Command,
 ): Promise<void> {
   const client = await AdminClient.open(world, given)
-  const table = selectTable((await client.icebergStatus()).tables, name)
+  const { warehouse, tables } = await client.icebergStatus()
+  const table = selectTable(tables, name)
   if (table === undefined) throw noTableFailure(world, given, name)
   const shown = qualifiedName(table)
   if (table.tableId === null) {
@@ -25,8 +29,9 @@ export async function icebergDropAction(
       `no writer has created ${shown} yet, so there is nothing to drop; chronik.iceberg.mode=off cancels it`,
     )
   }
+  const consequences = [...consequencesOf(table, warehouse), ...(await whatCannotBeRebuilt(client, table))]
   if (given.yes !== true) {
-    for (const line of consequencesOf(table)) world.say(line)
+    for (const line of consequences) world.say(line)
     const question = `Drop the table ${shown}?`
     await confirm(
       { ask: world.ask, environment: world.environment },
@@ -35,7 +40,7 @@ export async function icebergDropAction(
   }
   await client.dropIcebergTable(table.tableId)
   await world.output.write(`dropped ${shown}\n`)
-  if (given.yes === true) for (const line of consequencesOf(table)) world.say(line)
+  if (given.yes === true) for (const line of consequences) world.say(line)
 }
 
 /** A topic's name means its current table. The tables of deleted topics may share that name, and have qualified names of their own. */
@@ -47,14 +52,26 @@ function selectTable(tables: readonly TableStatus[], name: string): TableStatus 
   throw usageError(`several deleted topics were named ${name}; give one of ${ofTopic.map(qualifiedName).join(', ')}`)
 }
 
-function consequencesOf({ topic, catalog, location, metadataLocation, mode, state }: TableStatus): string[] {
+function consequencesOf(
+  { topic, catalog, location, metadataLocation, mode, state }: TableStatus,
+  warehouse: string | null,
+): string[] {
   const files =
     catalog === null
       ? `The files stay in ${location}, and Chronik no longer maintains them: delete them yourself when nobody needs them.`
       : `The table and its files stay in the catalog ${catalog}: drop or rename it there too.`
   const isOn = mode !== 'off' && state !== 'topic-deleted'
+  const isElsewhere = catalog === null && warehouse !== null && location?.startsWith(`${warehouse}/`) === false
+  const link =
+    location?.startsWith('file:') === true ? ', and a symbolic link at the old path keeps the table without a drop' : ''
   return [
     files,
+    ...(isElsewhere
+      ? [
+          `That is where the table was created, and the warehouse is now ${warehouse}. ` +
+            `If you moved the files, these paths are out of date${link}.`,
+        ]
+      : []),
     ...(metadataLocation === null ? [] : [`An engine can still read the old rows from ${metadataLocation}`]),
     ...(isOn
       ? [
@@ -62,5 +79,28 @@ function consequencesOf({ topic, catalog, location, metadataLocation, mode, stat
             'with only the records that the topic still has.',
         ]
       : []),
+  ]
+}
+
+async function whatCannotBeRebuilt(
+  client: AdminClient,
+  { topic, state, committedAtMs }: TableStatus,
+): Promise<string[]> {
+  if (committedAtMs === null) return []
+  if (state === 'topic-deleted') return ['The topic is deleted, so none of the rows can be rebuilt.']
+  const { partitionsDetail } = await client.topic(topic)
+  const lines = partitionsDetail.flatMap(({ partition, logStart, highWatermark }) => {
+    if (logStart === null) return [`  partition ${partition}: unknown, because its leader does not respond`]
+    if (logStart === 0) return []
+    return [
+      `  partition ${partition}: offsets below ${logStart}${logStart === highWatermark ? ', which is all of them' : ''}`,
+    ]
+  })
+  if (lines.length === 0) return []
+  const more = lines.length - PARTITIONS_SHOWN
+  return [
+    `${topic} no longer has these records, so their rows can't be rebuilt:`,
+    ...lines.slice(0, PARTITIONS_SHOWN),
+    ...(more > 0 ? [`  and ${plural(more, 'more partition')}`] : []),
   ]
 }

@@ -32,12 +32,13 @@ interface StatusProblem {
 
 export async function icebergStatusAction(
   world: AdminCliContext,
-  topics: readonly string[],
+  names: readonly string[],
   given: IcebergStatusOptions,
 ): Promise<void> {
   const waitMs = given.wait === undefined ? undefined : parsePositiveNumber(given.wait, '--wait') * 1000
-  if (waitMs !== undefined && topics.length === 0) throw usageError('--wait: name the topics to wait for')
+  if (waitMs !== undefined && names.length === 0) throw usageError('--wait: name the topics to wait for')
   const client = await AdminClient.open(world, given)
+  const topics = await topicsOf(client, names)
   const late = waitMs === undefined ? [] : await awaitCatchUp(world, client, topics, waitMs)
   const status = await client.icebergStatus(topics.length === 1 ? topics[0] : undefined)
   const tables = status.tables.filter((table) => topics.length === 0 || topics.some((name) => table.topic === name))
@@ -62,6 +63,17 @@ export async function icebergStatusAction(
   if (late.length > 0) throw new Failure(`not caught up: ${late.join(', ')}`)
   if (given.strict === true && problems.length > 0)
     throw new Failure(`${plural(problems.length, 'warning')}, and --strict is given`)
+}
+
+/** Replaces the names of tables by those of their topics. A topic that is named like a table comes first. */
+async function topicsOf(client: AdminClient, names: readonly string[]): Promise<readonly string[]> {
+  if (!names.some((name) => name.includes('.'))) return names
+  const { tables } = await client.icebergStatus()
+  return names.map((name) =>
+    tables.some(({ topic }) => topic === name)
+      ? name
+      : (tables.find((table) => qualifiedName(table) === name)?.topic ?? name),
+  )
 }
 
 const NO_TABLES =
@@ -109,7 +121,9 @@ function problemsOf(table: TableStatus): StatusProblem[] {
       severity: 'warning',
       kind: 'undecodable',
       message: `${plural(undecodableRecords, 'record')} could not be decoded, so the table has the bytes instead of the fields`,
-      remedy: 'To see why, select _kafka_error and _kafka_value from the rows in which _kafka_error is not null.',
+      remedy:
+        'To see why, select _kafka_error and _kafka_value from the rows in which _kafka_error is not null. ' +
+        `Plain JSON needs a JSON Schema in the subject ${topic}-value. After you fix the cause, "chronik iceberg drop" rebuilds the table.`,
     })
   }
   return problems

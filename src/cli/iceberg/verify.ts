@@ -1,6 +1,9 @@
 // `chronik iceberg verify`: compares a table's rows with its topic's records.
 
 import { Failure } from '../../base/failure.ts'
+import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/iceberg-table.ts'
+import { describeIceberg } from '../../client/admin/iceberg.ts'
+import type { Cluster } from '../../client/cluster.ts'
 import type { Findings } from '../../iceberg/verify/findings.ts'
 import { verifyTable } from '../../iceberg/verify/verify-table.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -9,16 +12,20 @@ import { type TableAccessOptions, withTableAccess } from './table-access.ts'
 
 export async function icebergVerifyAction(
   world: IcebergCliContext,
-  topic: string,
+  name: string,
   given: TableAccessOptions,
 ): Promise<void> {
-  const { snapshotId, findings } = await withTableAccess(world, given, 'describe', async (access) => {
+  const { topic, snapshotId, findings } = await withTableAccess(world, given, 'describe', async (access) => {
     // Ctrl-C must not leave the sorted rows in the scratch directory.
     const interrupted = new AbortController()
     const off = world.onStop(() => interrupted.abort(new Failure('the comparison was interrupted')))
     const onProgress = (rows: number): void => world.progress?.(`${plural(rows, 'row')} read`)
     try {
-      return await verifyTable({ ...access, topic, onProgress, signal: interrupted.signal })
+      const found = await topicOf(access.cluster, name)
+      return {
+        topic: found,
+        ...(await verifyTable({ ...access, topic: found, onProgress, signal: interrupted.signal })),
+      }
     } finally {
       off()
       world.progress?.('')
@@ -38,6 +45,19 @@ export async function icebergVerifyAction(
       ? 'no row could be compared with a record'
       : `${plural(compared, 'row')} compared, and no difference found`,
   )
+}
+
+/** Accepts a table's name too. A topic that is named like a table comes first. */
+async function topicOf(cluster: Cluster, name: string): Promise<string> {
+  const namespace = [ICEBERG_NAMESPACE, ICEBERG_DELETED_NAMESPACE].find((one) => name.startsWith(`${one}.`))
+  if (namespace === undefined) return name
+  const { topics, tables } = await describeIceberg(cluster)
+  const known = [...topics.map((topic) => topic.name), ...tables.map(({ topic }) => topic)]
+  if (known.includes(name)) return name
+  if (namespace === ICEBERG_DELETED_NAMESPACE)
+    throw new Failure(`the topic of ${name} is deleted, so there is no log to compare it with`)
+  const topic = name.slice(namespace.length + 1)
+  return known.includes(topic) ? topic : name
 }
 
 function textOf(findings: Findings, snapshotId: string | null): string {

@@ -107,7 +107,11 @@ async function findsDamage(lake: DevLake): Promise<void> {
   writeFileSync(file, readFileSync(file).fill(0))
   await shell.fails('chronik iceberg verify paid', 1, /^chronik: cannot read the table of paid.*\.parquet/)
   rmSync(file)
-  await shell.fails('chronik iceberg verify paid', 1, /^chronik: cannot read the table of paid.*\.parquet/)
+  await shell.fails(
+    'chronik iceberg verify chronik.paid',
+    1,
+    /^chronik: cannot read the table of paid: its file \S+\.parquet is missing\. Restore/,
+  )
   await shell.out('chronik iceberg drop paid --yes')
   await lake.caughtUp()
   assert.match(await shell.out('chronik iceberg verify paid'), /compared +1\n/)
