@@ -13,6 +13,7 @@ import {
   reportIcebergTable,
 } from '../../client/admin/iceberg.ts'
 import { Cluster } from '../../client/cluster.ts'
+import { callHttp } from '../../env/node/http-client.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
@@ -98,6 +99,12 @@ test('status names each problem with its remedy, and drop asks first', async (t)
     /The files stay in file:[^]*starts a new table[^]*rebuilt:\n +partition 0: offsets below 1\n[^]*iceberg drop orders --http \S+ --yes/,
   )
   assert.match(await run('iceberg drop orders', 1, { answer: false }), /nothing was dropped/)
+  assert.doesNotMatch(await run('iceberg drop orders', 2), /symbolic link/)
+  const afterMove: typeof callHttp = async (address, call) => {
+    const answer = await callHttp(address, call)
+    return { ...answer, body: answer.body.replace(/"warehouse":"[^"]+"/, '"warehouse":"file:///moved"') }
+  }
+  assert.match(await run('iceberg drop orders', 2, { callHttp: afterMove }), /now file:\/\/\/moved.*symbolic link/)
   assert.equal((await describeIceberg(cluster)).tables.length, 1)
 
   // A topic's name never selects the table of a deleted namesake while the topic has a table of its own.
