@@ -10,7 +10,7 @@ export type SchemaEnv = WorkerEnv
 const PROBLEMS = {
   timeout: {
     kind: 'exhausted',
-    message: `the schema is too complex: it takes more than ${SCHEMA_LIMITS.timeoutMs} ms`,
+    message: `the schema is too complex, or the node is overloaded: it took more than ${SCHEMA_LIMITS.timeoutMs} ms`,
   },
   'out-of-memory': {
     kind: 'exhausted',
