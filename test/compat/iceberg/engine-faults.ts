@@ -19,6 +19,10 @@ export function withoutFalseEmpties(engine: EngineName, actual: readonly Row[], 
   })
 }
 
+/** DuckDB looks for a time before 1970 in the following day's partition. */
+export const prunesWrongDay = (engine: EngineName, { column, operator, value }: Filter): boolean =>
+  engine === 'DuckDB' && column.join() === '_kafka_timestamp' && operator === '=' && value === 'instant:-2000'
+
 /**
  * Whether the engine mishandles the filter while files from before a widening exist. It casts the value to the file's narrower type:
  * a double is rounded to a float, and a large decimal makes PyIceberg fail.

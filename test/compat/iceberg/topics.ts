@@ -14,7 +14,7 @@ import {
 } from '../../../harness/iceberg/rows.ts'
 import type { Program } from '../../../harness/program.ts'
 import type { SuiteContext } from '../suite.ts'
-import { failsOnNarrowerFiles, withoutFalseEmpties } from './engine-faults.ts'
+import { failsOnNarrowerFiles, prunesWrongDay, withoutFalseEmpties } from './engine-faults.ts'
 
 export const RAW_TOPIC = 'raw.records-v1'
 export const ALL_TOPICS = [
@@ -70,7 +70,9 @@ export class Topics {
     assert.deepEqual((await engine.tables()).toSorted(), [...this.rows.keys()].toSorted())
     const problems: string[] = []
     for (const [name, rows] of this.rows) {
-      const filters = filtersFor(rows).filter((filter) => isCompacted || !failsOnNarrowerFiles(engine.name, filter))
+      const filters = filtersFor(rows).filter(
+        (filter) => !prunesWrongDay(engine.name, filter) && (isCompacted || !failsOnNarrowerFiles(engine.name, filter)),
+      )
       for (const compare of [compareRows, compareFilters]) {
         const found = await compare(engine, name, rows, filters).catch((error: unknown) => [String(error)])
         problems.push(...found.slice(0, 20).map((problem) => `${name}: ${problem}`))
