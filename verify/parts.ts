@@ -228,8 +228,8 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
   },
   {
     name: 'iceberg-engines',
-    what: 'PyIceberg, DuckDB and Spark read every type and evolution, also behind a login and in an external catalog',
-    full: [task('compat', 'iceberg')],
+    what: 'PyIceberg, DuckDB and Spark read every type and evolution, and each record once after 50 kills',
+    full: [task('compat', 'iceberg'), ['node', 'verify/iceberg/kills.ts']],
     sample: [],
   },
   {
