@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { readdirSync, writeFileSync } from 'node:fs'
-import { after, describe, test } from 'node:test'
+import { after, before, describe, test } from 'node:test'
 import avsc from 'avsc'
 import protobufjs from 'protobufjs'
 import { NodeDisk } from '../../../env/node/node-disk.ts'
 import { temporaryFolder } from '../../../env/node/testing/temporary-folder.ts'
 import { objectBody } from '../../../objects/object-body.ts'
+import { skipWithoutDuckDb } from '../../../query/testing/query-answer.ts'
 import { buildUncheckedBatch, NANOSECOND_TIMESTAMP } from '../../../records/testing/boundary-values.ts'
 import { frameWithSchemaId } from '../../../schemas/records/framing.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
@@ -13,8 +14,7 @@ import { avroRecord, fieldTexts, testBatch, type TestRecord, TestRegistry } from
 import { BASE_SCHEMA } from '../base-schema.ts'
 import { expectedRows, rowDifference } from '../compare-rows.ts'
 import type { Converter, ConvertRequest, RowDigest, ScratchFile } from '../converter.ts'
-import { openDatabase } from './database.ts'
-import { openDuckDbConverter } from './duckdb-converter.ts'
+import type { openDatabase } from './database.ts'
 import { checkMerged } from './merge.ts'
 import { writeParquet } from './parquet.ts'
 
@@ -51,13 +51,19 @@ async function collect(chunks: AsyncIterable<readonly RowDigest[]>): Promise<(re
   return all
 }
 
-describe('the DuckDB converter', async () => {
-  const opened: { converter?: Converter } = {}
-  after(() => opened.converter?.close())
+describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
+  let converter: Converter
+  let database: Awaited<ReturnType<typeof openDatabase>>
+  after(async () => {
+    await converter.close()
+    database.close()
+  })
   const folder = temporaryFolder("convert's")
-  const converter = (opened.converter = await openDuckDbConverter({ disk: new NodeDisk(), scratchDirectory: folder }))
-  const database = await openDatabase(folder)
-  after(() => database.close())
+  before(async () => {
+    const { openDuckDbConverter } = await import('./duckdb-converter.ts')
+    converter = await openDuckDbConverter({ disk: new NodeDisk(), scratchDirectory: folder })
+    database = await (await import('./database.ts')).openDatabase(folder)
+  })
   let copies = 0
 
   /** Reads the file by its column names, without the converter's own SQL. Returns each row's cells as DuckDB's text. */
