@@ -10,7 +10,7 @@ import sys
 import time
 
 from confluent_kafka import KafkaException, Producer
-from confluent_kafka.schema_registry import SchemaRegistryClient, SchemaRegistryError
+from confluent_kafka.schema_registry import SchemaRegistryClient
 from confluent_kafka.schema_registry.avro import AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
@@ -38,19 +38,9 @@ def serializers_of(version):
     }
 
 
-def serialize_patiently(serialize, fields, topic, attempts=5):
-    """The registry's time limit for a schema is wall time, so a node on an overloaded machine can refuse even a simple one."""
-    try:
-        return serialize(fields, SerializationContext(topic, MessageField.VALUE))
-    except SchemaRegistryError as error:
-        if attempts == 1 or "it takes more than" not in str(error):
-            raise
-        return serialize_patiently(serialize, fields, topic, attempts - 1)
-
-
 def send(topic, serialize, version, n, rows):
     fields = {"n": n + (2**40 if version >= 2 else 0), "amount": str(n) if version >= 4 else n, f"field_{version}": f"text {n}"}
-    value = serialize_patiently(serialize, fields, topic)
+    value = serialize(fields, SerializationContext(topic, MessageField.VALUE))
     columns = {"_kafka_value": None if topic == "avro" else value}
     if topic != "raw":
         columns |= {"amount_v2" if name == "amount" and version >= 4 else name: item for name, item in fields.items()}
