@@ -58,7 +58,8 @@ export function formatReport(steps: readonly Step[], rows: readonly Row[], isCur
 }
 
 function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: CommitMatchesCheckout): string {
-  const current = steps.flatMap((step) => rowOf(rows, step) ?? []).filter(({ commit }) => isCurrent(commit))
+  const recorded = steps.flatMap((step) => rowOf(rows, step) ?? [])
+  const current = recorded.filter(({ commit }) => isCurrent(commit))
   const count = (result: Result): number => current.filter((row) => row.result === result).length
   const commit = current[0]?.commit
   const where = commit === undefined ? '' : ` on commit ${commit}`
@@ -68,7 +69,9 @@ function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: Comm
     `${count('not runnable')} can't run on the machine`,
     `${steps.length - current.length} have not run`,
   ]
-  return `Of ${steps.length} commands${where}: ${counts.join(', ')}.`
+  const older = recorded.filter(({ commit, result }) => result === 'passed' && !isCurrent(commit)).length
+  const earlier = older === 0 ? '' : ` Of those that have not run, ${older} passed on other commits.`
+  return `Of ${steps.length} commands${where}: ${counts.join(', ')}.${earlier}`
 }
 
 export function parseReport(text: string): Row[] {

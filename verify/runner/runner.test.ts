@@ -52,6 +52,7 @@ test('a pass stays valid if only the report changes, but not if the sources chan
   assert.equal(report.passOf(FIRST), undefined)
   record(SECOND, 'not runnable', 'needs root')
   assert.match(text(), /: 0 passed, 0 failed, 1 can't run on the machine, 1 have not run/)
+  assert.match(text(), /Of those that have not run, 1 passed on other commits/)
   assert.ok(text().includes(`| ${verified} | passed | 3 |`))
   assert.ok(text().includes('| not runnable | 3 | needs root |'))
 })
