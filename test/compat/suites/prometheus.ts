@@ -68,10 +68,11 @@ class MonitoredCluster {
 
   private constructor({ directory }: SuiteContext, portBase: number) {
     const bucket = path.join(directory, 'bucket')
-    mkdirSync(bucket, { recursive: true })
+    const warehouse = path.join(directory, 'warehouse')
+    for (const store of [bucket, warehouse]) mkdirSync(store, { recursive: true })
     this.cluster = new ClusterProcesses({
       directory: path.join(directory, 'watched'),
-      settings: ['--set', `chronik.object.store=file://${bucket}`],
+      settings: ['--set', `chronik.object.store=file://${bucket}`, '--set', `chronik.iceberg.warehouse=${warehouse}`],
       nodes: 3,
       portBase,
     })
@@ -94,6 +95,7 @@ class MonitoredCluster {
     await this.#producer.connect()
     await this.#send() // creates the topic
     await this.#exceedQuota()
+    await this.#createIcebergTopic()
     this.#sending = this.#sendOn()
     const working = Promise.withResolvers<void>()
     this.#working = this.#workOn(working.resolve)
@@ -122,6 +124,16 @@ class MonitoredCluster {
     // Send 15 kB, which exceeds the quota's allowed burst of ten seconds at 1 kB/s.
     await producer.send({ topic: TOPIC, messages: [{ value: 'x'.repeat(15_000) }] })
     await producer.disconnect()
+  }
+
+  /** The nodes export a table's metrics without a writer, and its alert stays pending for longer than this suite runs. */
+  async #createIcebergTopic(): Promise<void> {
+    const { Kafka, logLevel } = kafkajs
+    const admin = new Kafka({ brokers: this.cluster.bootstrap().split(','), logLevel: logLevel.NOTHING }).admin()
+    await admin.connect()
+    const configEntries = [{ name: 'chronik.iceberg.mode', value: 'raw' }]
+    await admin.createTopics({ topics: [{ topic: 'lake', configEntries }], waitForLeaders: false })
+    await admin.disconnect()
   }
 
   async #sendOn(): Promise<void> {
