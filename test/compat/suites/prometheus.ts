@@ -26,6 +26,8 @@ const GROUP = 'billing'
 /** Port offsets: Kafka listeners from 1, HTTP listeners from 21, and Prometheus on the last port. */
 const PORTS = 30
 const SEND_EVERY_MS = 50
+/** The tests of the alert rules simulate many hours, which takes about 30 s of CPU time. */
+const RULE_TESTS_MS_MAX = 300_000
 
 export const prometheusSuite: Suite = {
   name: 'prometheus',
@@ -36,7 +38,7 @@ export const prometheusSuite: Suite = {
     context.afterSuite(() => watched.close())
     return [
       { name: 'promtool accepts the metrics of a node', run: () => metricsFormat(watched) },
-      { name: 'promtool accepts the alert rules, and their tests pass', run: ruleTests },
+      { name: 'promtool accepts the alert rules, and their tests pass', timeoutMs: RULE_TESTS_MS_MAX, run: ruleTests },
       { name: 'every node is scraped', run: () => allScraped(watched) },
       { name: 'every query of the dashboard is answered', run: () => dashboard(watched) },
       { name: 'every alert has data to judge, and none fires', run: () => quietAlerts(watched) },
@@ -198,7 +200,8 @@ async function metricsFormat({ cluster }: MonitoredCluster): Promise<void> {
 
 async function ruleTests(): Promise<void> {
   await runOrThrow('promtool', ['check', 'rules', ruleFile])
-  await runOrThrow('promtool', ['test', 'rules', path.join(ops, 'prometheus/alerts.test.yaml')])
+  const tests = path.join(ops, 'prometheus/alerts.test.yaml')
+  await runOrThrow('promtool', ['test', 'rules', tests], { timeoutMs: RULE_TESTS_MS_MAX })
 }
 
 async function allScraped({ prometheus }: MonitoredCluster): Promise<void> {
