@@ -65,7 +65,7 @@ export class Faults {
 
   assertNoWriterEnded(): void {
     for (const writer of this.#writers.values())
-      if (writer.hasEnded && !this.#killed.has(writer)) throw writer.failure('ended by itself')
+      if (writer.hasEnded && !this.#killed.has(writer)) throw writer.failure('exited unexpectedly')
   }
 
   async #duringCommit(): Promise<{ writer: Program; table: TableStatus; moment: string }> {

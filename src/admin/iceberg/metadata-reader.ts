@@ -57,7 +57,7 @@ export class IcebergMetadataReader {
       throw new ObjectStoreError('refused', `the file exceeds ${ICEBERG_METADATA_BYTES_MAX} bytes`)
     }
     const location = icebergLocationOf(table)
-    // Whoever may write to a directory can put a link there, to a file that only the node may read.
+    // A user with write access to the directory can add a symlink to a file that only the node may read.
     const head = new TextDecoder().decode(bytes.subarray(0, ICEBERG_METADATA_HEAD_BYTES))
     if (!head.startsWith('{') || !head.includes(JSON.stringify(location))) {
       throw new ObjectStoreError('corrupt', "the file is not this table's metadata")

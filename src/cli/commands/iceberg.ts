@@ -23,7 +23,7 @@ Examples:
 
 const runHelp = `
 Reads records over the Kafka protocol (--bootstrap) and schemas over HTTP (--http). The cluster names the warehouse, and --config or
---set give the chronik.s3.* configs for it. Several writers share the tables. "chronik dev" runs a writer by itself.`
+--set give the chronik.s3.* configs for it. Several writers share the tables. "chronik dev" starts a writer automatically.`
 
 const statusHelp = `
 Exits with 1 if a table is stopped, is blocked, or has no writer. Gaps and undecodable records are permanent, so they are warnings.`

@@ -9,7 +9,7 @@ import { BACKOFF_RESET_MS, type DevNodeContext, exitText, isErrorLine, RESTART_B
 export interface DevWriterOptions {
   readonly command: Pick<ChildSpec, 'program' | 'args' | 'environment'>
   readonly logPath: string
-  /** Whether a writer that exits by itself is restarted. */
+  /** Whether a writer that exits unexpectedly is restarted. */
   readonly restart: boolean
 }
 

@@ -50,7 +50,7 @@ export interface WriterLimits {
   readonly stallMs: number
   /** The longest wait before a failed round is repeated. */
   readonly retryMsMax: number
-  /** A failure that may pass by itself is reported once it has lasted this long. It is longer than an election takes. */
+  /** A possibly transient failure is reported once it has lasted this long. It is longer than an election takes. */
   readonly reportAfterMs: number
   /** A partition that has stood still for this long, as at an open transaction, is reported. */
   readonly standstillMs: number

@@ -23,7 +23,7 @@ class Registry extends TestRegistry {
   }
 }
 
-/** Converts each record by itself, with the schema as it would be read from the table after a restart. */
+/** Converts each record separately, with the schema as it would be read from the table after a restart. */
 async function evolve(
   registry: TestRegistry,
   records: readonly TestRecord[],

@@ -13,7 +13,7 @@ import type { PartitionCursor } from '../reading/partition-cursor.ts'
 import type { PartitionStandstill } from './round-schedule.ts'
 
 export interface TableProblem extends IcebergProblem {
-  /** True if it often passes by itself, and is therefore reported only once it has lasted. */
+  /** True if the problem is often transient, and is therefore reported only if it persists. */
   readonly mayPass: boolean
 }
 
