@@ -71,7 +71,7 @@ export interface Incompatibility extends SchemaDifference {
 export interface SchemaProblem {
   /**
    * `invalid`: the schema is malformed or exceeds a limit of size, depth or references. `exhausted`: the work exceeded its limit of
-   * time or memory. `busy`: the queue is full or the node is stopping; the caller may retry.
+   * time or memory. `busy`: the queue is full, or the node is short of CPU time or is stopping; the caller may retry.
    */
   readonly kind: 'invalid' | 'exhausted' | 'busy'
   /** The full error message, including the line and column if they are known. */
