@@ -118,6 +118,19 @@ test('an unknown key type is skipped, and a malformed record is reported', () =>
   assert.throws(() => decode('text'), ProtocolError)
 })
 
+test('a version that was stored without a timestamp can be forwarded', () => {
+  const record = decodeRegistryRecord({
+    key: Buffer.from('{"keytype":"SCHEMA","subject":"a","version":1}'),
+    value: Buffer.from(JSON.stringify({ ...schema('a', 1).value, ts: undefined })),
+  })
+  const reply = response.encode({ kind: 'result', result: record?.value, appliedTo: 1 })
+  assert.deepEqual(response.decode(reply, call({ kind: 'byId', id: 1, scope: '' })), {
+    kind: 'result',
+    result: schema('a', 1, { ts: 0 }).value,
+    appliedTo: 1,
+  })
+})
+
 test('record names of Protobuf schemas include nested messages', () => {
   const proto =
     'syntax = "proto3";\npackage shop;\n\nmessage A {\n  string s = 1 [json_name = "} message X {"];\n' +

@@ -60,7 +60,7 @@ export const subjectVersionJsonFields = {
   fingerprint: optional(string),
   /** Soft-deleted. */
   deleted: boolean,
-  /** When it was registered, in milliseconds since 1970. */
+  /** When it was registered, in milliseconds since 1970; 0 if its record does not say. */
   ts: number,
 }
 export type SubjectVersion = json.ObjectOf<typeof subjectVersionJsonFields>

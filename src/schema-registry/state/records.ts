@@ -95,8 +95,8 @@ const NO_REFERENCES: readonly never[] = []
 function versionOf(fields: Fields): SubjectVersion {
   const given = fields as Partial<SubjectVersion>
   const value = given as SubjectVersion
-  const { subject, version, id, guid, fingerprint, metadata, ruleSet, schema, ts } = value
-  const { schemaType = 'AVRO', references = NO_REFERENCES, deleted = false } = given
+  const { subject, version, id, guid, fingerprint, metadata, ruleSet, schema } = value
+  const { schemaType = 'AVRO', references = NO_REFERENCES, ts = 0, deleted = false } = given
   // prettier-ignore
   return { subject, version, id, guid, fingerprint, schemaType, references, metadata, ruleSet, schema, ts, deleted }
 }
