@@ -57,18 +57,18 @@ export interface CanonicalizeOptions {
   readonly normalize: boolean
   /** If true, accepts soft-deleted references and invalid schemas that other registries accept. Used for imports and lookups. */
   readonly lenient: boolean
-  /** Disables normalization, so that an imported id keeps the source registry's schema text. */
+  /** Ignores the config's `normalize`, so that an imported id keeps the source registry's schema text by default. */
   readonly isImport?: boolean
 }
 
 /** The input's schema as it is stored and compared, without metadata and rules. Throws RegistryError. */
 export async function canonicalizeSchema(
   { table, access, formats }: RegistryQueryContext,
-  { subject, input, lenient, ...options }: CanonicalizeOptions,
+  { subject, input, lenient, isImport = false, ...options }: CanonicalizeOptions,
 ): Promise<SchemaContent> {
   if (input.schema === '') throw invalid('the field "schema" is missing or empty; it takes the schema as a string')
   const config = table.effectiveConfig(subject)
-  const normalize = options.isImport !== true && (options.normalize || config.normalize === true)
+  const normalize = options.normalize || (!isImport && config.normalize === true)
   const references = input.references.map((reference) => {
     const target = referencedSubject(subject, reference)
     access.require(AclOperation.read, target)
@@ -91,8 +91,8 @@ export async function canonicalizeSchema(
   const parsed = await parse(given.schema)
   if (!normalize) return { ...given, schema: parsed.text }
   // Normalize the canonical Protobuf text if the client did not ask for normalization, so that the message indexes in its records
-  // stay valid.
-  const keepsIndexes = !options.normalize && given.schemaType === 'PROTOBUF'
+  // stay valid. The same goes for an import, whose records already exist.
+  const keepsIndexes = (isImport || !options.normalize) && given.schemaType === 'PROTOBUF'
   const { normalized } = keepsIndexes ? await parse(parsed.text) : parsed
   return { ...given, schema: normalized, references: sortedByName(references) }
 }

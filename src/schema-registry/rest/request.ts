@@ -20,8 +20,8 @@ const PARAMETERS: ReadonlySet<string> = new Set(
   permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(/\s+/),
 )
 
-/** Formats that only Confluent's registry supports. For any other unknown format, both registries return the stored text. */
-const UNSUPPORTED_FORMATS = ['ignore_extensions', 'logical']
+/** Each is accepted for every schema type, because a client that fetches a schema by its id does not know the type yet. */
+const FORMATS = ['default', 'resolved', 'serialized']
 
 export interface RestRequestParts {
   /** From the path prefix `/contexts/{context}`; otherwise the default context. */
@@ -64,6 +64,7 @@ export class RestRequest {
 
   /** The subject in the path or, if there is none, the context or the whole registry. */
   get scope(): string {
+    if (this.param('subject') === '') this.#refuseSubjectParameter('put the subject at the end of the path')
     const scope = parseScope(this.param('subject'), this.context)
     return scope === joinSubject(GLOBAL_CONTEXT, '') ? GLOBAL_SCOPE : scope
   }
@@ -94,8 +95,11 @@ export class RestRequest {
 
   get format(): string | undefined {
     const format = this.query.get('format')?.toLowerCase()
-    if (!UNSUPPORTED_FORMATS.includes(format ?? '')) return format
-    throw new RegistryError('badRequest', `The format ${format} is not supported.`)
+    if (format === undefined || format === '' || FORMATS.includes(format)) return format
+    throw new RegistryError(
+      'badRequest',
+      `The format ${format.slice(0, 100)} is not supported; use one of ${FORMATS.join(', ')}.`,
+    )
   }
 
   /** Parses a boolean parameter, ignoring case because Python's client sends `True`. */
@@ -128,6 +132,7 @@ export class RestRequest {
   }
 
   subjectPrefix(fallback: string): string {
+    this.#refuseSubjectParameter('use subjectPrefix')
     const prefix = this.query.get('subjectPrefix') ?? fallback
     return prefix.startsWith(ANY_CONTEXT) ? prefix : qualifySubject(prefix, this.context)
   }
@@ -141,5 +146,11 @@ export class RestRequest {
     const { subject, format } = this
     const input = parseSchemaBody(this.body, this.#parts.schemaBytesMax)
     return { subject, input, normalize: this.flag('normalize'), format }
+  }
+
+  /** For routes that would otherwise apply to all subjects, although the caller named one. */
+  #refuseSubjectParameter(advice: string): void {
+    if ((this.query.get('subject') ?? '') === '') return
+    throw new RegistryError('badRequest', `The parameter subject is not supported here; ${advice}.`)
   }
 }

@@ -137,6 +137,40 @@ test('requests that would have no effect are rejected', async () => {
   await api.ok(register, { ...V1, subject: 'a', propagateSchemaTags: false, schemaTagsToAdd: [] })
 })
 
+test('an import is normalized if the request asks for it, and keeps its message indexes', async () => {
+  const api = await oneNode()
+  await api.ok('PUT /mode', { mode: 'IMPORT' })
+  const stored = async (body: object) =>
+    String((await api.ok('POST /subjects/a/versions?normalize=true', body))['schema'])
+  const unsorted = { schemaType: 'JSON', schema: '{"type":"object","title":"A"}', id: 1 }
+  for (const _ of [1, 2]) assert.equal(await stored(unsorted), '{"title":"A","type":"object"}')
+  const schema = `syntax = "proto3"; message M { repeated TagsEntry tags = 1;
+    message TagsEntry { option map_entry = true; bool key = 1; bool value = 2; } message N {} }`
+  assert.match(await stored({ schemaType: 'PROTOBUF', schema, id: 2 }), /TagsEntry_Placeholder.*message N/s)
+})
+
+test('a subject in the query is refused where the request would apply to all subjects', async () => {
+  const api = await oneNode()
+  await api.register('a', V1)
+  assert.equal(await api.error('PUT /config?subject=a', { compatibility: 'NONE' }), 400)
+  assert.equal(await api.error('PUT /mode?subject=a', { mode: 'READONLY' }), 400)
+  for (const line of ['GET /subjects', 'GET /schemas', 'GET /config', 'DELETE /config', 'GET /mode', 'DELETE /mode']) {
+    assert.equal(await api.error(`${line}?subject=a`), 400, line)
+  }
+  assert.deepEqual(await api.ok('GET /config?subject='), { compatibilityLevel: 'BACKWARD' })
+  await api.ok('PUT /config/a?subject=a', { compatibility: 'NONE' })
+  await api.ok('GET /subjects/a/versions/1?subject=a')
+})
+
+test("an unknown format is refused, and another schema type's format returns the stored text", async () => {
+  const api = await oneNode()
+  await api.register('a', V1)
+  assert.equal(await api.error('GET /schemas/ids/1?format=serialised'), 400)
+  for (const format of ['', 'default', 'SERIALIZED']) {
+    assert.equal((await api.ok(`GET /schemas/ids/1?format=${format}`))['schema'], V1.schema)
+  }
+})
+
 test('the server describes itself, and qualifies references on request', async () => {
   const api = await oneNode()
   assert.match(JSON.stringify(await api.ok('GET /v1/metadata/id')), /"kafka-cluster":"[\w-]{22}"/)
