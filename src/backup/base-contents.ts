@@ -4,8 +4,16 @@
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
-import { baseOffsetAt, batchPositionsIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  batchPositionsIn,
+  crcAt,
+  lastOffsetDeltaAt,
+  nextOffsetAt,
+  recordCountAt,
+} from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
+import { deleteHorizonAt } from '../records/filter.ts'
 import type {
   PartitionEndBeforeLoss,
   PointInTimeBackupView,
@@ -21,6 +29,8 @@ const NAMES_SHOWN = 10
 interface BatchFingerprint {
   readonly baseOffset: number
   readonly crc: number
+  /** True if the batch has lost records or has a delete horizon. Compaction changes a batch in no other way. */
+  readonly isRewritten: boolean
 }
 
 export class BackupBaseContents {
@@ -106,10 +116,12 @@ export class BackupBaseContents {
     const holding = later.pieces.find(({ from, to }) => from <= offset && offset < to)
     const before = await this.#batchAt(last, offset)
     const after = holding === undefined ? undefined : await this.#batchAt(holding, offset)
-    // Compaction may have removed or rewritten the batch, so a missing batch, or another CRC in a compacted topic, is not data loss.
+    // Compaction may have removed the batch, so a missing batch is not data loss.
     if (before === undefined || after === undefined) return true
     if (before.baseOffset !== after.baseOffset) return false
-    return before.crc === after.crc || this.#mayCompact(own) || newer.#mayCompact(own)
+    if (before.crc === after.crc) return true
+    // Replicas compact independently, so either copy may have the rewritten batch.
+    return (before.isRewritten || after.isRewritten) && (this.#mayCompact(own) || newer.#mayCompact(own))
   }
 
   #mayCompact({ topicId }: PartitionRecordRanges): boolean {
@@ -124,7 +136,9 @@ export class BackupBaseContents {
     for (const at of batchPositionsIn(bytes)) {
       if (nextOffsetAt(bytes, at) <= offset) continue
       if (isFillerAt(bytes, at)) return undefined
-      return { baseOffset: baseOffsetAt(bytes, at), crc: crcAt(bytes, at) }
+      const hasLostRecords = recordCountAt(bytes, at) <= lastOffsetDeltaAt(bytes, at)
+      const isRewritten = hasLostRecords || deleteHorizonAt(bytes, at) !== undefined
+      return { baseOffset: baseOffsetAt(bytes, at), crc: crcAt(bytes, at), isRewritten }
     }
     return undefined
   }

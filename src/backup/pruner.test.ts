@@ -5,6 +5,8 @@ import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
+import { buildBatch } from '../records/build.ts'
+import { filterBatch } from '../records/filter.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
 import { PointInTimeBackupView } from './open-backup.ts'
@@ -20,6 +22,7 @@ interface Base {
   /** True if the base has a second topic with records, besides the topic of `pieces`. */
   readonly hasOther?: boolean
   readonly deletedTopics?: readonly string[]
+  readonly isCompacted?: boolean
   readonly upToMs?: number
   readonly secrets?: Uint8Array
   /** The damage applied to the base's first chunk. */
@@ -54,7 +57,9 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
     for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
     const others = hasOther ? [{ ...testRecordRange(0, 3), topicId: OTHER_ID }] : []
-    await writeChunk(writer, others, { upToMs, parts: { metadata, deletedTopics, ...(secrets && { secrets }) } })
+    const topicDefaults = base.isCompacted === true ? [{ name: 'cleanup.policy', value: 'compact' }] : null
+    const parts = { metadata, deletedTopics, topicDefaults, ...(secrets && { secrets }) }
+    await writeChunk(writer, others, { upToMs, parts })
     const first = [...store.objects.keys()].find((name) => name.startsWith(folder))!
     if (harm === 'flip') store.objects.get(first)![70]! ^= 1
     if (harm === 'remove') store.objects.delete(first)
@@ -85,6 +90,21 @@ test('a topic reported as deleted does not keep an old base alive, whichever bas
   const told = { ...LATER, deletedTopics: [OTHER_ID] }
   const bases = [{ ...OLD, hasOther: true }, told, LATER]
   assert.deepEqual(await pruned(bases), { left: [2], reasons: '' })
+})
+
+test('in a compacted topic, a batch may differ only if compaction has rewritten it', async () => {
+  const batchOf = (keys: readonly string[]) =>
+    buildBatch(keys.map((key) => ({ key: Buffer.from(key), value: null, timestampMs: 1 })))
+  const baseOf = (batches: Uint8Array): Base => ({ isCompacted: true, pieces: [{ ...testRecordRange(0, 2), batches }] })
+  const original = batchOf(['a', 'b'])
+  const thinned = filterBatch(original, 0, ({ offset }) => offset === 1).batch!
+  const withHorizon = filterBatch(original, 0, () => true, 5_000).batch!
+  for (const rewritten of [thinned, withHorizon]) {
+    assert.deepEqual((await pruned([original, rewritten].map(baseOf))).left, [1])
+    assert.deepEqual((await pruned([rewritten, original].map(baseOf))).left, [1])
+  }
+  const afterRollback = batchOf(['c', 'd'])
+  assert.deepEqual((await pruned([original, afterRollback].map(baseOf))).left, [0, 1])
 })
 
 const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = {
