@@ -80,6 +80,8 @@ export class BackupBaseRun {
   #topicIds: ReadonlyMap<string, string> = new Map()
   /** True once this run has added group offsets that it read itself to the backup. */
   #hasOwnOffsets = false
+  /** True once such offsets are in the store. Those of an earlier run may lack groups that it was not authorized to read. */
+  #hasStoredOwnOffsets = false
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
   #hasDefaults: boolean
@@ -121,6 +123,7 @@ export class BackupBaseRun {
       cluster,
       quietLog: this.#quietLog,
       topicIds: () => this.#topicIds,
+      readStored: () => writer.readOffsets(),
       take: (offsets) => this.#heldOffsets.hold(offsets, clock.monotonicMs()),
       failed: (error) => this.#failure.reject(error),
     })
@@ -185,9 +188,12 @@ export class BackupBaseRun {
     }
   }
 
-  /** Waits until the store has every record acknowledged before `upToMs` (by default, a complete copy) or the run ends. */
+  /**
+   * Waits until the store has every record acknowledged before `upToMs` (by default, a complete copy) and group offsets that this run
+   * has read, or until the run ends.
+   */
   async complete(upToMs = 0): Promise<void> {
-    const isThere = (): boolean => this.#isEnding || this.upToMs >= upToMs
+    const isThere = (): boolean => this.#isEnding || (this.#hasStoredOwnOffsets && this.upToMs >= upToMs)
     // Poll as well, because an idle run advances `upToMs` without writing.
     while (!isThere()) await this.#written.until(isThere, INTERVAL_MS, this.#options.env)
   }
@@ -239,11 +245,13 @@ export class BackupBaseRun {
   async #writeChunk(): Promise<void> {
     const { counts } = this.#options
     const upToMs = this.#takenUpToMs
+    const hasOwnOffsets = this.#hasOwnOffsets
     const draft = this.#draft
     this.#draft = new ChunkDraft()
     this.#bufferSpace.wake()
     const { persist } = this.#retrier
     await this.#writer.write(draft, this.#parts.drain(), { upToMs, persist })
+    this.#hasStoredOwnOffsets = hasOwnOffsets
     this.#written.wake()
     counts.chunks.add()
     counts.recordBytes.add(draft.bytes)

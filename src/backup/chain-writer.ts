@@ -11,10 +11,18 @@ import {
   type ClusterStateUpdate,
   type ClusterStateLocations,
 } from './chunk-draft.ts'
-import { type ChunkIndex, encodeChunkIndex, backupIndexPage, type EncodableBackupIndexPage } from './chunk-index.ts'
+import {
+  type ChunkIndex,
+  encodeChunkIndex,
+  backupIndexPage,
+  type EncodableBackupIndexPage,
+  type OffsetsOfGroup,
+} from './chunk-index.ts'
+import { decodeBackupOffsets } from './cluster-state.ts'
 import { listChunkIds } from './lists.ts'
 import { chunkFolder, newChunkId, indexPageFolder, parseChunkId } from './names.ts'
-import { encodeBackupTrailer } from './object-footer.ts'
+import { encodeBackupTrailer, isDamagedBackupError } from './object-footer.ts'
+import { readRangeWithCrc } from './open-backup.ts'
 import { BackupPositions } from './positions.ts'
 
 /** A page is written after this many chunks or index bytes, which bounds the chunks a reader must open one by one. */
@@ -106,6 +114,20 @@ export class ChunkChainWriter {
 
   get hasTopicDefaults(): boolean {
     return this.#topicDefaults !== null
+  }
+
+  /** Reads the latest group offsets back from the store. Returns none if they are damaged. Throws ObjectStoreError. */
+  async readOffsets(): Promise<OffsetsOfGroup[]> {
+    const { store, folder } = this.#options
+    const { offsets } = this.#state
+    if (offsets === null) return []
+    const object = `${chunkFolder(folder)}${offsets.chunk}`
+    try {
+      return [...decodeBackupOffsets(await readRangeWithCrc(store, { ...offsets, object }), object)]
+    } catch (error) {
+      if (isDamagedBackupError(error)) return []
+      throw error
+    }
   }
 
   /** Appends one chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */

@@ -46,22 +46,24 @@ export interface EncodedOffsets {
   readonly hasShareGroups: boolean
 }
 
-/** Encodes the groups' offsets for a chunk. `topicIds` maps topic names to ids. */
+/** Encodes the groups' offsets for a chunk. `topicIds` maps topic names to ids. The `retained` groups keep the topic ids that they have. */
 export function encodeOffsets(
   groups: readonly GroupCommittedOffsets[],
   topicIds: ReadonlyMap<string, string>,
+  retained: readonly OffsetsOfGroup[] = [],
 ): EncodedOffsets {
-  const encoded = groups.flatMap((group) => {
+  const current = groups.map((group) => {
     const topics = group.topics.map((one) => ({ ...one, topicId: topicIds.get(one.name) ?? ZERO_UUID }))
-    const bytes = encodeVersioned(offsetsOfGroup, group.isShareGroup ? 1 : 0, { ...group, topics })
+    return { ...group, topics }
+  })
+  const all = [...current, ...retained]
+  const encoded = all.flatMap((group) => {
+    const bytes = encodeVersioned(offsetsOfGroup, group.isShareGroup ? 1 : 0, group)
     const length = new Uint8Array(LENGTH_BYTES)
     new DataView(length.buffer).setUint32(0, bytes.length)
     return [length, bytes]
   })
-  return {
-    bytes: new Uint8Array(Buffer.concat(encoded)),
-    hasShareGroups: groups.some(({ isShareGroup }) => isShareGroup),
-  }
+  return { bytes: new Uint8Array(Buffer.concat(encoded)), hasShareGroups: all.some(({ isShareGroup }) => isShareGroup) }
 }
 
 export class PendingClusterState {

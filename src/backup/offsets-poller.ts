@@ -4,7 +4,9 @@ import { fetchAllGroupOffsets } from '../client/admin/all-offsets.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
+import { ObjectStoreError } from '../objects/object-store.ts'
 import type { BackupProblem } from './backup-problems.ts'
+import type { OffsetsOfGroup } from './chunk-index.ts'
 import { type EncodedOffsets, encodeOffsets } from './cluster-state.ts'
 import { Condition } from '../env/condition.ts'
 
@@ -20,6 +22,8 @@ export interface GroupOffsetsPollerOptions {
   readonly quietLog: QuietLog
   /** Returns the topic ids by topic name. */
   topicIds(): ReadonlyMap<string, string>
+  /** Reads the newest offsets that the backup copy has. Throws ObjectStoreError. */
+  readStored(): Promise<readonly OffsetsOfGroup[]>
   take(offsets: EncodedOffsets): void
   /** Called with an unexpected error, which indicates a bug. */
   failed(error: unknown): void
@@ -28,7 +32,7 @@ export interface GroupOffsetsPollerOptions {
 export class GroupOffsetsPoller {
   readonly #options: GroupOffsetsPollerOptions
   readonly #closing = new Condition()
-  /** The groups that the last read left out because it was not authorized to read them. */
+  /** The groups that the last read was not authorized to read. */
   #unauthorized: readonly string[] = []
   /** Set while every read fails. `sinceMs` is monotonic. */
   #failure: (BackupProblem & { readonly sinceMs: number }) | undefined
@@ -81,7 +85,12 @@ export class GroupOffsetsPoller {
       unauthorized.push(group)
     }
     const groups = await fetchAllGroupOffsets(this.#options.cluster, { onFailure })
-    const offsets = encodeOffsets(groups, topicIds)
+    // Each write replaces all offsets, so a group that was left out would be missing from a restore.
+    const unread = new Set(unauthorized)
+    for (const { group } of groups) unread.delete(group)
+    const stored = unread.size === 0 ? [] : await this.#options.readStored()
+    const retained = stored.filter(({ group }) => unread.has(group))
+    const offsets = encodeOffsets(groups, topicIds, retained)
     this.#unauthorized = unauthorized
     this.#failure = undefined
     this.#options.take(offsets)
@@ -92,13 +101,13 @@ export class GroupOffsetsPoller {
     const { cluster, quietLog } = this.#options
     if (this.#isClosed) return 0
     const isOfClient = error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
-    if (!isOfClient) {
+    if (!isOfClient && !(error instanceof ObjectStoreError)) {
       this.#options.failed(error)
       return OFFSETS_MS
     }
     this.#failure = {
       text: `committed offsets can't be read: ${error.message}`,
-      isLasting: !isTransient(error),
+      isLasting: isOfClient && !isTransient(error),
       sinceMs: this.#failure?.sinceMs ?? cluster.env.clock.monotonicMs(),
     }
     quietLog.warn('failed to read committed offsets; retrying', { reason: error.message })

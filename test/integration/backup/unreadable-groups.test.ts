@@ -1,0 +1,64 @@
+// Tests that a backup keeps the offsets that it already has of a group that it may no longer read.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { listBackupBases } from '../../../src/backup/bases.ts'
+import { collectAsync } from '../../../src/backup/testing/written-backup.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { commitGroupOffset, rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { SMALL_INTERNAL_TOPICS } from '../../../src/server/testing/transaction-script.ts'
+
+const A = { topic: 'a', partition: 0 }
+
+/** Starts a cluster whose backup has the groups `bad` and `good` at offset 1. */
+async function backedUp() {
+  const cluster = await SimCluster.start({ nodes: 1, config: SMALL_INTERNAL_TOPICS })
+  await cluster.create('a')
+  const world = await BackedUpCluster.of(cluster)
+  const client = world.client()
+  const settle = <T>(promise: Promise<T>): Promise<T> => cluster.settle(promise, 60_000)
+  await settle(writeBatch(client, A, ['x', 'y']))
+  for (const group of ['bad', 'good']) await settle(commitGroupOffset(client, group, A, 1))
+  await settle(world.backup().once())
+  /** A client whose reads of the group `bad` fail. */
+  const failingWith = (errorCode: ErrorCode) => {
+    const failing = world.client()
+    rewriteResponses(failing, offsetFetch, (response) => ({
+      ...response,
+      groups: response.groups.map((one) => (one.groupId === 'bad' ? { ...one, errorCode } : one)),
+    }))
+    return failing
+  }
+  return { world, client, settle, failingWith }
+}
+
+test('a group that the backup may no longer read keeps its last offsets', async () => {
+  const { world, client, settle, failingWith } = await backedUp()
+  const stored = async () => settle(collectAsync((await settle(world.open()))!.committedOffsets()))
+  const [bad] = await stored()
+  await settle(commitGroupOffset(client, 'good', A, 2))
+  const denied = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED) })
+  await assert.rejects(settle(denied.once()), /offsets of group bad/)
+  const groups = new Map((await stored()).map((one) => [one.group, one]))
+  assert.deepEqual(groups.get('bad'), bad)
+  assert.equal(groups.get('good')?.topics[0]?.partitions[0]?.offset, 2)
+})
+
+test('a restarted backup deletes no old copy before it has stored the group offsets', async () => {
+  const { world, settle, failingWith } = await backedUp()
+  const denied = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED), isNewBase: true, keep: 1 })
+  await assert.rejects(settle(denied.once()), /offsets of group bad/)
+  const copiesAfterRun = async (errorCode: ErrorCode): Promise<number> => {
+    const backup = world.backup({ cluster: failingWith(errorCode), keep: 1 })
+    const running = backup.continuously()
+    await world.cluster.pass(15_000)
+    backup.end()
+    await settle(running)
+    return (await settle(listBackupBases(world.store, 'test'))).length
+  }
+  assert.equal(await copiesAfterRun(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS), 2)
+  assert.equal(await copiesAfterRun(ErrorCode.NONE), 1)
+})
