@@ -118,3 +118,14 @@ test('what cannot be linked is refused with the reason', async (t) => {
     assert.match(await run(`link ${line}`, { exit: 2 }), message)
   }
 })
+
+test("a failover warns of a topic whose link has ended, although another link has replaced that link's report", async (t) => {
+  const [source, { run }] = [await side(t, {}), await side(t, {})]
+  for (const topic of ['a', 'b']) await source.run(`topic create ${topic} --partitions 1`)
+  for (const topic of ['a', 'b']) {
+    await run(`link start --from ${source.node.bootstrap} --topic ${topic} --json`, {
+      stopWhen: (line) => /"following"/.test(line),
+    })
+  }
+  assert.match(await run('link failover --topic a --yes'), /a: group offsets and configs that changed after its link/)
+})

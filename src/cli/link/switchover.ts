@@ -230,17 +230,25 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
   })
 }
 
-/** Returns warnings that metadata may be missing, for each source whose link process has stopped reporting or never reported. */
+/** Returns warnings that metadata may be missing, for each source and topic whose link process has stopped reporting or never reported. */
 function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): LinkNotice[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
   const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
-  return [
+  const ofSources = [
     ...linkSourcesWithoutReport(links, reports).map(unknownLinkStatusWarning),
     ...ended.map(
       ({ reportedAtMs }) =>
         `topics, group offsets and metadata that changed after the link last reported, at ${formatTimeToSecond(reportedAtMs)}`,
     ),
   ].map(linkNoticeWithoutTopic)
+  // Check each topic's lease too, because another link of the same source removes the report of one that has ended.
+  const ofTopics = links
+    .filter(({ reportedAtMs, leaseMs }) => nowMs >= reportedAtMs + leaseMs)
+    .map(({ name: topic, reportedAtMs }) => ({
+      topic,
+      message: `group offsets and configs that changed after its link last ran, at ${formatTimeToSecond(reportedAtMs)}`,
+    }))
+  return [...ofSources, ...ofTopics]
 }
 
 function possiblyMissing({ name: topic, caughtUpAtMs, partitions }: LinkedTopic): LinkNotice {
