@@ -48,6 +48,11 @@ export class ClusterFollower<P extends FetchablePartition> {
     return this.#partitions
   }
 
+  /** Whether the response to a slow fetch is still arriving. */
+  get isReceivingSlowly(): boolean {
+    return [...this.#readers.values()].some((reader) => reader.isReceivingSlowly)
+  }
+
   add(partition: P): void {
     this.#partitions.set(fetchPositionKey(partition), partition)
     this.#markLeaderless([partition], 0)

@@ -19,6 +19,8 @@ import { BadBatchError } from '../records/read.ts'
 const RETRY_MS = 200
 /** How long fetches may fail before a warning is logged. Longer than an election takes. */
 const FAILING_MS = 10_000
+/** A fetch that is pending for this long is a slow transfer, and not a poll of idle partitions. */
+const SLOW_FETCH_MS = 5_000
 const STORAGE_HINT = '; if it is tiered, run "chronik tier check"'
 
 /** A partition with its read position. Times are on the monotonic clock. */
@@ -96,6 +98,8 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
    * offset again.
    */
   #isAtLogStart = false
+  /** When the pending fetch was sent, on the monotonic clock. Infinity if there is none. */
+  #fetchingSinceMs = Infinity
   #isRunning = false
   #isClosed = false
 
@@ -104,6 +108,13 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
     this.#node = node
     this.#lane = host.cluster.openLane()
     this.#session = new FetchSession(host.cluster, { node, lane: this.#lane })
+  }
+
+  /** Whether a fetch has been pending for a long time while bytes keep arriving from the node. */
+  get isReceivingSlowly(): boolean {
+    const { cluster } = this.#host
+    const pendingMs = cluster.env.clock.monotonicMs() - this.#fetchingSinceMs
+    return pendingMs >= SLOW_FETCH_MS && cluster.isReceivingFrom(this.#node)
   }
 
   leads(partition: P, epoch: number): void {
@@ -185,6 +196,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
       const outOfRange = await this.#fetch(unlessMoved)
       this.#resetOutOfRange(await this.#listOffsets(outOfRange, EARLIEST_OFFSET_TIMESTAMP, unlessMoved))
     } finally {
+      this.#fetchingSinceMs = Infinity
       unwatch()
     }
   }
@@ -210,6 +222,7 @@ export class BrokerPartitionFetcher<P extends FetchablePartition> {
   async #fetch(answered: AwaitResponse): Promise<readonly LedPartition<P>[]> {
     this.#renewSessionIfReplaced()
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
+    this.#fetchingSinceMs = askedMs
     const limits = this.#isAtLogStart ? { ...this.#host.limits, fetchBytesMin: 1 } : this.#host.limits
     const answer = await answered(this.#session.fetch(this.#places, limits))
     const told = new Set<LedPartition<P>>()

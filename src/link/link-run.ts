@@ -91,7 +91,7 @@ export class RunningClusterLink {
 
   /** Whether the link is waiting for a response that advances the copy. The request timeout bounds the wait. */
   get isBusy(): boolean {
-    return this.#isStarting || this.copier.isWriting
+    return this.#isStarting || this.copier.isTransferring
   }
 
   problemOf(topic: string): string | undefined {

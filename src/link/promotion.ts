@@ -82,14 +82,17 @@ async function drainAndRelease(
     await options.beforeRelease?.()
     refuseIfAny(await changes())
     const { sourceClusterId } = linked[0]!
-    const problems = summarizeLinkProblems(drain.problems).map((one) => ({ sourceClusterId, ...one }))
+    const found = [...drain.problems]
     const released = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
     const late = await changes().catch((error: unknown) => {
       const reason = messageOfError(error)
       options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })
+      const message = 'the source could not be checked for late writes; "chronik link verify" finds them'
+      for (const { name } of released.promoted) found.push({ kind: 'topic', severity: 'error', name, message })
       return []
     })
+    const problems = summarizeLinkProblems(found).map((one) => ({ sourceClusterId, ...one }))
     return { ...released, late, problems, groups: drain.groups.copied, skippedGroups: drain.groups.skipped }
   } finally {
     await drain.close()

@@ -117,8 +117,9 @@ export class RecordCopier {
     return [...this.topics.values()].flatMap(({ partitions }) => partitions)
   }
 
-  get isWriting(): boolean {
-    return this.#writes > 0
+  /** Whether records are on their way to the destination, or are arriving slowly from the source. */
+  get isTransferring(): boolean {
+    return this.#writes > 0 || this.#follower.isReceivingSlowly
   }
 
   /** To be called about every second. Notes which partitions can't be read or written, and keeps them from holding back the others. */

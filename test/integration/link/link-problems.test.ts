@@ -5,8 +5,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deleteTopic } from '../../../src/client/admin/topics.ts'
 import { describeLinks } from '../../../src/link/link-state.ts'
-import { failover } from '../../../src/link/promotion.ts'
+import { failover, promote } from '../../../src/link/promotion.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { alterLinksApi, LinkAction } from '../../../src/protocol/messages/link.ts'
 import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import {
@@ -72,4 +73,30 @@ test('after a failover the link creates no topic, unless it is started with othe
   await settle(deleteTopic(to, 'a'))
   await source.pass(3_000)
   assert.deepEqual(await linked(), ['stray'])
+})
+
+test('a promotion reports that it could not check the source for late writes', async () => {
+  const pair = await LinkedClusters.start()
+  await pair.source.create('a')
+  await pair.linkFor(3_000)
+  const options = pair.process()
+  rewriteResponses(options.destination, alterLinksApi, (response, { changes }) => {
+    if (changes[0]?.action === LinkAction.finishPromotion) pair.source.kill(1)
+    return response
+  })
+  const { promoted, problems } = await pair.settle(promote(options))
+  assert.deepEqual([promoted.length, problems.map(({ severity, names }) => [severity, names])], [1, [['error', ['a']]]])
+  assert.match(problems[0]!.message, /late writes/)
+})
+
+test('a promotion waits for a batch that takes longer to arrive than its timeout', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, from, settle } = pair
+  await source.create('a')
+  await pair.linkFor(3_000)
+  for (let i = 0; i < 3; i++) await settle(writeBatch(from, A, ['v'.padEnd(1_000_000)]))
+  const options = pair.process()
+  source.simulation.network.setLink(source.host(1).name, options.host.name, { latencyMs: 250, bytesPerMs: 15 })
+  const { promoted } = await source.settle(promote(options), 300_000)
+  assert.equal(promoted[0]?.partitions.get(0)?.copiedEnd, 3)
 })
