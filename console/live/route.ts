@@ -38,11 +38,18 @@ export function href(path: readonly string[], query: Readonly<Record<string, str
   return `#/${path.map(segmentOf).join('/')}${tail}`
 }
 
+/** The fragment that the views have received. It lags behind `location.hash` until the browser dispatches `hashchange`. */
+let routedHash: string | undefined
+
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
   // A layout effect subscribes at the first render instead of the next frame, so that no change is missed.
   useLayoutEffect(() => {
-    const onChange = (): void => setHash(location.hash)
+    const onChange = (): void => {
+      routedHash = location.hash
+      setHash(routedHash)
+    }
+    onChange()
     addEventListener('hashchange', onChange)
     return () => removeEventListener('hashchange', onChange)
   }, [])
@@ -51,11 +58,11 @@ export function useRoute(): Route {
 
 /**
  * Changes query parameters of the view at `path` without adding a browser history entry. The call may be delayed, so other parameters
- * keep their current values, and nothing happens if the user has left the view.
+ * keep their current values, and nothing happens if the user has left the view or has just followed a link.
  */
 export function changeQuery(path: readonly string[], changed: Readonly<Record<string, string>>): void {
   const now = routeOf(location.hash)
-  if (path.some((part, i) => part !== now.path[i])) return
+  if (location.hash !== routedHash || path.some((part, i) => part !== now.path[i])) return
   history.replaceState(null, '', href(now.path, { ...now.query, ...changed }))
   dispatchEvent(new HashChangeEvent('hashchange'))
 }

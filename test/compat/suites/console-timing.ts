@@ -14,6 +14,7 @@ export function timingTests(bench: ConsoleFixture): readonly Test[] {
     test("a confirmation is not cleared by the previous one's timer", 'confirmed', confirmations),
     test('typing does not undo a later choice', 'typed', laterChoice),
     test('typing does not navigate back to a view that the user has left', 'left', leftView),
+    test('typing does not overwrite a link that the user has just followed', 'overtaken', pendingNavigation),
     test('the search fields follow the URL', 'followed', followedAddress),
   ]
 }
@@ -77,6 +78,19 @@ async function leftView(console: ConsolePage): Promise<void> {
   await page.getByRole('heading', { name: 'Events', level: 1 }).waitFor()
   await page.clock.fastForward(1000)
   equal(await placeOf(console), '#/events', 'the address')
+}
+
+/** A timer can fire after a link has changed the URL, and before the browser dispatches `hashchange`. */
+async function pendingNavigation(console: ConsolePage, topic: string): Promise<void> {
+  const { page } = console
+  const link = `#/messages/${topic}?key=linked`
+  await console.fill('Key', 'typed')
+  await page.clock.runFor(FRAMES_MS)
+  await page.evaluate(`history.pushState(null, '', '${link}')`)
+  await page.clock.runFor(1000)
+  await page.evaluate(`dispatchEvent(new HashChangeEvent('hashchange'))`)
+  await page.clock.runFor(1000)
+  equal(await placeOf(console), link, 'the address')
 }
 
 async function followedAddress(console: ConsolePage, topic: string): Promise<void> {
