@@ -82,8 +82,8 @@ test('an unknown task is rejected with a list of the available ones', () => {
   assert.match(stderr, /unknown task "nonsense"; there are: ready, test/)
 })
 
-test('a selection of tests that matches nothing fails', () => {
-  const { status, stderr } = run(process.execPath, join(root, 'tools', 'run.mjs'), 'test', 'no-such-file')
+test('a selection of tests that matches nothing fails, also beside one that matches', () => {
+  const { status, stderr } = run(process.execPath, join(root, 'tools', 'run.mjs'), 'test', 'crc32c', 'no-such-file')
   assert.equal(status, 1)
   assert.match(stderr, /no test file matches no-such-file/)
 })

@@ -154,7 +154,8 @@ function testArguments(args) {
     .filter((path) =>
       wanted.length === 0 ? LONG_TESTS.includes(path) === isLong : wanted.some((part) => path.includes(part)),
     )
-  if (files.length === 0) fail(`no test file matches ${wanted.join(' ')}`)
+  const unmatched = wanted.filter((part) => !files.some((path) => path.includes(part)))
+  if (unmatched.length > 0) fail(`no test file matches ${unmatched.join(', ')}`)
   const batches = writeBatches(files, join('.cache', 'batches'))
   // Run one more process than there are cores, because tests that start real processes spend most of their time waiting.
   const concurrency = Math.min(availableParallelism() + 1, 8)

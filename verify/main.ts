@@ -4,6 +4,7 @@
 //   npm run verify simulation clients   these parts
 //   npm run verify -- --sample          the bounded sample that CI runs; it writes no report
 //   npm run verify -- --list            the parts and their commands
+//   --only TEXT                         only the commands that contain this text; may be repeated
 //   --report FILE                       the report (default: verify-report.md)
 //   --again                             also run the commands that have passed
 //
@@ -24,17 +25,21 @@ const { values: options, positionals: names } = parseProgramArguments(import.met
   options: {
     sample: { type: 'boolean', default: false },
     list: { type: 'boolean', default: false },
+    only: { type: 'string', multiple: true, default: [] },
     report: { type: 'string', default: 'verify-report.md' },
     again: { type: 'boolean', default: false },
   },
 })
 
-const commandsOf = (part: VerifyCommandGroup): readonly Command[] => (options.sample ? part.sample : part.full)
-
 const textOf = (command: Command): string =>
   command.join(' ').replace(/node tools\/run\.mjs (\S+)( ?)/, (_, task: string, more: string) => {
     return `npm run ${task}${more && ' -- '}`
   })
+
+const commandsOf = (part: VerifyCommandGroup): readonly Command[] =>
+  (options.sample ? part.sample : part.full).filter(
+    (command) => options.only.length === 0 || options.only.some((text) => textOf(command).includes(text)),
+  )
 
 const stepOf = (part: VerifyCommandGroup, command: Command): Step => ({ suite: part.name, command: textOf(command) })
 
@@ -90,8 +95,13 @@ function list(parts: readonly VerifyCommandGroup[]): number {
 const known = VERIFY_COMMAND_GROUPS.map(({ name }) => name)
 const unknown = names.filter((name) => !known.includes(name))
 const chosen = VERIFY_COMMAND_GROUPS.filter(({ name }) => names.length === 0 || names.includes(name))
+const commands = chosen.flatMap(commandsOf).map(textOf)
+const unmatched = options.only.filter((text) => !commands.some((command) => command.includes(text)))
 if (unknown.length > 0) {
   console.error(`no such part: ${unknown.join(', ')}. The parts are: ${known.join(', ')}`)
+  process.exitCode = 2
+} else if (unmatched.length > 0) {
+  console.error(`no command contains: ${unmatched.join(', ')}. --list shows the commands.`)
   process.exitCode = 2
 } else {
   process.exitCode = options.list ? list(chosen) : await runParts(chosen)

@@ -58,15 +58,9 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     name: 'exhaustive',
     what: 'every case of the tests that `npm test` only samples',
     full: [
-      [
-        'env',
-        'EXHAUSTIVE_TESTS=1',
-        ...task(
-          'test',
-          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide- records/scratch table-maintenance',
-        ),
-      ],
-    ],
+      'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches records/scratch',
+      'wide-link wide-values columns/avro/read columns/protobuf/read table-maintenance',
+    ].map((files) => ['env', 'EXHAUSTIVE_TESTS=1', ...task('test', files)]),
     sample: [],
   },
   {
@@ -102,7 +96,7 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
     what: 'whole clusters under simulated faults, also beside the released builds; the planted bugs',
     full: [
       task('sim', '--regressions --seeds 500'),
-      task('sim', '--mode short --from 501 --seeds 2000'),
+      ...[501, 1001, 1501, 2001].map((from) => task('sim', `--mode short --from ${from} --seeds 500`)),
       task('sim', '--mode short --bugs'),
       task('sim', '--mode short --bugs --recorded --seeds 10'),
       ['node', 'verify/sim/released-determinism.ts'],
@@ -242,7 +236,10 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
         'rolling rolling-restart told-to-stop',
         'pause partition lone-replica refusals',
         'journal-damage full-disks idempotence',
-        'upgrade upgrade-from-0.2 upgrade-from-0.1 securing',
+        'upgrade',
+        'upgrade-from-0.2',
+        'upgrade-from-0.1',
+        'securing',
       ]),
     ],
     sample: [task('kill', '--cycles 3'), task('failures', '--short')],

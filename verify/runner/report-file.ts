@@ -35,11 +35,12 @@ export class ReportFile {
   /** Saves the row, or returns false if the sources changed since the command began. Rereads the file, so that runs can share it. */
   record(row: Row): boolean {
     if (!this.#isCurrent(row.commit)) return false
-    const rows = this.#read()
-    const commits = new Set([row, ...rows].map(({ commit }) => commit))
+    const commits = new Set([row, ...this.#read()].map(({ commit }) => commit))
     const current = new Set([...commits].filter((commit) => this.#isCurrent(commit)))
     const isCurrent = (commit: string): boolean => current.has(commit)
     const { file, steps } = this.#options
+    // Git may take seconds on a busy machine, and another run may have recorded a result meanwhile.
+    const rows = this.#read()
     const staging = `${file}.${process.pid}`
     writeFileSync(staging, formatReport(steps, mergeReportRow(rows, row, isCurrent), isCurrent))
     renameSync(staging, file)
