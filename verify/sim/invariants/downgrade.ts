@@ -12,7 +12,7 @@ const NOTICED_MS_MAX = 3_000
 export class DowngradeChecker {
   readonly #simulation: Simulation
   readonly #nodes: () => readonly SimNode[]
-  /** The highest feature level that the released build supports. */
+  /** The highest feature level that the released build supports, or Infinity if the seed has no released build. */
   readonly #level: number
   /** The time at which a rollback became known to be impossible. */
   #closedMs: number | undefined
@@ -29,6 +29,8 @@ export class DowngradeChecker {
    * change is recorded.
    */
   isOpen(): boolean {
+    // Without a released build there is nothing to track, and reading every node's level at each poll is expensive.
+    if (this.#level === Infinity) return true
     if (this.#closedMs === undefined && this.#nodes().some((node) => node.level > this.#level)) {
       this.#closedMs = this.#simulation.nowMs
     }

@@ -17,7 +17,8 @@ export async function runBatch(
   const startedMs = Date.now()
   const pool = new SeedProcessPool(jobs)
   const last = tasks.at(-1)
-  let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
+  let [ran, virtualMs, operations, acknowledged, faults] = [0, 0, 0, 0, 0]
+  const failed: number[] = []
   const coverage: Record<string, number> = {}
   const one = async (task: SeedTask, twice: boolean): Promise<void> => {
     if (Date.now() > startedMs + minutes * 60_000) return
@@ -34,13 +35,13 @@ export async function runBatch(
     const differs = again.traceHash !== summary.traceHash
     if (differs) printLine(`seed ${task.seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
     if (summary.problems.length > 0) printSeedResult(task, summary, 4)
-    if (differs || summary.problems.length > 0) failed += 1
+    if (differs || summary.problems.length > 0) failed.push(task.seed)
   }
   await Promise.all(tasks.map((task, i) => pool.slot(() => one(task, i % TWICE_EVERY === 0))))
   pool.close()
   const seconds = (Date.now() - startedMs) / 1000
   printLine(
-    `${ran} seeds (${last?.mode}), ${failed} failed; ${operations} operations, ${acknowledged} records acknowledged, ` +
+    `${ran} seeds (${last?.mode}), ${failed.length} failed; ${operations} operations, ${acknowledged} records acknowledged, ` +
       `${faults} faults; ${(virtualMs / 1000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s ` +
       `(${((ran * 60) / seconds).toFixed(0)} seeds a minute, ${(virtualMs / 1000 / seconds).toFixed(1)} virtual seconds a second)`,
   )
@@ -50,7 +51,9 @@ export async function runBatch(
   const isProfile = last?.nodes === undefined && last?.features === undefined
   const isVacuous = ran >= COVERING_SEEDS && isProfile && unreached.length > 0
   if (isVacuous) printLine(`never reached in ${ran} seeds: ${unreached.join(', ')}`)
-  return failed === 0 && !isVacuous
+  // The verification report quotes the last line of a failed command.
+  if (failed.length > 0) printLine(`failed seeds: ${failed.join(', ')}`)
+  return failed.length === 0 && !isVacuous
 }
 
 export function reportCoverage(coverage: Coverage): void {

@@ -26,7 +26,9 @@ export async function searchForBugs(
     }),
   )
   pool.close()
-  return found.every(Boolean)
+  const missed = hunts.filter((_, i) => !found[i]).map(({ bug }) => bug.name)
+  if (missed.length > 0) process.stdout.write(`not found: ${missed.join(', ')}\n`)
+  return missed.length === 0
 }
 
 async function find(
