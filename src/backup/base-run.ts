@@ -17,6 +17,7 @@ import { ChunkChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
   type BackedUpClusterMetadata,
+  type EncodedOffsets,
   MetadataTooNewError,
   metadataFromSnapshotParts,
   type MetadataSource,
@@ -51,7 +52,7 @@ export interface BackupBaseOptions {
   /** Encrypts the secrets. If absent, secrets are not backed up. */
   readonly sealer?: SecretSealer | undefined
   readonly counts: BackupCounters
-  /** A partition becomes a persistent problem once every fetch of it has failed for this long. If absent, it never does. */
+  /** A partition or the group offsets become a persistent problem after being unreadable for this long. If absent, they never do. */
   readonly fetchTimeoutMs?: number
 }
 
@@ -64,6 +65,8 @@ export class BackupBaseRun {
   readonly #retrier: StoreRetrier
   readonly #parts: PendingClusterState
   readonly #heldOffsets = new PendingGroupOffsets()
+  /** The groups that each reading of the offsets skipped. */
+  readonly #skippedBy = new WeakMap<EncodedOffsets, readonly BackupProblem[]>()
   /** Rate-limits warnings about transient failures, which repeat while the failure lasts. */
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
@@ -82,6 +85,8 @@ export class BackupBaseRun {
   #hasOwnOffsets = false
   /** True once such offsets are in the store. Those of an earlier run may lack groups that it was not authorized to read. */
   #hasStoredOwnOffsets = false
+  /** The groups skipped by the offsets last added to the backup. A later reading that has them may still be held back. */
+  #skippedGroups: readonly BackupProblem[] = []
   /** Why the last read of the metadata failed. */
   #metadataFailure: string | undefined
   #hasDefaults: boolean
@@ -122,9 +127,13 @@ export class BackupBaseRun {
     this.#offsets = new GroupOffsetsPoller({
       cluster,
       quietLog: this.#quietLog,
+      timeoutMs: options.fetchTimeoutMs ?? Infinity,
       topicIds: () => this.#topicIds,
       readStored: () => writer.readOffsets(),
-      take: (offsets) => this.#heldOffsets.hold(offsets, clock.monotonicMs()),
+      take: (offsets, skipped) => {
+        this.#skippedBy.set(offsets, skipped)
+        this.#heldOffsets.hold(offsets, clock.monotonicMs())
+      },
       failed: (error) => this.#failure.reject(error),
     })
     const sinceMs = clock.monotonicMs() - (clock.nowMs() - writer.upToMs) + STALE_MS
@@ -165,7 +174,8 @@ export class BackupBaseRun {
     const failure = this.#metadataFailure
     const text = `new topics and configs are not backed up, because the metadata can't be read: ${failure}`
     const metadata = failure === undefined ? [] : [{ text, isLasting: false }]
-    return [...metadata, ...this.#offsets.problems, ...this.#follower.problems]
+    const groups = new Map([...this.#offsets.problems, ...this.#skippedGroups].map((one) => [one.text, one]))
+    return [...metadata, ...groups.values(), ...this.#follower.problems]
   }
 
   /** How long reading the groups' offsets has been failing. */
@@ -283,6 +293,7 @@ export class BackupBaseRun {
     const offsets = this.#heldOffsets.release(this.#followedUpToMs)
     if (offsets === undefined) return
     this.#parts.takeOffsets(offsets)
+    this.#skippedGroups = this.#skippedBy.get(offsets)!
     this.#hasOwnOffsets = true
   }
 

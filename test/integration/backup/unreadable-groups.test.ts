@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { listBackupBases } from '../../../src/backup/bases.ts'
 import { collectAsync } from '../../../src/backup/testing/written-backup.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
 import { commitGroupOffset, rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
@@ -24,27 +25,55 @@ async function backedUp() {
   for (const group of ['bad', 'good']) await settle(commitGroupOffset(client, group, A, 1))
   await settle(world.backup().once())
   /** A client whose reads of the group `bad` fail. */
-  const failingWith = (errorCode: ErrorCode) => {
+  const failingWith = (errorCode: ErrorCode, isFailing = () => true) => {
     const failing = world.client()
     rewriteResponses(failing, offsetFetch, (response) => ({
       ...response,
-      groups: response.groups.map((one) => (one.groupId === 'bad' ? { ...one, errorCode } : one)),
+      groups: response.groups.map((one) => (one.groupId === 'bad' && isFailing() ? { ...one, errorCode } : one)),
     }))
     return failing
   }
   return { world, client, settle, failingWith }
 }
 
-test('a group that the backup may no longer read keeps its last offsets', async () => {
-  const { world, client, settle, failingWith } = await backedUp()
-  const stored = async () => settle(collectAsync((await settle(world.open()))!.committedOffsets()))
-  const [bad] = await stored()
-  await settle(commitGroupOffset(client, 'good', A, 2))
-  const denied = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED) })
-  await assert.rejects(settle(denied.once()), /offsets of group bad/)
-  const groups = new Map((await stored()).map((one) => [one.group, one]))
-  assert.deepEqual(groups.get('bad'), bad)
-  assert.equal(groups.get('good')?.topics[0]?.partitions[0]?.offset, 2)
+for (const error of ['GROUP_AUTHORIZATION_FAILED', 'UNKNOWN_SERVER_ERROR', 'COORDINATOR_NOT_AVAILABLE'] as const) {
+  test(`a group that fails with ${error} keeps its last offsets, and the others advance`, async () => {
+    const { world, client, settle, failingWith } = await backedUp()
+    const stored = async () => settle(collectAsync((await settle(world.open()))!.committedOffsets()))
+    const [bad] = await stored()
+    await settle(commitGroupOffset(client, 'good', A, 2))
+    const denied = world.backup({ cluster: failingWith(ErrorCode[error]) })
+    await assert.rejects(settle(denied.once()), /offsets of group bad/)
+    const groups = new Map((await stored()).map((one) => [one.group, one]))
+    assert.deepEqual(groups.get('bad'), bad)
+    assert.equal(groups.get('good')?.topics[0]?.partitions[0]?.offset, 2)
+  })
+}
+
+test('a single run waits for a group whose error passes', async () => {
+  const { world, settle, failingWith } = await backedUp()
+  const untilMs = world.nowMs + 15_000
+  await settle(world.backup({ cluster: failingWith(ErrorCode.NOT_COORDINATOR, () => world.nowMs < untilMs) }).once())
+  assert.ok(world.nowMs >= untilMs)
+})
+
+test('a group that is readable again is reported until its offsets are in the backup', async () => {
+  const { world, settle, failingWith } = await backedUp()
+  let reads = 0
+  const backup = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED, () => ++reads === 1) })
+  const running = backup.continuously()
+  await world.cluster.pass(6_000)
+  assert.deepEqual([reads, backup.problems.length], [2, 1])
+  await world.cluster.pass(6_000)
+  assert.deepEqual(backup.problems, [])
+  backup.end()
+  await settle(running)
+})
+
+test('a single run fails when a coordinator stays unavailable', async () => {
+  const { world, client, settle } = await backedUp()
+  rewriteResponses(client, listGroups, (response) => ({ ...response, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }))
+  await assert.rejects(settle(world.backup({ cluster: client, fetchTimeoutMs: 5_000 }).once()), /offsets can't be read/)
 })
 
 test('a restarted backup deletes no old copy before it has stored the group offsets', async () => {
