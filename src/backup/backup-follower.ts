@@ -63,6 +63,13 @@ export class BackupFollower {
         return true
       },
       unauthorized: (topic) => void this.#deniedMs.set(topic, this.#clock.monotonicMs()),
+      unassigned: (partition) => {
+        const failingMs = partition.failed(this.#clock.monotonicMs())
+        if (failingMs < options.fetchTimeoutMs) return
+        const hasLeader = options.cluster.leaderOf(partition.topic, partition.partition) !== undefined
+        const why = hasLeader ? (partition.corruption ?? 'every fetch from its leader fails') : 'it has no leader'
+        partition.waitingFor ??= `partition ${partition.name} could not be read for ${Math.round(failingMs / 1000)} s: ${why}`
+      },
       failed: (error) => {
         if (!(error instanceof UnreadablePartition)) return options.failed(error)
         const partition = this.#follower.partitions.get(fetchPositionKey(error.partition))

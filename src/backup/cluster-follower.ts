@@ -17,11 +17,14 @@ const NAMES_MAX = 500
 
 type FollowerOptions<P extends FetchablePartition> = Omit<BrokerPartitionFetcherOptions<P>, 'quietLog' | 'lost'> & {
   readonly log: Logger
+  /** Called after each metadata refresh for every partition that is new, has no leader, or whose last fetch failed. */
+  readonly unassigned?: (partition: P) => void
 }
 
 export class ClusterFollower<P extends FetchablePartition> {
   readonly #cluster: Cluster
   readonly #host: BrokerPartitionFetcherOptions<P>
+  readonly #unassigned: FollowerOptions<P>['unassigned']
   readonly #partitions = new Map<string, P>()
   readonly #readers = new Map<number, BrokerPartitionFetcher<P>>()
   #leaderless = new Set<P>()
@@ -34,6 +37,7 @@ export class ClusterFollower<P extends FetchablePartition> {
 
   constructor(options: FollowerOptions<P>) {
     this.#cluster = options.cluster
+    this.#unassigned = options.unassigned
     const { clock } = options.cluster.env
     this.#quietLog = new QuietLog({ clock, log: options.log, intervalMs: LOG_INTERVAL_MS })
     this.#host = {
@@ -119,6 +123,7 @@ export class ClusterFollower<P extends FetchablePartition> {
 
   #assign(): void {
     for (const partition of this.#leaderless) {
+      this.#unassigned?.(partition)
       // Skip the partition if its topic was deleted and re-created under the same name.
       if (this.#cluster.topic(partition.topic)?.topicId !== partition.topicId) continue
       const leader = this.#cluster.leaderOf(partition.topic, partition.partition)

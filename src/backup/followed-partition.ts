@@ -50,6 +50,8 @@ export class FollowedPartition implements FollowedPartitionId {
   #failingSinceMs: number | undefined
   /** Why the partition cannot be read, set once retrying is not expected to help. The next successful fetch clears it. */
   waitingFor: string | undefined
+  /** What was wrong with the last fetched batches. The next successful fetch clears it. */
+  corruption: string | undefined
   /** When the last fetch that succeeded was sent; undefined before the first. */
   fetchedMs: number | undefined
 
@@ -86,8 +88,6 @@ export class FollowedPartition implements FollowedPartitionId {
   /** Processes a successful fetch response. Returns the new data, or undefined if there is none. Throws BadBatchError. */
   take({ highWatermark, logStart, bytes }: SessionFetchResult, askedMs: number): FetchedRecordRange | undefined {
     const { next: from } = this.#position
-    this.#failingSinceMs = undefined
-    this.waitingFor = undefined
     if (this.#before !== undefined && logStart < from) {
       this.#position = this.#before.position
       this.#missed = this.#before.missed
@@ -95,7 +95,8 @@ export class FollowedPartition implements FollowedPartitionId {
       return undefined
     }
     this.#before = undefined
-    const { length, next, lastEpoch, maxTimestampMs } = scan(bytes, this.#position)
+    const { length, next, lastEpoch, maxTimestampMs } = this.#scan(bytes)
+    this.#clearFailure()
     const isNews = length > 0 || this.#hasMoved || logStart !== this.#position.logStart
     this.#position = { next, lastEpoch, logStart }
     this.#highWatermark = highWatermark
@@ -115,6 +116,7 @@ export class FollowedPartition implements FollowedPartitionId {
     if (this.#highWatermark === Infinity) return
     if (askedMs > -Infinity) this.fetchedMs = askedMs
     if (next >= this.#highWatermark) {
+      this.#clearFailure()
       this.#upToMs = Math.max(this.#upToMs, askedMs)
       this.#goal = undefined
       return
@@ -143,6 +145,21 @@ export class FollowedPartition implements FollowedPartitionId {
     this.#highWatermark = Infinity
     this.#goal = undefined
     this.#hasMoved = true
+  }
+
+  #scan(bytes: Uint8Array): Scanned {
+    try {
+      return scan(bytes, this.#position)
+    } catch (error) {
+      if (error instanceof BadBatchError) this.corruption = error.message
+      throw error
+    }
+  }
+
+  #clearFailure(): void {
+    this.#failingSinceMs = undefined
+    this.waitingFor = undefined
+    this.corruption = undefined
   }
 }
 
