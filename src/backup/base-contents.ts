@@ -9,6 +9,7 @@ import {
   batchPositionsIn,
   crcAt,
   lastOffsetDeltaAt,
+  leaderEpochAt,
   nextOffsetAt,
   recordCountAt,
 } from '../records/batch-header.ts'
@@ -29,8 +30,16 @@ const NAMES_SHOWN = 10
 interface BatchFingerprint {
   readonly baseOffset: number
   readonly crc: number
+  /** Compaction preserves the leader epoch of every offset, even in a filler. */
+  readonly leaderEpoch: number
+  readonly isFiller: boolean
   /** True if the batch has lost records or has a delete horizon. Compaction changes a batch in no other way. */
   readonly isRewritten: boolean
+}
+
+interface PartitionEnd extends Pick<PartitionEndBeforeLoss, 'next' | 'last'> {
+  /** True if the backup saw the cluster lose these records. Removing the records that replaced them says nothing about them. */
+  readonly isLost: boolean
 }
 
 export class BackupBaseContents {
@@ -84,7 +93,10 @@ export class BackupBaseContents {
     }
     for (const own of surviving) {
       const { name } = newer.#topics.get(own.topicId)!
-      const ends = [...own.beforeLosses, { next: own.next, last: own.pieces.at(-1) }]
+      const ends = [
+        ...own.beforeLosses.map(({ next, last }) => ({ next, last, isLost: true })),
+        { next: own.next, last: own.pieces.at(-1), isLost: false },
+      ]
       for (const end of ends) {
         if (await this.#isContinued(own, end, newer)) continue
         return `this copy has records of ${name}-${own.partition} below offset ${end.next} that the cluster lost before ${other} was made`
@@ -106,39 +118,55 @@ export class BackupBaseContents {
   /** Whether `newer` holds the same log as this copy up to offset `next`, which means that no records were lost in between. */
   async #isContinued(
     own: PartitionRecordRanges,
-    { next, last }: Pick<PartitionEndBeforeLoss, 'next' | 'last'>,
+    { next, last, isLost }: PartitionEnd,
     newer: BackupBaseContents,
   ): Promise<boolean> {
     const later = newer.#partitions.get(fetchPositionKey(own))
     if (later === undefined || later.next < next) return false
-    if (last === undefined || later.logStart >= last.to) return true
+    if (last === undefined) return true
+    if (later.logStart >= last.to) return !isLost || newer.#hasExpired(own, last)
     const offset = last.to - 1
     const holding = later.pieces.find(({ from, to }) => from <= offset && offset < to)
     const before = await this.#batchAt(last, offset)
     const after = holding === undefined ? undefined : await this.#batchAt(holding, offset)
-    // Compaction may have removed the batch, so a missing batch is not data loss.
-    if (before === undefined || after === undefined) return true
+    if (before === undefined || after === undefined) return !isLost
+    if (before.baseOffset === after.baseOffset && before.crc === after.crc && !before.isFiller) return true
+    if (isLost || before.leaderEpoch !== after.leaderEpoch) return false
+    // Compaction may have removed the batch, so a filler is not data loss.
+    if (before.isFiller || after.isFiller) return true
     if (before.baseOffset !== after.baseOffset) return false
-    if (before.crc === after.crc) return true
     // Replicas compact independently, so either copy may have the rewritten batch.
     return (before.isRewritten || after.isRewritten) && (this.#mayCompact(own) || newer.#mayCompact(own))
   }
 
-  #mayCompact({ topicId }: PartitionRecordRanges): boolean {
-    const policy =
-      this.#topics.get(topicId)?.configs.get('cleanup.policy') ?? this.backup.topicDefaults?.get('cleanup.policy')
-    return policy?.includes('compact') === true
+  #mayCompact(partition: PartitionRecordRanges): boolean {
+    return this.#configOf(partition, 'cleanup.policy')?.includes('compact') === true
   }
 
-  /** Returns undefined if only a filler batch covers the offset. */
+  /** Whether the range's records were older than the topic's `retention.ms` when this copy was last written. */
+  #hasExpired(partition: PartitionRecordRanges, { maxTimestampMs }: StoredRecordRange): boolean {
+    if (this.#configOf(partition, 'cleanup.policy')?.includes('delete') !== true) return false
+    const retentionMs = Number(this.#configOf(partition, 'retention.ms') ?? -1)
+    return retentionMs >= 0 && maxTimestampMs >= 0 && maxTimestampMs + retentionMs < this.backup.atMs
+  }
+
+  #configOf({ topicId }: PartitionRecordRanges, name: 'cleanup.policy' | 'retention.ms'): string | undefined {
+    return this.#topics.get(topicId)?.configs.get(name) ?? this.backup.topicDefaults?.get(name)
+  }
+
   async #batchAt(piece: StoredRecordRange, offset: number): Promise<BatchFingerprint | undefined> {
     const bytes = await readRangeWithCrc(this.#store, piece)
     for (const at of batchPositionsIn(bytes)) {
       if (nextOffsetAt(bytes, at) <= offset) continue
-      if (isFillerAt(bytes, at)) return undefined
       const hasLostRecords = recordCountAt(bytes, at) <= lastOffsetDeltaAt(bytes, at)
       const isRewritten = hasLostRecords || deleteHorizonAt(bytes, at) !== undefined
-      return { baseOffset: baseOffsetAt(bytes, at), crc: crcAt(bytes, at), isRewritten }
+      return {
+        baseOffset: baseOffsetAt(bytes, at),
+        crc: crcAt(bytes, at),
+        leaderEpoch: leaderEpochAt(bytes, at),
+        isFiller: isFillerAt(bytes, at),
+        isRewritten,
+      }
     }
     return undefined
   }

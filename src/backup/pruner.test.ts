@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { asNodeId } from '../base/brand.ts'
+import { asNodeId, asOffset, type LeaderEpoch } from '../base/brand.ts'
 import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../controller/metadata/metadata-state.ts'
 import { buildBatch } from '../records/build.ts'
+import { fillerBatch } from '../records/filler.ts'
 import { filterBatch } from '../records/filter.ts'
 import { backupBaseIdOf, listBackupBases } from './bases.ts'
 import type { FetchedRecordRange } from './chunk-draft.ts'
@@ -23,6 +24,7 @@ interface Base {
   readonly hasOther?: boolean
   readonly deletedTopics?: readonly string[]
   readonly isCompacted?: boolean
+  readonly retentionMs?: number
   readonly upToMs?: number
   readonly secrets?: Uint8Array
   /** The damage applied to the base's first chunk. */
@@ -57,7 +59,10 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
     for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
     const others = hasOther ? [{ ...testRecordRange(0, 3), topicId: OTHER_ID }] : []
-    const topicDefaults = base.isCompacted === true ? [{ name: 'cleanup.policy', value: 'compact' }] : null
+    const topicDefaults = [
+      { name: 'cleanup.policy', value: base.isCompacted === true ? 'compact' : 'delete' },
+      { name: 'retention.ms', value: String(base.retentionMs ?? -1) },
+    ]
     const parts = { metadata, deletedTopics, topicDefaults, ...(secrets && { secrets }) }
     await writeChunk(writer, others, { upToMs, parts })
     const first = [...store.objects.keys()].find((name) => name.startsWith(folder))!
@@ -105,6 +110,27 @@ test('in a compacted topic, a batch may differ only if compaction has rewritten 
   }
   const afterRollback = batchOf(['c', 'd'])
   assert.deepEqual((await pruned([original, afterRollback].map(baseOf))).left, [0, 1])
+})
+
+/** A base in which compaction has removed the last batch of `OLD`, or the batch that replaced it. */
+function compactedAway(epoch: number): Base {
+  const batches = fillerBatch(asOffset(5), asOffset(8), epoch as LeaderEpoch)
+  return { isCompacted: true, pieces: LATER.pieces.with(1, { ...testRecordRange(5, 9), batches }) }
+}
+
+test('a batch that compaction has removed matches only in the same leader epoch', async () => {
+  assert.deepEqual((await pruned([OLD, compactedAway(3)])).left, [1])
+  assert.deepEqual((await pruned([OLD, compactedAway(4)])).left, [0, 1])
+})
+
+test('records that the cluster is known to have lost stay until they expire', async () => {
+  const withLoss = { pieces: [...OLD.pieces, testRecordRange(0, 5)] }
+  const trimmed = { pieces: [testRecordRange(20, 25, { logStart: 20 })] }
+  for (const newer of [compactedAway(3), trimmed, { ...trimmed, retentionMs: 2 ** 50 }]) {
+    assert.deepEqual((await pruned([withLoss, newer])).left, [0, 1])
+  }
+  assert.deepEqual((await pruned([withLoss, { ...trimmed, retentionMs: 1 }])).left, [1])
+  assert.deepEqual((await pruned([withLoss, LATER])).left, [1])
 })
 
 const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = {
