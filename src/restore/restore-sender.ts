@@ -109,10 +109,11 @@ export class RestoreSender {
       return true
     }
     const error = new KafkaError(code, `restore ${partition.topic}-${partition.partition}`, result?.errorMessage)
-    const hasTimedOut = this.#hasTimedOut(partition)
     // Retry these errors until the timeout: OFFSET_OUT_OF_RANGE may come from a deposed leader with a shorter log.
     const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE
-    if (mayPass ? hasTimedOut : !error.retriable) this.#host.failed(error, partition)
+    // Other waits, such as for disk space, do not count towards that timeout.
+    if (!mayPass) this.#failingSinceMs.delete(partition)
+    if (mayPass ? this.#hasTimedOut(partition) : !error.retriable) this.#host.failed(error, partition)
     else this.#host.delayed(error)
     return false
   }

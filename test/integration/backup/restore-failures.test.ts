@@ -9,11 +9,14 @@ import { fetchAllGroupOffsets } from '../../../src/client/admin/all-offsets.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
 import { commitOffsets, NON_MEMBER_COMMITTER } from '../../../src/client/consumer/group-offsets.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
 import { describeRestoreStates } from '../../../src/restore/target-topics.ts'
 import { RestoreIncomplete } from '../../../src/restore/restore-run.ts'
 import { PatternType, Permission, ACL_WILDCARD } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/acl-operations.ts'
 import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { rewriteResponses } from '../../../src/server/testing/linked.ts'
 import { copyBackupStore, readLog, newRestoreRun } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -130,6 +133,22 @@ test('a partition without a leader is named while the restore waits, and then fa
   const error = await cluster.settle(running, 310_000)
   assert.ok(error instanceof RestoreIncomplete)
   assert.deepEqual([error.failures.map(({ what }) => what), error.restored.topics], [['topic a'], 2])
+})
+
+test('a long wait for disk space does not use up the retries of a later error', async () => {
+  const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
+  const client = cluster.client()
+  const { clock } = client.env
+  const freedMs = clock.monotonicMs() + client.requestTimeoutMs + 5_000
+  const laterErrors = [ErrorCode.OFFSET_OUT_OF_RANGE]
+  rewriteResponses(client, produce, (response) => {
+    const errorCode = clock.monotonicMs() < freedMs ? ErrorCode.KAFKA_STORAGE_ERROR : laterErrors.pop()
+    if (errorCode !== undefined) Object.assign(response.responses[0]!.partitionResponses[0]!, { errorCode })
+    return response
+  })
+  const run = await newRestoreRun(cluster, await backupOfThree(), { cluster: client, topics: ['a'] })
+  const { topics } = await cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
+  assert.deepEqual([topics, laterErrors], [1, []])
 })
 
 test('a cluster without a warehouse restores a topic without its Iceberg configs, and says so', async () => {
