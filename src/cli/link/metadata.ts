@@ -49,6 +49,8 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
 interface PartOptions extends Pick<LinkMetadataSyncOptions, 'namesPending'> {
   readonly part: LinkMetadataKind
   readonly dryRun?: boolean
+  /** True for the first sync of `link start`. */
+  readonly isStarting?: boolean
   /** The completion state of a running link. */
   readonly completion?: LinkCompletionDetector
 }
@@ -71,7 +73,7 @@ export async function syncLinkMetadata(
     if (completion.isComplete) return NOTHING
     const states = await readLinkStates(destination, { includePartitions: false })
     if (completion.note(states, sourceClusterId)) return NOTHING
-    const { promoted, isFinished } = phasesOf(states.topics, sourceClusterId)
+    const { linked, promoted, isFinished } = phasesOf(states.topics, sourceClusterId)
     let hasChanged = false
     // Check before each write that no topic has been promoted meanwhile, because a delayed response from the source may arrive after
     // a failover.
@@ -79,7 +81,8 @@ export async function syncLinkMetadata(
       if ((await listTopicsByLinkPhase(scope)).promoted.length !== promoted.length) throw new PromotedDuringSync()
       hasChanged = true
     }
-    const round = { promoted, dryRun, namesPending, beforeChange }
+    const endsOnRefusal = options.isStarting === true && linked.length === 0
+    const round = { linked, promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
     if (part === 'acls') return await syncAcls(scope, round)
     if (part === 'quotas') return await syncQuotas(scope, round)
     try {

@@ -64,9 +64,9 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
     const link = new RunningClusterLink({ ...options, bytesPerSecondMax })
     const parts = metadataKindsToSync(given)
     const { clock } = world.env
-    const sync = async (part: LinkMetadataKind): Promise<LinkMetadataSyncResult> => {
+    const sync = async (part: LinkMetadataKind, isStarting = false): Promise<LinkMetadataSyncResult> => {
       const startMs = clock.monotonicMs()
-      const result = await syncLinkMetadata(world, given, scope, { part, completion: link.completion })
+      const result = await syncLinkMetadata(world, given, scope, { part, isStarting, completion: link.completion })
       link.problems.copied(LINK_SYNC_PROBLEM_KINDS[part], result.problems, startMs)
       return result
     }
@@ -87,7 +87,7 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
     try {
       // Sync metadata before copying any record, so that no copied topic is readable without its ACLs.
       for (const part of parts) {
-        const { refusal } = await sync(part)
+        const { refusal } = await sync(part, true)
         if (part === 'acls' && refusal !== undefined) throw metadataSyncFailure(part, refusal)
       }
       for (const part of parts) {

@@ -15,12 +15,13 @@ import {
   Permission,
   aclBindingProblem,
   formatAclBinding,
-  aclFilterMatchesPattern,
   ACL_WILDCARD,
 } from '../../security/acl-binding.ts'
-import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/acl-operations.ts'
+import { AclOperation } from '../../security/acl-operations.ts'
 import { normalizeAclHost } from '../../security/acl-host.ts'
 import { LinkError } from '../link-types.ts'
+import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
+import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
 import { LinkOwnershipLedger } from './ledger.ts'
 import {
@@ -48,28 +49,21 @@ const keyOf = (acl: AclBinding): string =>
     [acl.principal, normalizeAclHost(acl.host), acl.operation, acl.permission],
   ])
 
+function without(acls: readonly AclBinding[], others: readonly AclBinding[]): AclBinding[] {
+  const keys = new Set(others.map(keyOf))
+  return acls.filter((acl) => !keys.has(keyOf(acl)))
+}
+
 const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
 const isAllow = (acl: AclBinding): boolean => !isDeny(acl)
-const isOnTopics = ({ resourceType, resourceName }: AclBinding): boolean =>
-  resourceType === AclResource.topic && !resourceName.startsWith(SUBJECT_RESOURCE_PREFIX)
 
 /** The ACL with which an operator stops the source's producers before a promotion. */
 const isWriteFence = (acl: AclBinding): boolean =>
   isDeny(acl) &&
-  isOnTopics(acl) &&
+  isAclOnTopics(acl) &&
   acl.operation === AclOperation.write &&
   acl.principal === 'User:*' &&
   acl.host === ACL_WILDCARD
-
-const isOnOneTopic = (acl: AclBinding): boolean =>
-  isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== ACL_WILDCARD
-
-const covers = (acl: AclBinding, resourceName: string): boolean =>
-  aclFilterMatchesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
-
-/** Whether some resource matches both ACLs. */
-const overlap = (a: AclBinding, b: AclBinding): boolean =>
-  a.resourceType === b.resourceType && (covers(a, b.resourceName) || covers(b, a.resourceName))
 
 function whyMatchesNobody({ host, principal }: AclBinding): string | undefined {
   if (host.includes('/')) return 'address ranges are not supported'
@@ -88,6 +82,9 @@ export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefin
 
 const ONLY_HERE =
   'it is only in this cluster, and stays in effect; if the source has revoked it, remove it with "chronik acl remove"'
+const PLACEHOLDER = "it allows nobody, and keeps its resources closed in place of the source's ACLs that are not copied"
+const NO_PLACEHOLDER =
+  "neither this placeholder nor the source's ACLs could be added, so its resources may be open to everyone"
 const HELD_BACK = "it would allow what an ACL that can't be copied restricts"
 
 /** Collects the ways in which the destination's ACLs differ from the source's. */
@@ -120,7 +117,7 @@ class Differences {
 /** An ACL with an unknown pattern type may cover any name. */
 const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
   other.patternType === PatternType.literal || other.patternType === PatternType.prefixed
-    ? overlap(acl, other)
+    ? aclsOverlap(acl, other)
     : acl.resourceType === other.resourceType
 
 /**
@@ -146,10 +143,11 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
   const [there, here] = [new Set(source.map(keyOf)), new Set(present.map(keyOf))]
   const missing = wanted.filter((acl) => !here.has(keyOf(acl)))
   const extra = present.filter((acl) => !there.has(keyOf(acl)))
-  const revoked = extra.filter((acl) => ledger.has(keyOf(acl)))
+  const placeholders = extra.filter(isPlaceholderAcl).filter((acl) => ledger.has(keyOf(acl)))
+  const revoked = extra.filter((acl) => ledger.has(keyOf(acl)) && !isPlaceholderAcl(acl))
   // Warn about ACLs that exist only in the destination. After a failback, they may have been revoked in the source meanwhile.
   for (const acl of extra) {
-    const isOfOtherTopic = isOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)
+    const isOfOtherTopic = isAclOnOneTopic(acl) && !scope.includesTopic(acl.resourceName)
     if (!ledger.has(keyOf(acl)) && !isOfOtherTopic) differences.note('warning', acl, ONLY_HERE)
   }
   const withheld = withheldOf({ missing, revoked }, options.promoted)
@@ -159,13 +157,10 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
   }
   const added = missing.filter((acl) => !withheld.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
-  let changed: readonly AclBinding[] = added
+  let copied: readonly AclBinding[] = added
   if (!options.dryRun) {
     await options.beforeChange?.()
-    await ledger.add(added.map(keyOf))
-    changed = await apply(scope.destination, { added, removed }, differences)
-    for (const acl of changed) if (!there.has(keyOf(acl))) here.delete(keyOf(acl))
-    await ledger.keepOnly([...there, ...here])
+    copied = await apply(scope, options, { source, present, added, removed, placeholders, ledger }, differences)
   } else if (options.namesPending === true) {
     for (const acl of added) differences.note('warning', acl, NOT_YET_COPIED_MESSAGE)
   } else if (added.length > 0) {
@@ -173,7 +168,7 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
     const message = `this cluster would have ${present.length + added.length} ACLs, and chronik.acls.max is ${max}`
     if (present.length + added.length > max) problems.push({ kind: 'acl', severity: 'error', name: null, message })
   }
-  const count = wanted.length - missing.length + changed.filter((acl) => there.has(keyOf(acl))).length
+  const count = wanted.length - missing.length + copied.length
   return { count, problems, refusal: differences.refusal }
 }
 
@@ -193,12 +188,21 @@ const add: ChangeBatchSender<AclBinding> = async (connection, acls) =>
 const remove: ChangeBatchSender<AclBinding> = async (connection, acls) =>
   (await connection.request(deleteAcls, () => ({ filters: acls.map(toAclRequestFilter) }))).filterResults
 
-/** Applies the changes. Returns the ACLs that were added or removed. */
+interface AclChanges extends Record<
+  'source' | 'present' | 'added' | 'removed' | 'placeholders',
+  readonly AclBinding[]
+> {
+  readonly ledger: LinkOwnershipLedger
+}
+
+/** Applies the changes, and updates the placeholders and the ledger. Returns the source's ACLs that were added. */
 async function apply(
-  cluster: Cluster,
-  { added, removed }: Record<'added' | 'removed', readonly AclBinding[]>,
+  scope: LinkScope,
+  options: LinkMetadataSyncOptions,
+  { source, present, added, removed, placeholders, ledger }: AclChanges,
   differences: Differences,
 ): Promise<AclBinding[]> {
+  const cluster = scope.destination
   const change = async (send: ChangeBatchSender<AclBinding>, acls: readonly AclBinding[]): Promise<AclBinding[]> => {
     const refused = await withAclHint('Alter on this cluster', changeInBatches(cluster, acls, send))
     for (const [acl, reason] of refused) {
@@ -207,13 +211,37 @@ async function apply(
     }
     return acls.filter((acl) => !refused.has(acl))
   }
-  // This order ensures that no intermediate state allows a request that both the old and the new ACLs deny.
-  return [
+  await ledger.add(added.map(keyOf))
+  // Additions precede removals, and a Deny is added first and removed last, so that no intermediate state allows a request that both the
+  // old and the new ACLs deny.
+  const copied = [
     ...(await change(add, added.filter(isDeny))),
     ...(await change(add, differences.safe(added.filter(isAllow)))),
-    ...(await change(remove, removed.filter(isAllow))),
-    ...(await change(remove, differences.safe(removed.filter(isDeny)))),
   ]
+
+  const remaining = without([...present, ...copied], [...removed, ...placeholders])
+  const absent = without(source, remaining).filter((acl) => !isWriteFence(acl))
+  const plan = planPlaceholderAcls({ absent, remaining, placeholders }, scope, options)
+  const isEnding = options.endsOnRefusal === true && differences.refusal !== undefined
+  const needed = plan.needed.length > 0 && (await mayAllowEveryone(cluster)) ? plan.needed : []
+  const attempted = isEnding ? [] : needed
+  await ledger.add(attempted.map(keyOf))
+  const placed = await change(add, attempted)
+  const unplaced = without(needed, placed)
+  for (const acl of unplaced) differences.failedToRestrict(acl, NO_PLACEHOLDER)
+  const removable = [...removed, ...plan.obsolete].filter((acl) => {
+    const wouldOpen = unplaced.some((other) => aclsOverlap(acl, other))
+    if (wouldOpen) differences.note('error', acl, 'not removed: its resources would be open to everyone')
+    return !wouldOpen
+  })
+
+  const deleted = [
+    ...(await change(remove, removable.filter(isAllow))),
+    ...(await change(remove, differences.safe(removable.filter(isDeny)))),
+  ]
+  for (const acl of without([...placeholders, ...placed], deleted)) differences.note('warning', acl, PLACEHOLDER)
+  await ledger.keepOnly([...source, ...placed, ...without(present, deleted)].map(keyOf))
+  return copied
 }
 
 /**
@@ -224,21 +252,20 @@ function withheldOf(
   { missing, revoked }: Record<'missing' | 'revoked', readonly AclBinding[]>,
   promoted: readonly string[],
 ): ReadonlySet<AclBinding> {
-  const concernsPromoted = (acl: AclBinding): boolean =>
-    promoted.some((topic) => !isOnTopics(acl) || covers(acl, topic))
+  const concernsPromoted = (acl: AclBinding): boolean => aclConcernsTopics(acl, promoted)
   const restrictions = [...missing.filter(isDeny), ...revoked.filter(isAllow)].filter(concernsPromoted)
   const grants = [...missing.filter(isAllow), ...revoked.filter(isDeny)].filter(
-    (acl) => concernsPromoted(acl) || restrictions.some((other) => overlap(acl, other)),
+    (acl) => concernsPromoted(acl) || restrictions.some((other) => aclsOverlap(acl, other)),
   )
   return new Set([...restrictions, ...grants])
 }
 
 function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, differences: Differences): AclBinding[] {
-  const wideAllows = source.filter((acl) => isAllow(acl) && !isOnOneTopic(acl))
+  const wideAllows = source.filter((acl) => isAllow(acl) && !isAclOnOneTopic(acl))
   const invalidAllows = new Map<AclBinding, string>()
   const wanted = source.filter((acl) => {
-    const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
-    if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
+    const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => aclsOverlap(acl, allow))
+    if (isAclOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
     const unmatched = whyMatchesNobody(acl)
     const problem = aclBindingProblem(acl) ?? aclLengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
     if (problem !== undefined) {
@@ -254,7 +281,7 @@ function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, d
   })
   for (const [acl, reason] of invalidAllows) {
     const leavesTopicOpen =
-      isOnTopics(acl) && !wanted.some((other) => isOnTopics(other) && covers(other, acl.resourceName))
+      isAclOnTopics(acl) && !wanted.some((other) => isAclOnTopics(other) && aclCovers(other, acl.resourceName))
     differences.note('error', acl, reason)
     if (leavesTopicOpen) differences.refusal ??= `ACL "${formatAclBinding(acl)}": ${reason}`
   }

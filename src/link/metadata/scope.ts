@@ -25,6 +25,10 @@ export interface LinkMetadataSyncResult {
 export interface LinkMetadataSyncOptions {
   /** The topics of this source that are promoted, or being promoted. */
   readonly promoted: readonly string[]
+  /** The topics of this source that are still linked. */
+  readonly linked?: readonly string[]
+  /** True if a refusal ends the link before any topic is copied, so that there are no copies to protect. */
+  readonly endsOnRefusal?: boolean
   readonly dryRun: boolean
   /** Reports the changes that a dry run would make as problems, because no real run will follow. */
   readonly namesPending?: boolean

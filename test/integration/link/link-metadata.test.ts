@@ -12,6 +12,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { type AclBinding, ACL_OPERATION_ALL, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/acl-operations.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
+import { isPlaceholderAcl } from '../../../src/link/metadata/acl-placeholders.ts'
 import { readAcls, syncAcls } from '../../../src/link/metadata/acls.ts'
 import { syncQuotas } from '../../../src/link/metadata/quotas.ts'
 import type { LinkScope, LinkMetadataSyncResult } from '../../../src/link/metadata/scope.ts'
@@ -63,6 +64,7 @@ const textOf = ({ problems }: LinkMetadataSyncResult): string =>
   problems.map(({ severity, name, message }) => `${severity} ${name}: ${message}`).join('\n')
 const aclsHere = async (): Promise<string> =>
   (await readAcls(scope.destination))!
+    .filter((one) => !isPlaceholderAcl(one))
     .map(({ resourceName }) => resourceName)
     .toSorted()
     .join(' ')
