@@ -11,6 +11,7 @@ import {
 } from '../base/link-report.ts'
 import {
   isDestinationOwnedConfig,
+  isLinked,
   LinkPhase,
   type PartitionLink,
   SOURCE_EPOCHS_MAX,
@@ -167,10 +168,7 @@ function create(state: MetadataState, change: LinkChange, context: BatchCommandC
   return { changes: [...created.changes, ...changes], response }
 }
 
-/**
- * Stores a link process's problem report. Removes expired reports of the same source cluster, and the oldest report if there are too
- * many.
- */
+/** Stores a link process's problem report. Retires superseded reports of the same source, and removes the oldest if there are too many. */
 function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchCommandContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
   if (activeFeatureLevelOf(state) < FeatureLevel.LINK_REPORTS) {
@@ -187,14 +185,31 @@ function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Bat
   }
   const added = { ...report, sourceClusterId, leaseMs, reportedAtMs: Math.floor(nowMs) }
   const others = [...state.linkReports.values()].filter((one) => linkReportKey(one) !== linkReportKey(added))
+  const links = [...state.links.values()].filter((link) => link.sourceClusterId === sourceClusterId)
+  const superseded = others.filter((one) => one.sourceClusterId === sourceClusterId && isSuperseded(one, links, nowMs))
+  // A restarted link knows from its report that it is complete, so while a promoted topic exists, only the problems are dropped.
+  const hasPromoted = links.some((link) => !isLinked(link))
   const kept = others
-    .filter((one) => one.sourceClusterId !== sourceClusterId || isLinkReportLive(one, nowMs))
+    .filter((one) => hasPromoted || !superseded.includes(one))
     .toSorted((a, b) => b.reportedAtMs - a.reportedAtMs)
     .slice(0, LINK_REPORTS_MAX - 1)
   const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({ ...one, type: 'linkReport', isRemoved })
-  const removed = others.filter((one) => !kept.includes(one))
-  const changes = removed.map((one) => recordOf({ ...one, problems: [] }, true))
+  const changes = others
+    .filter((one) => !kept.includes(one) || (superseded.includes(one) && one.problems.length > 0))
+    .map((one) => recordOf({ ...one, problems: [] }, !kept.includes(one)))
   return { changes: [...changes, recordOf(added, false)], response: COMMAND_OK }
+}
+
+/**
+ * Whether the report has expired and describes no linked topic any more. A report does not list its topics, so that is certain only once
+ * a process has held each of the source's linked topics after the expiry.
+ */
+function isSuperseded(report: LinkReport, links: readonly TopicLink[], nowMs: number): boolean {
+  const expiredAtMs = report.reportedAtMs + report.leaseMs
+  return (
+    !isLinkReportLive(report, nowMs) &&
+    links.every((link) => !isLinked(link) || (link.leaseMs > 0 && link.reportedAtMs > expiredAtMs))
+  )
 }
 
 /** Updates a linked topic's partition count and configs. Partitions are added even if a config is rejected, so that copying continues. */

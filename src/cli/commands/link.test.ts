@@ -119,7 +119,7 @@ test('what cannot be linked is refused with the reason', async (t) => {
   }
 })
 
-test("a failover warns of a topic whose link has ended, although another link has replaced that link's report", async (t) => {
+test("a failover warns of a topic whose link has ended, and not of an earlier link's report", async (t) => {
   const [source, { run }] = [await side(t, {}), await side(t, {})]
   for (const topic of ['a', 'b']) await source.run(`topic create ${topic} --partitions 1`)
   for (const topic of ['a', 'b']) {
@@ -127,5 +127,6 @@ test("a failover warns of a topic whose link has ended, although another link ha
       stopWhen: (line) => /"following"/.test(line),
     })
   }
+  assert.equal((await run('link failover --topic b --yes')).match(/after the link last reported/g)?.length, 1)
   assert.match(await run('link failover --topic a --yes'), /a: group offsets and configs that changed after its link/)
 })

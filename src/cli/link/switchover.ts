@@ -233,7 +233,17 @@ export function failoverAction(world: LinkCliContext, given: SwitchoverOptions, 
 /** Returns warnings that metadata may be missing, for each source and topic whose link process has stopped reporting or never reported. */
 function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): LinkNotice[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
-  const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs))
+  // A report that expired before these topics were last held belongs to another link, if its source has a later report.
+  const isOfOtherLink = ({ sourceClusterId, reportedAtMs, leaseMs }: LinkReport): boolean => {
+    const isLater = (one: LinkedTopic | LinkReport): boolean => one.reportedAtMs > reportedAtMs + leaseMs
+    return (
+      links.every((link) => link.sourceClusterId !== sourceClusterId || isLater(link)) &&
+      reports.some((other) => other.sourceClusterId === sourceClusterId && isLater(other))
+    )
+  }
+  const ended = reports.filter(
+    (report) => sources.has(report.sourceClusterId) && !isLinkReportLive(report, nowMs) && !isOfOtherLink(report),
+  )
   const ofSources = [
     ...linkSourcesWithoutReport(links, reports).map(unknownLinkStatusWarning),
     ...ended.map(
@@ -241,7 +251,7 @@ function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkRe
         `topics, group offsets and metadata that changed after the link last reported, at ${formatTimeToSecond(reportedAtMs)}`,
     ),
   ].map(linkNoticeWithoutTopic)
-  // Check each topic's lease too, because another link of the same source removes the report of one that has ended.
+  // Check each topic's lease too, because a report does not say which topics its link copied.
   const ofTopics = links
     .filter(({ reportedAtMs, leaseMs }) => nowMs >= reportedAtMs + leaseMs)
     .map(({ name: topic, reportedAtMs }) => ({

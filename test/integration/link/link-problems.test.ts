@@ -100,3 +100,39 @@ test('a promotion waits for a batch that takes longer to arrive than its timeout
   const { promoted } = await source.settle(promote(options), 300_000)
   assert.equal(promoted[0]?.partitions.get(0)?.copiedEnd, 3)
 })
+
+const only = (prefix: string) => ({ selection: prefix, includesTopic: (name: string) => name.startsWith(prefix) })
+
+/** Two links of one source. The first can't link `a-taken`, and is killed. */
+async function withEndedLink(): Promise<LinkedClusters> {
+  const pair = await LinkedClusters.start()
+  for (const topic of ['a', 'a-taken', 'b']) await pair.source.create(topic)
+  await pair.destination.create('a-taken')
+  const { host } = pair.link(only('a'))
+  pair.link(only('b'))
+  await pair.source.pass(4_000)
+  host.kill()
+  await pair.source.pass(40_000)
+  return pair
+}
+
+test("an ended link's problems stay until another link has taken over its topics", async () => {
+  const pair = await withEndedLink()
+  assert.deepEqual(await pair.problems(), ['error topic a-taken'])
+  pair.link({ selection: 'narrower', includesTopic: (name) => name === 'a' })
+  await pair.source.pass(15_000)
+  assert.deepEqual(await pair.problems(), [])
+})
+
+test('a complete link stays complete beside another link of its source', async () => {
+  const pair = await withEndedLink()
+  await pair.settle(failover(pair.process(only('a'))))
+  await pair.source.create('a-stray')
+  await pair.source.pass(15_000)
+  const { run } = pair.link(only('a'))
+  await pair.source.pass(3_000)
+  assert.deepEqual(
+    [run.progress.isComplete, await pair.stateOf('a-stray'), await pair.problems()],
+    [true, undefined, []],
+  )
+})
