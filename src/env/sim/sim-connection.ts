@@ -22,6 +22,8 @@ type Segment =
   | { readonly kind: 'end' }
   | { readonly kind: 'reset' }
 
+const bytesOf = (segment: Segment): number => (segment.kind === 'data' ? segment.bytes.byteLength : 0)
+
 export class SimConnection implements Connection {
   readonly local: NetAddress
   readonly remote: NetAddress
@@ -247,12 +249,7 @@ export class SimConnection implements Connection {
     this.#link.push(segment)
     if (this.#linkBusy) return
     this.#linkBusy = true
-    this.#carry(this.#delayMs(segment))
-  }
-
-  #delayMs(segment: Segment): number {
-    const bytes = segment.kind === 'data' ? segment.bytes.byteLength : 0
-    return this.#network.delayMs(this.hostName, this.peerHostName, bytes)
+    this.#carry(this.#network.delayMs(this.hostName, this.peerHostName, bytesOf(segment)))
   }
 
   /** Delivers in-flight segments to the peer one by one. This models the kernel, so it continues after the process dies. */
@@ -269,7 +266,7 @@ export class SimConnection implements Connection {
       const [next] = this.#link
       if (next !== undefined) {
         this.#linkBusy = true
-        this.#carry(this.#delayMs(next) / 4)
+        this.#carry(this.#network.backlogDelayMs(this.hostName, this.peerHostName, bytesOf(next)))
       } else if (this.#closed) {
         this.#network.remove(this)
       }

@@ -27,7 +27,10 @@ const LOCAL_NAMES: ReadonlySet<string> = new Set(['127.0.0.1', 'localhost', '0.0
 export interface LinkQuality {
   /** The typical one-way delay. Occasional delays are many times as long. */
   readonly latencyMs: number
+  /** The rate of each connection. A backlog moves up to four times as fast, unless `isRateStrict` is set. */
   readonly bytesPerMs: number
+  /** Off by default, because recorded seeds depend on the timing without it. */
+  readonly isRateStrict?: boolean
 }
 
 const LINK: LinkQuality = { latencyMs: 0.2, bytesPerMs: 1_000_000 }
@@ -187,6 +190,13 @@ export class SimNetwork {
     const quality = special ?? LINK
     const typical = from === to ? quality.latencyMs / 4 : quality.latencyMs
     return this.chance.latencyMs(typical) + bytes / quality.bytesPerMs
+  }
+
+  /** The delay of a segment that directly follows another, so that most of its latency has already passed. */
+  backlogDelayMs(from: string, to: string, bytes: number): number {
+    const delayMs = this.delayMs(from, to, bytes) / 4
+    const quality = this.#qualities.size > 0 ? this.#qualities.get(`${from}>${to}`) : undefined
+    return quality?.isRateStrict === true ? Math.max(delayMs, bytes / quality.bytesPerMs) : delayMs
   }
 
   /** Allocates a zeroed buffer for a segment. Small buffers are cut from a shared slab, because allocating each one is slow. */

@@ -478,3 +478,15 @@ test('a paused process does nothing while its kernel continues, and sees the def
   host.resume()
   assert.equal(host.paused, false)
 })
+
+test('a connection does not exceed a strict rate', async () => {
+  const { simulation, client, heard } = await connect(5)
+  simulation.network.setLink('c', 's', { bytesPerMs: 40, isRateStrict: true })
+  const received = (): number => heard.reduce((sum, line) => sum + Number(line.split(' ')[2]), 0)
+  client.write([new Uint8Array(1_000_000)])
+  const startMs = simulation.nowMs
+  await simulation.run({ untilMs: startMs + 24_900 })
+  assert.ok(received() < 1_000_000)
+  await simulation.run({ untilMs: startMs + 25_100 })
+  assert.equal(received(), 1_000_000)
+})

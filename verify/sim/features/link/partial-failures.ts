@@ -31,8 +31,8 @@ import { replaceMethod } from '../../world/replace.ts'
 
 const A = { topic: 'a', partition: 0 }
 const B = { topic: 'b', partition: 0 }
-/** 250 ms each way and 5 Mbit/s. */
-const SLOW = { latencyMs: 250, bytesPerMs: 625 }
+/** 250 ms each way and 5 Mbit/s for each connection. */
+const SLOW = { latencyMs: 250, bytesPerMs: 625, isRateStrict: true }
 const AUTHORIZER = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
