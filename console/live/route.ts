@@ -1,6 +1,6 @@
 // Hash-based routing. The current view is kept in the URL fragment, so links, reloads and the back button work.
 
-import { useLayoutEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 
 export interface Route {
   /** `#/topics/orders` is ['topics', 'orders']. */
@@ -38,31 +38,37 @@ export function href(path: readonly string[], query: Readonly<Record<string, str
   return `#/${path.map(segmentOf).join('/')}${tail}`
 }
 
-/** The fragment that the views have received. It lags behind `location.hash` until the browser dispatches `hashchange`. */
-let routedHash: string | undefined
-
 export function useRoute(): Route {
   const [hash, setHash] = useState(location.hash)
-  // A layout effect subscribes at the first render instead of the next frame, so that no change is missed.
-  useLayoutEffect(() => {
-    const onChange = (): void => {
-      routedHash = location.hash
-      setHash(routedHash)
-    }
-    onChange()
-    addEventListener('hashchange', onChange)
-    return () => removeEventListener('hashchange', onChange)
-  }, [])
+  useHashChange(() => setHash(location.hash))
   return routeOf(hash)
 }
 
 /**
+ * Returns a function that is true after a link has changed the URL, until the browser dispatches `hashchange`. A timer that fires in
+ * between must not write to the URL, or the link is lost.
+ */
+export function useIsNavigating(): () => boolean {
+  const routed = useRef(location.hash)
+  useHashChange(() => (routed.current = location.hash))
+  return () => routed.current !== location.hash
+}
+
+function useHashChange(onChange: () => void): void {
+  // A layout effect subscribes at the first render instead of the next frame, so that no change is missed.
+  useLayoutEffect(() => {
+    addEventListener('hashchange', onChange)
+    return () => removeEventListener('hashchange', onChange)
+  }, [])
+}
+
+/**
  * Changes query parameters of the view at `path` without adding a browser history entry. The call may be delayed, so other parameters
- * keep their current values, and nothing happens if the user has left the view or has just followed a link.
+ * keep their current values, and nothing happens if the user has left the view.
  */
 export function changeQuery(path: readonly string[], changed: Readonly<Record<string, string>>): void {
   const now = routeOf(location.hash)
-  if (location.hash !== routedHash || path.some((part, i) => part !== now.path[i])) return
+  if (path.some((part, i) => part !== now.path[i])) return
   history.replaceState(null, '', href(now.path, { ...now.query, ...changed }))
   dispatchEvent(new HashChangeEvent('hashchange'))
 }

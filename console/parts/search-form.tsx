@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useState } from 'preact/hooks'
 import type { RecordSearch } from '../live/records.ts'
-import { href } from '../live/route.ts'
+import { href, useIsNavigating } from '../live/route.ts'
 import { parseLocalTime } from '../words/when.ts'
 import { SerializerFormatSelect } from './formats.tsx'
 import { PartitionSelect } from './partition-select.tsx'
@@ -98,11 +98,14 @@ export function SearchForm(props: {
 /** Debounces an input: calls `done` once typing pauses. An outside change of `value`, such as a link, replaces the text. */
 function useDebouncedInput(value: string, done: (value: string) => void): [string, (value: string) => void] {
   const [typed, setTyped] = useState(value)
+  const isNavigating = useIsNavigating()
   useLayoutEffect(() => setTyped(value), [value])
   // `useLayoutEffect` cancels the old timer as soon as the text changes. `useEffect` would cancel it one frame too late.
   useLayoutEffect(() => {
     if (typed === value) return undefined
-    const timer = setTimeout(() => done(typed), TYPING_MS)
+    const timer = setTimeout(() => {
+      if (!isNavigating()) done(typed)
+    }, TYPING_MS)
     return () => clearTimeout(timer)
   }, [typed])
   return [typed, setTyped]

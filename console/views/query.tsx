@@ -3,7 +3,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { invalidInputError } from '../api/client.ts'
 import type { Editor } from '../editor/editor.ts'
-import { changeQuery } from '../live/route.ts'
+import { changeQuery, useIsNavigating } from '../live/route.ts'
 import { loadAllTopics, type TopicList } from '../live/topic-list.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { useObservable } from '../live/use-observable.ts'
@@ -121,6 +121,7 @@ function useDraft(
 ): [{ readonly current: Draft }, (changed: Partial<Draft>) => void] {
   const draft = useRef<Draft>({ sql, types })
   const saved = useRef(draft.current)
+  const isNavigating = useIsNavigating()
   const [, draw] = useState({})
   const edit = (changed: Partial<Draft>): void => {
     draft.current = { ...draft.current, ...changed }
@@ -134,6 +135,7 @@ function useDraft(
   }, [sql, types])
   useLayoutEffect(() => {
     const timer = setTimeout(() => {
+      if (isNavigating()) return
       saved.current = draft.current
       changeQuery(['query'], { ...draft.current })
     }, SAVE_MS)
