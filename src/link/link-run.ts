@@ -163,7 +163,8 @@ export class RunningClusterLink {
   }
 
   #allProblems(): LinkProblem[] {
-    return this.completion.isComplete ? [] : [...this.#discovery.errors, ...this.problems.all]
+    if (this.completion.isComplete) return []
+    return [...this.#discovery.errors, ...(this.#options.aclGate?.problems ?? []), ...this.problems.all]
   }
 
   async #storeProblems(leaseMs: number): Promise<void> {

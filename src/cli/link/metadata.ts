@@ -3,6 +3,7 @@
 import { Failure } from '../../base/failure.ts'
 import type { LinkProblemKind } from '../../base/link-report.ts'
 import { LinkPhase } from '../../base/topic-link.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { LinkCompletionDetector } from '../../link/link-completion.ts'
@@ -46,11 +47,16 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
   return { linked, promoted, isFinished: linked.length === 0 && promoted.length > 0 }
 }
 
-interface PartOptions extends Pick<LinkMetadataSyncOptions, 'namesPending'> {
-  readonly part: LinkMetadataKind
-  readonly dryRun?: boolean
+export interface LinkRoundOptions {
   /** True for the first sync of `link start`. */
   readonly isStarting?: boolean
+  /** The source's topics that wait for this round to be linked. */
+  readonly newTopics?: readonly string[]
+}
+
+interface PartOptions extends LinkRoundOptions, Pick<LinkMetadataSyncOptions, 'namesPending'> {
+  readonly part: LinkMetadataKind
+  readonly dryRun?: boolean
   /** The completion state of a running link. */
   readonly completion?: LinkCompletionDetector
 }
@@ -82,7 +88,9 @@ export async function syncLinkMetadata(
       hasChanged = true
     }
     const endsOnRefusal = options.isStarting === true && linked.length === 0
-    const round = { linked, promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
+    // After a promotion, placeholder ACLs name single topics, and a new topic needs its own before it is created.
+    const upcoming = promoted.length === 0 ? [] : await absentInDestination(scope, options.newTopics ?? [])
+    const round = { linked: [...linked, ...upcoming], promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
     if (part === 'acls') return await syncAcls(scope, round)
     if (part === 'quotas') return await syncQuotas(scope, round)
     try {
@@ -98,6 +106,12 @@ export async function syncLinkMetadata(
     if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type)) throw error
     throw metadataSyncFailure(part, error.message, error)
   }
+}
+
+async function absentInDestination({ destination }: LinkScope, topics: readonly string[]): Promise<string[]> {
+  if (topics.length === 0) return []
+  const existing = new Set((await listTopics(destination)).map(({ name }) => name))
+  return topics.filter((name) => !existing.has(name))
 }
 
 export function metadataSyncFailure(part: LinkMetadataKind, reason: string, cause?: unknown): Failure {

@@ -4,6 +4,7 @@ import { Condition } from '../../env/condition.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'
+import { AclGate } from '../../link/copy/acl-gate.ts'
 import { findUncopiedSourceData } from '../../link/inspect/left-behind.ts'
 import { declareLinkMetrics } from '../../link/link-metrics.ts'
 import { RunningClusterLink } from '../../link/link-run.ts'
@@ -18,6 +19,7 @@ import {
   metadataKindsToSync,
   metadataSyncFailure,
   type LinkMetadataKind,
+  type LinkRoundOptions,
   syncLinkMetadata,
 } from './metadata.ts'
 import {
@@ -61,12 +63,13 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
     const options = linkOptionsOf(world, given, scope)
     for (const { topic, message } of (await findUncopiedSourceData(scope)).shadowed)
       options.log.warn(message, { topic })
-    const link = new RunningClusterLink({ ...options, bytesPerSecondMax })
+    const aclGate = isDataKindCopied(given, 'acls') ? new AclGate(world.env, (): void => loops.wake()) : undefined
+    const link = new RunningClusterLink({ ...options, bytesPerSecondMax, aclGate })
     const parts = metadataKindsToSync(given)
     const { clock } = world.env
-    const sync = async (part: LinkMetadataKind, isStarting = false): Promise<LinkMetadataSyncResult> => {
+    const sync = async (part: LinkMetadataKind, round: LinkRoundOptions = {}): Promise<LinkMetadataSyncResult> => {
       const startMs = clock.monotonicMs()
-      const result = await syncLinkMetadata(world, given, scope, { part, isStarting, completion: link.completion })
+      const result = await syncLinkMetadata(world, given, scope, { ...round, part, completion: link.completion })
       link.problems.copied(LINK_SYNC_PROBLEM_KINDS[part], result.problems, startMs)
       return result
     }
@@ -87,14 +90,15 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
     try {
       // Sync metadata before copying any record, so that no copied topic is readable without its ACLs.
       for (const part of parts) {
-        const { refusal } = await sync(part, true)
+        const { refusal } = await sync(part, { isStarting: true })
         if (part === 'acls' && refusal !== undefined) throw metadataSyncFailure(part, refusal)
       }
       for (const part of parts) {
         let logged: string | undefined
-        loops.every(METADATA_INTERVAL_MS, async () => {
+        const gate = part === 'acls' ? aclGate : undefined
+        const round = async (): Promise<void> => {
           try {
-            await sync(part)
+            await (gate === undefined ? sync(part) : gate.round((newTopics) => sync(part, { newTopics })))
             logged = undefined
           } catch (error) {
             if (!(error instanceof Failure)) throw error
@@ -102,7 +106,8 @@ export function linkStartAction(world: LinkCliContext, given: LinkStartOptions):
             if (!loops.isOver && error.message !== logged) options.log.warn(`${error.message}; retrying`)
             logged = error.message
           }
-        })
+        }
+        loops.every(METADATA_INTERVAL_MS, round, () => gate?.isRoundDue === true)
       }
       const report = new LinkProgressReport(world, given)
       loops.every(PROGRESS_INTERVAL_MS, () => report.show(link.progress))
@@ -132,12 +137,17 @@ class Loops {
     this.#link = link
   }
 
-  every(intervalMs: number, round: () => Promise<void>): void {
+  /** Ends the pause of each loop whose `isDue` holds. */
+  wake(): void {
+    this.#waiting.wake()
+  }
+
+  every(intervalMs: number, round: () => Promise<void>, isDue = () => false): void {
     const { env } = this.#world
     const loop = async (): Promise<void> => {
       for (let tookMs = 0; !this.isOver;) {
         const pauseMs = Math.max(intervalMs, Math.min(tookMs * PAUSE_FACTOR, PAUSE_MS_MAX))
-        await this.#waiting.until(() => this.isOver, pauseMs, env)
+        await this.#waiting.until(() => this.isOver || isDue(), pauseMs, env)
         const startMs = env.clock.monotonicMs()
         if (!this.isOver) await round()
         tookMs = env.clock.monotonicMs() - startMs

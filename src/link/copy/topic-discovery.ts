@@ -12,6 +12,7 @@ import type { DestinationFeatureLevel } from '../destination-level.ts'
 import type { LinkCompletionDetector } from '../link-completion.ts'
 import { alterLinks, readLinkStates } from '../link-state.ts'
 import { type LinkedTopic, LinkError, type LinkOptions, type DestinationTopicSettings } from '../link-types.ts'
+import type { AclGate } from './acl-gate.ts'
 import type { RecordCopier } from './record-copier.ts'
 import {
   isSameTopic,
@@ -33,6 +34,8 @@ const STANDING_BY = 'another link or a promotion has taken it over; this link st
 export interface DiscoveryOptions extends LinkOptions {
   /** Set during a promotion: no topic is created, and a topic that another process claims is claimed back. */
   readonly isDraining?: boolean
+  /** Set if the link copies ACLs. */
+  readonly aclGate?: AclGate | undefined
 }
 
 interface LinkParts {
@@ -117,6 +120,9 @@ export class TopicDiscovery {
     for (const [name, reason] of source.unreadable) this.#report(name, reason)
     for (const topic of this.#copier.topics.values()) this.#checkIdentity(topic, source.topics.get(topic.link.name))
     this.#reportNameConflicts(source, links)
+    await this.#options.aclGate?.note(
+      [...source.topics.values()].filter(({ name }) => !links.has(name) && !this.promoted.has(name)),
+    )
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
     if (added.length > 0) {
@@ -194,7 +200,9 @@ export class TopicDiscovery {
       const link = links.get(name)
       const isEligible =
         link === undefined
-          ? this.#options.isDraining !== true && !this.promoted.has(name)
+          ? this.#options.isDraining !== true &&
+            !this.promoted.has(name) &&
+            (this.#options.aclGate?.admits(name) ?? true)
           : link.phase === LinkPhase.linked && isSameTopic(link.sourceTopicId, info)
       const topic = this.#copier.topics.get(name)
       const isNews = topic?.plan === undefined || topic.lacksPartitions

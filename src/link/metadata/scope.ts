@@ -25,7 +25,7 @@ export interface LinkMetadataSyncResult {
 export interface LinkMetadataSyncOptions {
   /** The topics of this source that are promoted, or being promoted. */
   readonly promoted: readonly string[]
-  /** The topics of this source that are still linked. */
+  /** The topics of this source that are still linked, or about to be linked. */
   readonly linked?: readonly string[]
   /** True if a refusal ends the link before any topic is copied, so that there are no copies to protect. */
   readonly endsOnRefusal?: boolean

@@ -1,14 +1,18 @@
-// Tests that an ACL which a link does not copy leaves no topic open under allow.everyone.if.no.acl.found.
+// Tests that an ACL which a link does not copy, or has not copied yet, leaves no topic open under allow.everyone.if.no.acl.found.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { command } from '../../../src/cli/commands/link.ts'
+import type { LinkCliContext } from '../../../src/cli/link/options.ts'
 import { addAcls, removeAcls } from '../../../src/client/admin/acls.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'
+import { AclGate } from '../../../src/link/copy/acl-gate.ts'
 import { readAcls, syncAcls } from '../../../src/link/metadata/acls.ts'
 import type { LinkMetadataSyncOptions } from '../../../src/link/metadata/scope.ts'
+import { failover } from '../../../src/link/promotion.ts'
 import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../src/security/acl-operations.ts'
-import { LinkedClusters } from '../../../src/server/testing/linked.ts'
+import { dumpLog, LinkedClusters, writeBatch } from '../../../src/server/testing/linked.ts'
 
 const OPEN = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -105,4 +109,84 @@ test('a cluster that denies by default gets no placeholder', async () => {
   await add(UNENFORCEABLE, ALICE)
   await sync()
   assert.deepEqual(await principals(), [])
+})
+
+/** Runs `link start` until it follows the topics `pay-a` and `free`. */
+async function running(ofSource: Record<string, string>, ofDestination: Record<string, string>) {
+  const pair = await LinkedClusters.start({ config: ofSource }, { config: ofDestination })
+  const { source, to, settle } = pair
+  for (const topic of ['pay-a', 'free']) await source.create(topic)
+  const world: Partial<LinkCliContext> = {
+    env: source.simulation.host('shell').boot(),
+    environment: { CHRONIK_BOOTSTRAP: 'destination-1:9092' },
+    say: () => undefined,
+    onStop: () => () => undefined,
+  }
+  void command(() => world as LinkCliContext).parseAsync(['start', '--from', 'source-1:9092'], { from: 'user' })
+  const untilLinked = async (topic: string): Promise<void> => {
+    for (let waitedMs = 0; (await pair.stateOf(topic)) === undefined; waitedMs += 20) {
+      assert.ok(waitedMs < 1_500, `${topic} is linked promptly`)
+      await source.pass(20)
+    }
+  }
+  await untilLinked('pay-a')
+  return { pair, untilLinked, acls: () => settle(readAcls(to)) }
+}
+
+const AS_SUPER_USER = { ...OPEN, 'super.users': 'User:ANONYMOUS' }
+
+test('a running link copies the ACLs of a new topic before it creates the topic', async () => {
+  const { pair, untilLinked, acls } = await running(AS_SUPER_USER, AS_SUPER_USER)
+  const deny = { ...BOB, resourceName: 'pay-b', permission: Permission.deny }
+  await pair.settle(addAcls(pair.from, [deny]))
+  await pair.source.create('pay-b')
+  await untilLinked('pay-b')
+  assert.deepEqual(await acls(), [deny])
+})
+
+test("after a promotion, a new topic gets its placeholder first, and this cluster's own topic gets none", async () => {
+  const { pair, untilLinked, acls } = await running(AS_SUPER_USER, AS_SUPER_USER)
+  await pair.settle(failover(pair.process({ includesTopic: (name) => name === 'pay-a' })))
+  await pair.settle(addAcls(pair.from, [PREFIX]))
+  await pair.destination.create('pay-own')
+  for (const topic of ['pay-own', 'pay-b']) await pair.source.create(topic)
+  await untilLinked('pay-b')
+  assert.deepEqual(
+    (await acls())!.map((acl) => `${acl.principal} ${acl.resourceName}`),
+    ['Link:nobody pay-b'],
+  )
+})
+
+test('while ACL rounds fail, a new topic waits and is reported, and the others are copied', async () => {
+  const { pair, untilLinked } = await running(AS_SUPER_USER, {})
+  const { source, from, to, settle } = pair
+  const free = { topic: 'free', partition: 0 }
+  await settle(addAcls(from, [PREFIX]))
+  await source.create('pay-b')
+  await source.pass(12_000)
+  await settle(writeBatch(from, free, ['x']))
+  await source.pass(3_000)
+  assert.equal(await pair.stateOf('pay-b'), undefined)
+  assert.equal((await settle(dumpLog(to, free))).end, 1)
+  assert.deepEqual(await pair.problems(), ['error topic pay-b', 'error acl'])
+  await settle(removeAcls(from, [PREFIX]))
+  await source.pass(8_000)
+  await untilLinked('pay-b')
+  assert.deepEqual(await pair.problems(), [])
+})
+
+test('a source without an authorizer has its new topics linked promptly', async () => {
+  const { pair, untilLinked } = await running({}, {})
+  await pair.source.create('pay-b')
+  await untilLinked('pay-b')
+})
+
+test('a round that began before a topic was discovered does not admit it', async () => {
+  const { source, from, settle } = await LinkedClusters.start()
+  await source.create('pay-a')
+  const gate = new AclGate(from.env, () => undefined)
+  await settle(gate.round(async () => gate.note(await describeTopics(from, ['pay-a']))))
+  assert.deepEqual([gate.admits('pay-a'), gate.isRoundDue], [false, true])
+  await gate.round(() => Promise.resolve())
+  assert.deepEqual([gate.admits('pay-a'), gate.isRoundDue], [true, false])
 })

@@ -1,0 +1,75 @@
+// Holds a new topic back until an ACL round that began after its discovery has completed, so that its ACLs precede its copy.
+
+import type { LinkProblem } from '../../base/link-report.ts'
+import type { TopicInfo } from '../../client/cluster.ts'
+import { Condition } from '../../env/condition.ts'
+import type { Env } from '../../env/env.ts'
+
+/** How long discovery waits for the round that it requests. After a slower round, the next discovery links the topic. */
+const WAIT_MS = 1_000
+const REPORT_AFTER_MS = 10_000
+const WAITING = "not linked yet: waiting until the source's ACLs are copied"
+
+interface NewTopic {
+  readonly name: string
+  readonly topicId: string
+  readonly discoveredMs: number
+  isAdmitted: boolean
+}
+
+export class AclGate {
+  readonly #env: Pick<Env, 'clock' | 'timers'>
+  readonly #onRoundDue: () => void
+  readonly #completed = new Condition()
+  #topics = new Map<string, NewTopic>()
+  #isRoundDue = false
+
+  constructor(env: Pick<Env, 'clock' | 'timers'>, onRoundDue: () => void) {
+    this.#env = env
+    this.#onRoundDue = onRoundDue
+  }
+
+  /** True if a topic was discovered since the last round began. A failed round is thus repeated only after the usual pause. */
+  get isRoundDue(): boolean {
+    return this.#isRoundDue
+  }
+
+  get problems(): LinkProblem[] {
+    const nowMs = this.#env.clock.monotonicMs()
+    return this.#waiting()
+      .filter(({ discoveredMs }) => nowMs - discoveredMs >= REPORT_AFTER_MS)
+      .map(({ name }) => ({ kind: 'topic', severity: 'error', name, message: WAITING }))
+  }
+
+  admits(name: string): boolean {
+    return this.#topics.get(name)?.isAdmitted === true
+  }
+
+  /** Takes all chosen topics that are not linked. If one is new, requests a round and briefly waits for it. */
+  async note(unlinked: readonly TopicInfo[]): Promise<void> {
+    const known = this.#topics
+    const discoveredMs = this.#env.clock.monotonicMs()
+    const topics = unlinked.map(({ name, topicId }): NewTopic => {
+      const topic = known.get(name)
+      return topic?.topicId === topicId ? topic : { name, topicId, discoveredMs, isAdmitted: false }
+    })
+    this.#topics = new Map(topics.map((topic) => [topic.name, topic]))
+    if (topics.every((topic) => known.get(topic.name) === topic)) return
+    this.#isRoundDue = true
+    this.#onRoundDue()
+    await this.#completed.until(() => this.#waiting().length === 0, WAIT_MS, this.#env)
+  }
+
+  /** Runs an ACL round. Unless it throws, admits the topics that were waiting when it began. */
+  async round(sync: (waiting: readonly string[]) => Promise<unknown>): Promise<void> {
+    const waiting = this.#waiting()
+    this.#isRoundDue = false
+    await sync(waiting.map(({ name }) => name))
+    for (const topic of waiting) topic.isAdmitted = true
+    this.#completed.wake()
+  }
+
+  #waiting(): NewTopic[] {
+    return [...this.#topics.values()].filter(({ isAdmitted }) => !isAdmitted)
+  }
+}
