@@ -28,7 +28,10 @@ export const LONG_TESTS = [
   'test/integration/topics/overload.test.ts',
   'test/integration/tiering/tiered-topics.test.ts',
   'test/node/dev.test.ts',
+  'test/package/package.test.ts',
+  'verify/runner/parts.test.ts',
   'verify/sim/sim.test.ts',
+  'verify/storage/fuzz.test.ts',
 ]
 
 /** These tests count the handles that keep their process alive, so each needs its own process. */
