@@ -114,6 +114,9 @@ export class ClassicMember extends Member {
     if (!(await this.#succeeded('SyncGroup', synced))) return
     const { assignment } = synced.response!
     const assigned = assignment.length === 0 ? undefined : decodeVersioned(consumerProtocolAssignment, assignment)
+    // As in Kafka, a consumer group lets a removed classic member rejoin with its old id. One that was told of its removal knows that
+    // it lost its partitions, even if it gets the same ones again.
+    if (this.wasRemoved) this.own([])
     this.own(assigned?.value.assignedPartitions[0]?.partitions ?? [])
     this.#mustJoin = owned.some((partition) => !this.owned.has(partition))
     await this.commit()

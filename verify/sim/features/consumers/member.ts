@@ -31,6 +31,8 @@ export abstract class Member {
   protected memberId = ''
   /** The generation id in the classic protocol, or the member epoch in the KIP-848 protocol. */
   protected epoch = 0
+  /** True if OffsetCommit has returned UNKNOWN_MEMBER_ID since the member's last assignment. */
+  protected wasRemoved = false
   readonly #ledger: GroupLedger
 
   constructor(client: Client, ledger: GroupLedger, instanceId: string | null) {
@@ -73,6 +75,7 @@ export abstract class Member {
     if (!isExpected && !isRetriable && !MEMBER_FENCED_ERRORS.has(outcome)) {
       throw new Error(`OffsetCommit: unexpected ${outcome}`)
     }
+    if (outcome === 'UNKNOWN_MEMBER_ID') this.wasRemoved = true
     for (const { partitionIndex, errorCode } of response?.topics[0]?.partitions ?? []) {
       const { tenure, commit } = sent.find((one) => one.commit.partition === partitionIndex)!
       if (errorCode !== 0) continue
@@ -84,6 +87,7 @@ export abstract class Member {
   /** Replaces the set of partitions that the member owns. */
   protected own(partitions: readonly number[]): void {
     const { client, owned } = this
+    this.wasRemoved = false
     const before = [...owned.keys()].join()
     for (const partition of owned.keys()) if (!partitions.includes(partition)) owned.delete(partition)
     for (const partition of partitions) {
