@@ -223,7 +223,7 @@ export class RunningClusterLink {
     const read = new Set(committed.map(({ group }) => group))
     for (const group of this.#knownGroups) {
       if (unlisted !== undefined && !read.has(group) && !unreadable.has(group))
-        unreadable.set(group, 'its coordinator in the source is unavailable')
+        unreadable.set(group, "the source's groups could not all be listed")
     }
     this.#knownGroups = new Set([...linked.map(({ group }) => group), ...unreadable.keys()])
     this.#unreadableGroups = unreadable

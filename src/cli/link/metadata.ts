@@ -47,11 +47,9 @@ function phasesOf(links: readonly LinkedTopic[], sourceClusterId: string) {
   return { linked, promoted, isFinished: linked.length === 0 && promoted.length > 0 }
 }
 
-export interface LinkRoundOptions {
+export interface LinkRoundOptions extends Pick<LinkMetadataSyncOptions, 'newTopics'> {
   /** True for the first sync of `link start`. */
   readonly isStarting?: boolean
-  /** The source's topics that wait for this round to be linked. */
-  readonly newTopics?: readonly string[]
 }
 
 interface PartOptions extends LinkRoundOptions, Pick<LinkMetadataSyncOptions, 'namesPending'> {
@@ -88,10 +86,11 @@ export async function syncLinkMetadata(
       hasChanged = true
     }
     const endsOnRefusal = options.isStarting === true && linked.length === 0
+    const { newTopics = [] } = options
     // After a promotion, placeholder ACLs name single topics, and a new topic needs its own before it is created.
-    const upcoming = promoted.length === 0 ? [] : await absentInDestination(scope, options.newTopics ?? [])
+    const upcoming = promoted.length === 0 ? [] : await absentInDestination(scope, newTopics)
     const round = { linked: [...linked, ...upcoming], promoted, endsOnRefusal, dryRun, namesPending, beforeChange }
-    if (part === 'acls') return await syncAcls(scope, round)
+    if (part === 'acls') return await syncAcls(scope, { ...round, newTopics })
     if (part === 'quotas') return await syncQuotas(scope, round)
     try {
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })

@@ -4,17 +4,20 @@ import type { LinkProblem } from '../../base/link-report.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { Condition } from '../../env/condition.ts'
 import type { Env } from '../../env/env.ts'
+import type { LinkMetadataSyncResult } from '../metadata/scope.ts'
 
 /** How long discovery waits for the round that it requests. After a slower round, the next discovery links the topic. */
 const WAIT_MS = 1_000
 const REPORT_AFTER_MS = 10_000
-const WAITING = "not linked yet: waiting until the source's ACLs are copied"
+const WAITING = "waiting until the source's ACLs are copied"
 
 interface NewTopic {
   readonly name: string
   readonly topicId: string
   readonly discoveredMs: number
   isAdmitted: boolean
+  /** Why the last completed round did not admit the topic. */
+  reason?: string | undefined
 }
 
 export class AclGate {
@@ -37,8 +40,13 @@ export class AclGate {
   get problems(): LinkProblem[] {
     const nowMs = this.#env.clock.monotonicMs()
     return this.#waiting()
-      .filter(({ discoveredMs }) => nowMs - discoveredMs >= REPORT_AFTER_MS)
-      .map(({ name }) => ({ kind: 'topic', severity: 'error', name, message: WAITING }))
+      .filter(({ discoveredMs, reason }) => reason !== undefined || nowMs - discoveredMs >= REPORT_AFTER_MS)
+      .map(({ name, reason = WAITING }) => ({
+        kind: 'topic',
+        severity: 'error',
+        name,
+        message: `not linked yet: ${reason}`,
+      }))
   }
 
   admits(name: string): boolean {
@@ -60,12 +68,17 @@ export class AclGate {
     await this.#completed.until(() => this.#waiting().length === 0, WAIT_MS, this.#env)
   }
 
-  /** Runs an ACL round. Unless it throws, admits the topics that were waiting when it began. */
-  async round(sync: (waiting: readonly string[]) => Promise<unknown>): Promise<void> {
-    const waiting = this.#waiting()
+  /** Runs an ACL round. Unless it throws, it decides on every topic that was unlinked when it began, even on one admitted before. */
+  async round(
+    sync: (unlinked: readonly string[]) => Promise<Pick<LinkMetadataSyncResult, 'heldTopics'>>,
+  ): Promise<void> {
+    const unlinked = [...this.#topics.values()]
     this.#isRoundDue = false
-    await sync(waiting.map(({ name }) => name))
-    for (const topic of waiting) topic.isAdmitted = true
+    const { heldTopics } = await sync(unlinked.map(({ name }) => name))
+    for (const topic of unlinked) {
+      topic.reason = heldTopics?.get(topic.name)
+      topic.isAdmitted = topic.reason === undefined
+    }
     this.#completed.wake()
   }
 

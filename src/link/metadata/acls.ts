@@ -20,6 +20,7 @@ import {
 import { AclOperation } from '../../security/acl-operations.ts'
 import { normalizeAclHost } from '../../security/acl-host.ts'
 import { LinkError } from '../link-types.ts'
+import { exposedBy } from './acl-exposure.ts'
 import { aclConcernsTopics, aclCovers, aclsOverlap, isAclOnOneTopic, isAclOnTopics } from './acl-patterns.ts'
 import { isPlaceholderAcl, mayAllowEveryone, planPlaceholderAcls } from './acl-placeholders.ts'
 import { changeInBatches, type ChangeBatchSender } from './batch-changes.ts'
@@ -98,6 +99,19 @@ class Differences {
     this.problems.push({ kind: 'acl', severity, name: formatAclBinding(acl), message })
   }
 
+  /** Reports a change that is skipped for the sake of promoted topics. It is an error if it exposes topics that are not promoted. */
+  withheld(acl: AclBinding, isInSource: boolean, [first, ...others]: readonly string[]): void {
+    const difference = isInSource ? 'is only in the source' : 'was removed in the source'
+    const message = `it ${difference}; since topics are promoted, the link leaves that to you`
+    if (first === undefined) return this.note('warning', acl, message)
+    const more = others.length === 0 ? '' : ` and ${others.length} more`
+    this.note(
+      'error',
+      acl,
+      `${message}; until then, this cluster may allow more than the source on topic ${first}${more}`,
+    )
+  }
+
   failedToRestrict(acl: AclBinding, reason: string): void {
     this.note('error', acl, reason)
     this.unenforced.push(acl)
@@ -151,9 +165,10 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
     if (!ledger.has(keyOf(acl)) && !isOfOtherTopic) differences.note('warning', acl, ONLY_HERE)
   }
   const withheld = withheldOf({ missing, revoked }, options.promoted)
+  const restricts = (acl: AclBinding): boolean => isDeny(acl) === there.has(keyOf(acl))
   for (const acl of withheld) {
-    const difference = there.has(keyOf(acl)) ? 'is only in the source' : 'was removed in the source'
-    differences.note('warning', acl, `it ${difference}; since topics are promoted, the link leaves that to you`)
+    const exposed = restricts(acl) && isAclOnTopics(acl) ? (options.linked ?? []).filter(exposedBy(acl, present)) : []
+    differences.withheld(acl, there.has(keyOf(acl)), exposed)
   }
   const added = missing.filter((acl) => !withheld.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
@@ -169,7 +184,24 @@ export async function syncAcls(scope: LinkScope, options: LinkMetadataSyncOption
     if (present.length + added.length > max) problems.push({ kind: 'acl', severity: 'error', name: null, message })
   }
   const count = wanted.length - missing.length + copied.length
-  return { count, problems, refusal: differences.refusal }
+  const unfollowed = [...[...withheld].filter(restricts), ...differences.unenforced]
+  const heldTopics = topicsToHold(options.newTopics ?? [], unfollowed, present)
+  return { count, problems, refusal: differences.refusal, ...(heldTopics.size > 0 ? { heldTopics } : {}) }
+}
+
+function topicsToHold(
+  topics: readonly string[],
+  unfollowed: readonly AclBinding[],
+  present: readonly AclBinding[],
+): ReadonlyMap<string, string> {
+  if (topics.length === 0) return new Map()
+  return new Map(
+    unfollowed.filter(isAclOnTopics).flatMap((acl) => {
+      const change = `${isDeny(acl) ? 'lacks' : 'still has'} the ACL "${formatAclBinding(acl)}"`
+      const reason = `this cluster ${change}, so it may allow more on the topic than the source`
+      return topics.filter(exposedBy(acl, present)).map((topic) => [topic, reason] as const)
+    }),
+  )
 }
 
 async function aclsMax(cluster: Cluster): Promise<number> {

@@ -20,6 +20,8 @@ export interface LinkMetadataSyncResult {
    * link.
    */
   readonly refusal?: string | undefined
+  /** The `newTopics` that must not be linked yet, each with the reason. */
+  readonly heldTopics?: ReadonlyMap<string, string>
 }
 
 export interface LinkMetadataSyncOptions {
@@ -27,6 +29,8 @@ export interface LinkMetadataSyncOptions {
   readonly promoted: readonly string[]
   /** The topics of this source that are still linked, or about to be linked. */
   readonly linked?: readonly string[]
+  /** The source's topics that are chosen but not linked yet. */
+  readonly newTopics?: readonly string[]
   /** True if a refusal ends the link before any topic is copied, so that there are no copies to protect. */
   readonly endsOnRefusal?: boolean
   readonly dryRun: boolean

@@ -157,6 +157,47 @@ test("after a promotion, a new topic gets its placeholder first, and this cluste
   )
 })
 
+for (const [what, change, acl] of [
+  ['a new Deny', addAcls, { ...PREFIX, permission: Permission.deny }],
+  ['a revoked Allow', removeAcls, PREFIX],
+] as const) {
+  test(`after a promotion, ${what} holds a new topic back until the operator applies it here`, async () => {
+    const { pair, untilLinked } = await running(AS_SUPER_USER, AS_SUPER_USER)
+    const { source, from, to, settle } = pair
+    await settle(addAcls(from, [PREFIX]))
+    await source.pass(6_000)
+    await settle(failover(pair.process({ includesTopic: (name) => name === 'pay-a' })))
+    await settle<unknown>(change(from, [acl]))
+    for (const topic of ['pay-b', 'other']) await source.create(topic)
+    await source.pass(8_000)
+    await untilLinked('other')
+    assert.equal(await pair.stateOf('pay-b'), undefined)
+    assert.ok((await pair.problems()).includes('error topic pay-b'))
+    await settle<unknown>(change(to, [acl]))
+    await source.pass(6_000)
+    await untilLinked('pay-b')
+  })
+}
+
+test('a withheld Deny is an error only if an Allow of the same user and operation covers a linked topic', async () => {
+  const { add, sync } = await started()
+  await add(PREFIX)
+  await sync()
+  await add(...['User:alice', 'User:bob'].map((principal) => ({ ...PREFIX, principal, permission: Permission.deny })))
+  await add({ ...PREFIX, operation: AclOperation.delete, permission: Permission.deny })
+  const { problems } = await sync({ promoted: ['pay-a'], linked: ['free', 'pay-b'] })
+  const errors = problems.filter(({ severity }) => severity === 'error').map((one) => `${one.name}: ${one.message}`)
+  assert.match(errors.join('\n'), /^User:alice deny .* on topic pay-b$/)
+})
+
+test('a Deny that cannot be enforced holds back the new topics that an Allow would open', async () => {
+  const { add, sync } = await started()
+  await add(PREFIX)
+  await sync()
+  await add(UNENFORCEABLE, { ...UNENFORCEABLE, resourceName: 'free' })
+  assert.deepEqual([...(await sync({ newTopics: TOPICS })).heldTopics!.keys()], ['pay-a'])
+})
+
 test('while ACL rounds fail, a new topic waits and is reported, and the others are copied', async () => {
   const { pair, untilLinked } = await running(AS_SUPER_USER, {})
   const { source, from, to, settle } = pair
@@ -185,8 +226,15 @@ test('a round that began before a topic was discovered does not admit it', async
   const { source, from, settle } = await LinkedClusters.start()
   await source.create('pay-a')
   const gate = new AclGate(from.env, () => undefined)
-  await settle(gate.round(async () => gate.note(await describeTopics(from, ['pay-a']))))
+  await settle(
+    gate.round(async () => {
+      await gate.note(await describeTopics(from, ['pay-a']))
+      return {}
+    }),
+  )
   assert.deepEqual([gate.admits('pay-a'), gate.isRoundDue], [false, true])
-  await gate.round(() => Promise.resolve())
+  await gate.round(() => Promise.resolve({}))
   assert.deepEqual([gate.admits('pay-a'), gate.isRoundDue], [true, false])
+  await gate.round(async (names) => ({ heldTopics: new Map(names.map((name) => [name, 'a later Deny'])) }))
+  assert.equal(gate.admits('pay-a'), false)
 })
