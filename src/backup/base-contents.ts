@@ -4,17 +4,9 @@
 import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { fetchPositionKey } from '../client/consumer/fetch-session.ts'
-import {
-  baseOffsetAt,
-  batchPositionsIn,
-  crcAt,
-  lastOffsetDeltaAt,
-  leaderEpochAt,
-  nextOffsetAt,
-  recordCountAt,
-} from '../records/batch-header.ts'
+import { baseOffsetAt, batchPositionsIn, crcAt, leaderEpochAt, nextOffsetAt } from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
-import { deleteHorizonAt } from '../records/filter.ts'
+import { isCompactedAt } from '../records/filter.ts'
 import type {
   PartitionEndBeforeLoss,
   PointInTimeBackupView,
@@ -33,7 +25,7 @@ interface BatchFingerprint {
   /** Compaction preserves the leader epoch of every offset, even in a filler. */
   readonly leaderEpoch: number
   readonly isFiller: boolean
-  /** True if the batch has lost records or has a delete horizon. Compaction changes a batch in no other way. */
+  /** True if compaction has changed the batch. */
   readonly isRewritten: boolean
 }
 
@@ -158,14 +150,12 @@ export class BackupBaseContents {
     const bytes = await readRangeWithCrc(this.#store, piece)
     for (const at of batchPositionsIn(bytes)) {
       if (nextOffsetAt(bytes, at) <= offset) continue
-      const hasLostRecords = recordCountAt(bytes, at) <= lastOffsetDeltaAt(bytes, at)
-      const isRewritten = hasLostRecords || deleteHorizonAt(bytes, at) !== undefined
       return {
         baseOffset: baseOffsetAt(bytes, at),
         crc: crcAt(bytes, at),
         leaderEpoch: leaderEpochAt(bytes, at),
         isFiller: isFillerAt(bytes, at),
-        isRewritten,
+        isRewritten: isCompactedAt(bytes, at),
       }
     }
     return undefined

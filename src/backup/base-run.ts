@@ -13,6 +13,7 @@ import type { BackupCounters } from './backup-counts.ts'
 import { BackupFollower } from './backup-follower.ts'
 import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
+import { openChainTail } from './chain.ts'
 import { ChunkChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
 import {
@@ -24,6 +25,8 @@ import {
   PendingClusterState,
 } from './cluster-state.ts'
 import { TopicDefaultsPoller } from './defaults-poller.ts'
+import { keyChangeWarning, readNewestOffsets } from './earlier-runs.ts'
+import { PointInTimeBackupView } from './open-backup.ts'
 import { PendingGroupOffsets } from './pending-group-offsets.ts'
 import { GroupOffsetsPoller } from './offsets-poller.ts'
 import { StoreRetrier } from './store-retrier.ts'
@@ -129,7 +132,8 @@ export class BackupBaseRun {
       quietLog: this.#quietLog,
       timeoutMs: options.fetchTimeoutMs ?? Infinity,
       topicIds: () => this.#topicIds,
-      readStored: () => writer.readOffsets(),
+      readStored: () =>
+        writer.state.offsets === null ? readNewestOffsets(options.store, options.name) : writer.readOffsets(),
       take: (offsets, skipped) => {
         this.#skippedBy.set(offsets, skipped)
         this.#heldOffsets.hold(offsets, clock.monotonicMs())
@@ -149,13 +153,16 @@ export class BackupBaseRun {
     if (first === undefined) throw new Error('the cluster returned no metadata')
     const { clusterId } = first
     const leavesOutSecrets = !secrets
-    const writer = await ChunkChainWriter.open({ store, env, folder, clusterId, leavesOutSecrets })
+    const tail = await openChainTail(store, folder)
+    const writer = new ChunkChainWriter({ store, env, folder, clusterId, leavesOutSecrets }, tail)
     // Refuse to write into another cluster's backup. A restore uses the newest copy, so ours would hide the existing ones.
     const owner = writer.clusterId === clusterId ? await clusterOfBackup(store, options.name) : writer.clusterId
     if (owner !== undefined && owner !== clusterId) {
       const message = `backup "${options.name}" belongs to cluster ${owner}, but this is cluster ${clusterId}: use another --name`
       throw new ClientError('invalid', message)
     }
+    const warning = tail && (await keyChangeWarning(new PointInTimeBackupView(store, tail), sealer))
+    if (warning !== undefined) env.log.warn(warning)
     return new BackupBaseRun(options, writer, first)
   }
 

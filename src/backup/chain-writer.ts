@@ -4,7 +4,7 @@
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
-import { openChainTail, type DecodedIndexPage, type ChainTail } from './chain.ts'
+import { type DecodedIndexPage, type ChainTail } from './chain.ts'
 import {
   ConcatenatedObjectBody,
   type ChunkDraft,
@@ -75,7 +75,8 @@ export class ChunkChainWriter {
   /** The cluster id in the existing chunks, or this cluster's id if the base is empty. */
   readonly clusterId: string
 
-  private constructor(options: ChunkChainWriterOptions, tail: ChainTail | undefined) {
+  /** `tail` is the end of the chunks that the folder already has. */
+  constructor(options: ChunkChainWriterOptions, tail: ChainTail | undefined) {
     this.#options = options
     this.positions = BackupPositions.after(tail)
     const { word = null, index } = tail?.head ?? {}
@@ -90,11 +91,6 @@ export class ChunkChainWriter {
     this.#writerCheckedMs = options.env.clock.monotonicMs()
     this.#upToMs = index?.upToMs ?? -1
     this.clusterId = index?.clusterId ?? options.clusterId
-  }
-
-  /** Resumes after the chunks already in the folder. Throws ObjectStoreError. */
-  static async open(options: ChunkChainWriterOptions): Promise<ChunkChainWriter> {
-    return new ChunkChainWriter(options, await openChainTail(options.store, options.folder))
   }
 
   /** The `upToMs` of the last chunk. -1 until the first copy is complete. */

@@ -28,7 +28,7 @@ export interface GroupOffsetsPollerOptions {
   readonly timeoutMs: number
   /** Returns the topic ids by topic name. */
   topicIds(): ReadonlyMap<string, string>
-  /** Reads the newest offsets that the backup copy has. Throws ObjectStoreError. */
+  /** Reads the newest offsets that the backup has, in the previous copy if this one has none yet. Throws ObjectStoreError. */
   readStored(): Promise<readonly OffsetsOfGroup[]>
   /** `skipped` names the groups that could not be read. */
   take(offsets: EncodedOffsets, skipped: readonly BackupProblem[]): void

@@ -39,6 +39,12 @@ export function deleteHorizonAt(bytes: Uint8Array, at: number): number | undefin
   return isSaid ? header.baseTimestampAt(bytes, at) : undefined
 }
 
+/** Whether the batch has lost records or has a delete horizon. Compaction changes a batch in no other way. */
+export function isCompactedAt(bytes: Uint8Array, at: number): boolean {
+  const hasLostRecords = header.recordCountAt(bytes, at) <= header.lastOffsetDeltaAt(bytes, at)
+  return hasLostRecords || deleteHorizonAt(bytes, at) !== undefined
+}
+
 /**
  * Filters the batch at `at`. If a tombstone is kept and the batch has no delete horizon yet, it gets `deleteHorizonMs`. Throws
  * BadBatchError.

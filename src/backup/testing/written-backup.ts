@@ -8,6 +8,7 @@ import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
+import { openChainTail } from '../chain.ts'
 import { ChunkChainWriter, type ChunkChainWriterOptions } from '../chain-writer.ts'
 import { ChunkDraft, type ClusterStateUpdate, type FetchedRecordRange } from '../chunk-draft.ts'
 
@@ -20,17 +21,12 @@ export function writerEnv(seed = 1): Env {
   return new Simulation(seed).host('backup').boot()
 }
 
-export function openWriter(
+export async function openWriter(
   store: ObjectStore,
   options: Partial<ChunkChainWriterOptions> = {},
 ): Promise<ChunkChainWriter> {
-  return ChunkChainWriter.open({
-    store,
-    folder: TEST_BACKUP_BASE_FOLDER,
-    clusterId: 'a cluster',
-    env: writerEnv(),
-    ...options,
-  })
+  const all = { store, folder: TEST_BACKUP_BASE_FOLDER, clusterId: 'a cluster', env: writerEnv(), ...options }
+  return new ChunkChainWriter(all, await openChainTail(all.store, all.folder))
 }
 
 /** One record for each offset. */

@@ -50,6 +50,17 @@ for (const error of ['GROUP_AUTHORIZATION_FAILED', 'UNKNOWN_SERVER_ERROR', 'COOR
   })
 }
 
+test('a new copy takes the offsets of an unreadable group from the previous copy', async () => {
+  const { world, settle, failingWith } = await backedUp()
+  const before = (await settle(world.open()))!
+  const denied = world.backup({ cluster: failingWith(ErrorCode.GROUP_AUTHORIZATION_FAILED), isNewBase: true })
+  await assert.rejects(settle(denied.once()), /offsets of group bad/)
+  const after = (await settle(world.open()))!
+  assert.notEqual(after.copy, before.copy)
+  const offsetsIn = async (copy: typeof before) => new Set(await settle(collectAsync(copy.committedOffsets())))
+  assert.deepEqual(await offsetsIn(after), await offsetsIn(before))
+})
+
 test('a single run waits for a group whose error passes', async () => {
   const { world, settle, failingWith } = await backedUp()
   const untilMs = world.nowMs + 15_000
