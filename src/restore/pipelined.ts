@@ -3,7 +3,11 @@
 const AT_ONCE = 100
 
 /** Calls `act` for each item with bounded concurrency. After the first failure it starts no more calls and throws that error. */
-export async function forEachPipelined<T>(items: Iterable<T>, act: (item: T) => Promise<void>): Promise<void> {
+export async function forEachPipelined<T>(
+  items: Iterable<T>,
+  act: (item: T) => Promise<void>,
+  atOnce = AT_ONCE,
+): Promise<void> {
   const left = [...items].toReversed()
   const work = async (): Promise<void> => {
     while (left.length > 0) {
@@ -13,5 +17,5 @@ export async function forEachPipelined<T>(items: Iterable<T>, act: (item: T) => 
       })
     }
   }
-  await Promise.all(Array.from({ length: Math.min(AT_ONCE, left.length) }, work))
+  await Promise.all(Array.from({ length: Math.min(atOnce, left.length) }, work))
 }

@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { type AclBinding, PatternType } from '../security/acl-binding.ts'
+import { AclResource } from '../security/acl-operations.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 import { restorePlanWarnings } from './plan-warnings.ts'
 
-test('a renamed topic in mode schema gets a warning, because its subject keeps the old name', async () => {
+test('a renamed topic gets a warning if its Iceberg subject or its ACLs change with the name', async () => {
   const topic = (name: string, mode: string) => ({
     name,
     formerName: 'orders',
@@ -15,10 +17,14 @@ test('a renamed topic in mode schema gets a warning, because its subject keeps t
   })
   const warnings = await restorePlanWarnings({
     backup: { pieces: async () => new Map() },
-    missing: [topic('orders', 'schema'), topic('raw-copy', 'raw'), topic('copy', 'schema')],
+    acls: [{ resourceType: AclResource.topic, patternType: PatternType.prefixed, resourceName: 'raw-' } as AclBinding],
+    topics: [topic('orders', 'schema'), topic('raw-copy', 'raw'), topic('copy', 'schema')],
     effective: { isAssumed: () => false, valueOf: () => '-1' } as unknown as EffectiveConfigs,
     nodes: 1,
     nowMs: 0,
   })
-  assert.deepEqual(warnings, [{ topic: 'copy', kind: 'renamed-table', formerName: 'orders' }])
+  assert.deepEqual(warnings, [
+    { topic: 'raw-copy', kind: 'renamed-acls', formerName: 'orders' },
+    { topic: 'copy', kind: 'renamed-table', formerName: 'orders' },
+  ])
 })

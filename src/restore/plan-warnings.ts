@@ -3,6 +3,8 @@
 import type { PointInTimeBackupView, PartitionRecordRanges } from '../backup/open-backup.ts'
 import { parseCleanupPolicies } from '../backup/topic-defaults.ts'
 import { ICEBERG_MODE_CONFIG } from '../base/config/iceberg-configs.ts'
+import { type AclBinding, aclFilterMatchesPattern, PatternType } from '../security/acl-binding.ts'
+import { AclResource } from '../security/acl-operations.ts'
 import type { TopicToRestore } from './chosen-topics.ts'
 import type { EffectiveConfigs } from './effective-configs.ts'
 
@@ -13,22 +15,26 @@ export type RestorePlanWarning = { readonly topic: string } & (
   | { readonly kind: 'one-replica' }
   /** The topic's Iceberg table will look for its JSON Schema under the new name. */
   | { readonly kind: 'renamed-table'; readonly formerName: string }
+  /** Other ACLs match the new name than the old one. */
+  | { readonly kind: 'renamed-acls'; readonly formerName: string }
   /** The old cluster lost records, which the backup as of `atMs` still has. */
   | { readonly kind: 'lost-records'; readonly atMs: number }
 )
 
 export async function restorePlanWarnings(facts: {
   readonly backup: Pick<PointInTimeBackupView, 'pieces'>
-  readonly missing: readonly TopicToRestore[]
+  readonly topics: readonly TopicToRestore[]
+  /** The ACLs in the backup. */
+  readonly acls: readonly AclBinding[]
   readonly effective: EffectiveConfigs
   readonly nodes: number
   readonly nowMs: number
 }): Promise<readonly RestorePlanWarning[]> {
-  const { backup, missing, effective, nodes, nowMs } = facts
-  const pieces = await backup.pieces(new Set(missing.map(({ formerId }) => formerId)))
+  const { backup, topics, acls, effective, nodes, nowMs } = facts
+  const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
   const byTopic = Map.groupBy(pieces.values(), ({ topicId }) => topicId)
   const warnings: RestorePlanWarning[] = []
-  for (const chosen of missing) {
+  for (const chosen of topics) {
     const { name: topic } = chosen
     const partitions = byTopic.get(chosen.formerId) ?? []
     if (effective.isAssumed(chosen)) warnings.push({ topic, kind: 'unknown-retention' })
@@ -40,12 +46,19 @@ export async function restorePlanWarnings(facts: {
     if (topic !== chosen.formerName && chosen.configs[ICEBERG_MODE_CONFIG]?.trim() === 'schema') {
       warnings.push({ topic, kind: 'renamed-table', formerName: chosen.formerName })
     }
+    if (topic !== chosen.formerName && acls.some((acl) => matches(acl, topic) !== matches(acl, chosen.formerName))) {
+      warnings.push({ topic, kind: 'renamed-acls', formerName: chosen.formerName })
+    }
     const losses = partitions.flatMap(({ beforeLosses }) => beforeLosses.map(({ atMs }) => atMs))
     const atMs = losses.reduce((min, one) => Math.min(min, one), Infinity)
     if (atMs < Infinity) warnings.push({ topic, kind: 'lost-records', atMs })
   }
   return warnings
 }
+
+const matches = (acl: AclBinding, resourceName: string): boolean =>
+  acl.resourceType === AclResource.topic &&
+  aclFilterMatchesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
 
 function bytesBefore(partitions: readonly PartitionRecordRanges[], timeMs: number): number {
   return partitions

@@ -3,7 +3,8 @@
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { FeatureLevel } from '../base/format-level.ts'
-import type { Cluster } from '../client/cluster.ts'
+import { listUsers } from '../client/admin/users.ts'
+import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { retryKafkaRequest } from '../client/retrying.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
@@ -21,6 +22,7 @@ import { describeRestoreStates, createRestoreTopics } from './target-topics.ts'
 import { type RestorePlanWarning, restorePlanWarnings } from './plan-warnings.ts'
 import { authorizationProblems, findClusterLimitProblems } from './preflight.ts'
 import { fetchClusterFeatureLevel, describeUnmetFeatureLevels, restoreLevelRequirements } from './required-level.ts'
+import { planResumedConfigs } from './resumed-configs.ts'
 import { type BackupRecordSizes, backupRecordSizes } from './topic-rounds.ts'
 
 /** Thrown when a restore cannot start. Nothing was changed. */
@@ -39,6 +41,8 @@ export interface RestorePlan {
   readonly missing: readonly TopicToRestore[]
   /** Topics that an earlier run started to restore. */
   readonly begun: readonly TopicToRestore[]
+  /** The configs to set on `begun` topics, by topic name. */
+  readonly configChanges: ReadonlyMap<string, TopicToRestore['configs']>
   /** Topics that an earlier run completed, or that an operator released. */
   readonly complete: readonly TopicToRestore[]
   /** Topics that are not restored because the cluster has other topics with their names. */
@@ -85,10 +89,12 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
   const effective = await EffectiveConfigs.read(cluster, backup.topicDefaults, metadata)
   const wanted = chosen.filter(({ name }) => !existing.has(name))
   const { missing, refusals, leftOut } = await validate(cluster, wanted, effective)
+  const resumed = await planResumedConfigs(cluster, options, { begun, complete })
+  leftOut.push(...resumed.leftOut)
   const hasWork = wanted.length + begun.length + complete.length > 0
   // A name conflict is an error for explicitly requested topics, unless an earlier run restored the topics and only its cleanup is left.
   const isTidying = complete.length > 0 && begun.length === 0 && wanted.length === 0
-  const maySkip = options.topics === undefined ? hasWork : isTidying
+  const maySkip = options.topics === undefined ? hasWork || (await lacksUsers(options, there, metadata)) : isTidying
   const level = await fetchClusterFeatureLevel(cluster)
   const groupConfigs = options.topics === undefined ? metadata.groupConfigs.size : 0
   const requirements = await restoreLevelRequirements(backup, [...begun, ...wanted], groupConfigs)
@@ -98,17 +104,36 @@ export async function planRestore(options: RestorePlanOptions): Promise<RestoreP
     ...conflicts,
     ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${nameConflictAdvice(topic)}`)),
     ...refusals,
+    ...resumed.refusals,
     ...(await findClusterLimitProblems(cluster, there, wanted, clusterWide)),
   ]
   if (reasons.length > 0) throw new RestoreRefused(reasons)
   const own = new Set([...begun, ...complete].map(({ name }) => name))
   const isInUse = there.topics.some(({ name, internal }) => !internal && !own.has(name))
   const nowMs = cluster.env.clock.nowMs()
-  const warnings = await restorePlanWarnings({ backup, missing, effective, nodes, nowMs })
+  const warnings = await restorePlanWarnings({
+    backup,
+    topics: [...resumed.topics, ...missing],
+    acls: [...metadata.accessRules],
+    effective,
+    nodes,
+    nowMs,
+  })
   const bytes = await backupRecordSizes(backup)
-  const topics = { missing, begun, complete, skipped }
+  const topics = { missing, begun, configChanges: resumed.changes, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === FeatureLevel.TRANSACTIONS)
   return { metadata, ...topics, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
+}
+
+/** True after a restore without the key, for example. If the backed-up cluster itself lacks a user, the user was removed on purpose. */
+async function lacksUsers(
+  { cluster, backup }: RestorePlanOptions,
+  { clusterId }: ClusterInfo,
+  { users }: MetadataState,
+): Promise<boolean> {
+  if (users.size === 0 || clusterId === backup.clusterId) return false
+  const existing = new Set((await listUsers(cluster)).map(({ name }) => name))
+  return [...users.keys()].some((name) => !existing.has(name))
 }
 
 /** What an operator can do about a topic whose name is taken. */

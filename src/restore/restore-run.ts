@@ -2,6 +2,7 @@
 
 import type { PointInTimeBackupView } from '../backup/open-backup.ts'
 import { StoreRetrier } from '../backup/store-retrier.ts'
+import { alterConfig } from '../client/admin/configs.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -19,9 +20,11 @@ import type { TransactionAbortedByRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupOffsetsRestorer } from './group-offsets.ts'
 import { deleteRestoredFromConfig, createRestoreTopics } from './target-topics.ts'
+import { forEachPipelined } from './pipelined.ts'
 import { findTopicsWithMissingObjects } from './preflight.ts'
-import type { RestoreFailure } from './restore-failures.ts'
+import { isPerItemRestoreError, type RestoreFailure } from './restore-failures.ts'
 import { planRestore, type RestorePlan } from './restore-plan.ts'
+import { findUnresumableTopics } from './resumed-records.ts'
 import { splitIntoRestoreRounds } from './topic-rounds.ts'
 
 export interface RestoreOptions extends RestoreTopicSelection {
@@ -108,9 +111,11 @@ export class RestoreRun {
     return planRestore(this.#options)
   }
 
-  /** For a dry run: the topics that `run` would fail, as far as that is known without reading records. Throws ObjectStoreError. */
-  expectedFailures({ begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
-    return findTopicsWithMissingObjects(this.#options.store, this.#options.backup, [...begun, ...missing])
+  /** For a dry run: the topics that `run` would fail, as far as that is known without reading all records. Throws as `plan` does. */
+  async expectedFailures({ begun, missing }: RestorePlan): Promise<readonly RestoreFailure[]> {
+    const { store, backup } = this.#options
+    const lacking = await findTopicsWithMissingObjects(store, backup, [...begun, ...missing])
+    return [...lacking, ...(await this.#findUnresumable(withoutFailed(begun, lacking)))]
   }
 
   /** Carries out the plan. After a failure or `end`, the restore can be run again. Throws as `plan` does, and RestoreIncomplete. */
@@ -141,12 +146,11 @@ export class RestoreRun {
     const settings =
       configs === undefined ? undefined : await restoreSecuritySettings(cluster, metadata, configs, this.#failures)
     const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
-    const topics = [...begun, ...missing.filter(({ name }) => !refusedNames.has(name))]
+    const topics = [...(await this.#resume(plan)), ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length
     const positions = await GroupOffsetsRestorer.of(backup, cluster, topics)
     for (const round of splitIntoRestoreRounds(topics, plan.bytes)) await this.#fill(round, plan, positions)
-    const failed = new Set(this.#failures.map(({ what }) => what))
-    const done = topics.filter(({ name }) => !failed.has(`topic ${name}`))
+    const done = withoutFailed(topics, this.#failures)
     const { refused } = positions
     const restored = {
       topics: done.length,
@@ -181,6 +185,26 @@ export class RestoreRun {
     this.#round?.end(this.#reason)
   }
 
+  #findUnresumable(begun: readonly TopicToRestore[]): Promise<readonly RestoreFailure[]> {
+    const throwIfEnded = (): void => {
+      if (this.#reason !== undefined) throw this.#reason
+    }
+    return findUnresumableTopics({ ...this.#options, persist: this.#retrier.persist, throwIfEnded }, begun)
+  }
+
+  /** Prepares the topics that an earlier run began, and returns those that can be continued. */
+  async #resume({ begun, configChanges }: RestorePlan): Promise<readonly TopicToRestore[]> {
+    for (const failure of await this.#findUnresumable(begun)) this.#failures.push(failure)
+    const changed = withoutFailed(begun, this.#failures).filter(({ name }) => configChanges.has(name))
+    await forEachPipelined(changed, ({ name }) =>
+      alterConfig(this.#options.cluster, { type: 'topic', name }, configChanges.get(name)!).catch((error: unknown) => {
+        if (!isPerItemRestoreError(error)) throw error
+        this.#failures.push({ what: `topic ${name}`, error })
+      }),
+    )
+    return withoutFailed(begun, this.#failures)
+  }
+
   async #fill(
     topics: readonly TopicToRestore[],
     { begun, level }: RestorePlan,
@@ -209,4 +233,9 @@ export class RestoreRun {
     if (this.#reason !== undefined) round.end(this.#reason)
     await round.run(topics, new Set(begun), backup)
   }
+}
+
+function withoutFailed(topics: readonly TopicToRestore[], failures: readonly RestoreFailure[]): TopicToRestore[] {
+  const failed = new Set(failures.map(({ what }) => what))
+  return topics.filter(({ name }) => !failed.has(`topic ${name}`))
 }

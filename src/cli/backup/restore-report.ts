@@ -19,6 +19,7 @@ export function restorePlanText(plan: RestorePlan, leftOut: readonly string[]): 
   return textOf([
     ...missing.flatMap((topic) => topicLines(topic, plan)),
     ...begun.map(({ name }) => `${name}: resumes an earlier restore`),
+    ...Array.from(plan.configChanges, ([name, configs]) => `${name}: sets ${configsText(configs)}`),
     ...complete.map(({ name }) => `${name}: restored by an earlier run`),
     `${bytesText(size)} in ${plural(topics.length, 'topic')}`,
     ...(plan.hasTransactions
@@ -34,13 +35,11 @@ function topicLines(topic: TopicToRestore, { effective }: RestorePlan): string[]
   const retention = (['cleanup.policy', 'retention.ms', 'retention.bytes'] as const).map(
     (config) => `${config}=${effective.valueOf(topic, config)}`,
   )
-  const pinned = Object.entries(effective.pinned(topic)).map(([key, value]) => `${key}=${value}`)
+  const pinned = configsText(effective.pinned(topic))
   const from = name === formerName ? '' : ` (from ${formerName})`
   return [
     `${name}${from}: ${plural(partitions, 'partition')}, ${plural(replicationFactor, 'replica')}, ${retention.join(', ')}`,
-    ...(pinned.length === 0
-      ? []
-      : [`  set on the topic, because this cluster's defaults differ: ${pinned.join(', ')}`]),
+    ...(pinned.length === 0 ? [] : [`  set on the topic, because this cluster's defaults differ: ${pinned}`]),
   ]
 }
 
@@ -126,11 +125,21 @@ function linesOf(warning: RestorePlanWarning): string[] {
         'the table (--topic-config chronik.iceberg.mode=off restores without a table)',
     ]
   }
+  if (warning.kind === 'renamed-acls') {
+    return [
+      `other ACLs match ${warning.topic} than ${warning.formerName}, so other users may be able to read it: check "chronik acl list"`,
+    ]
+  }
   if (warning.kind !== 'lost-records') return []
   return [
     `the old cluster lost backed-up records of ${warning.topic}: --at "${formatLocalTime(warning.atMs)}" still has them`,
   ]
 }
+
+const configsText = (configs: TopicToRestore['configs']): string =>
+  Object.entries(configs)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(', ')
 
 const nameOf = ({ name }: TopicToRestore): string => name
 

@@ -64,12 +64,13 @@ test('a second cluster gets the data of the first, and existing data is not over
     dry.out,
     /^orders: 2 partitions, 1 replica, cleanup.policy=delete, retention.ms=604800000, retention.bytes=-1\n\d+ bytes in 1 topic\n/,
   )
-  assert.match(dry.out, /topic\nleft out: users' credentials, because no --key-file was given\n$/)
+  assert.match(dry.out, /topic\nleft out: users' credentials, because no --key-file was given: .*\n$/)
   assert.doesNotMatch((await atNew('topic list')).out, /orders/)
 
-  const restored = await atNew('restore --store STORE --key-file KEY')
+  const restored = await atNew('restore --store STORE')
   assert.equal(restored.code, 0, restored.said)
-  assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +1\n/)
+  assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +0\n/)
+  assert.match((await atNew('restore --store STORE --key-file KEY')).out, /^topics +0,.*\nusers +1\n/s)
   const records = await atNew('consume orders --until-end')
   assert.deepEqual(records.out.trim().split('\n').toSorted(), ['1', '2', '3'])
   const again = await atNew('restore --store STORE --key-file KEY')

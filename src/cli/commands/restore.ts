@@ -115,7 +115,7 @@ async function restoreWith(world: BackupCliContext, options: RestoreOptions, isD
   try {
     const plan = await restore.plan()
     const lacksKey = sealer === undefined && backup.hasSecrets && topics === undefined
-    const users = lacksKey ? ["users' credentials, because no --key-file was given"] : []
+    const users = lacksKey ? ["users' credentials, because no --key-file was given: a run with it adds them"] : []
     if (isDryRun) {
       await world.output.write(restorePlanText(plan, users))
       failures = await restore.expectedFailures(plan)

@@ -103,6 +103,7 @@ export async function alterConfig(
   cluster: Cluster,
   resource: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
+  { validateOnly = false }: { readonly validateOnly?: boolean } = {},
 ): Promise<void> {
   await callController(cluster, true, async (connection) => {
     const answer = await connection.request(incrementalAlterConfigs, () => ({
@@ -117,7 +118,7 @@ export async function alterConfig(
           })),
         },
       ],
-      validateOnly: false,
+      validateOnly,
     }))
     for (const { errorCode, errorMessage } of answer.responses) {
       const { type, name } = resource

@@ -2,13 +2,10 @@
 
 import { crc32c } from '../../base/crc32c.ts'
 import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
-import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
-import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
-import { groupByLeader, clientPartitionKey, type TopicPartition } from '../../client/partition-offsets.ts'
-import { retryKafkaRequest } from '../../client/retrying.ts'
-import { ErrorCode } from '../../protocol/error-codes.ts'
+import { fetchFromLeader } from '../../client/consumer/leader-fetch.ts'
+import type { TopicPartition } from '../../client/partition-offsets.ts'
 import {
   ATTRIBUTES_FIELD_POS,
   crcAt,
@@ -39,7 +36,7 @@ export async function* readStoredBatches(
 ): AsyncGenerator<StoredBatch, undefined> {
   for (let next = offset; ;) {
     const from = next
-    const fetched = await fetchAt(cluster, { ...partition, offset: from }, fetchBytes)
+    const fetched = await fetchFromLeader(cluster, { ...partition, offset: from }, { partitionBytesMax: fetchBytes })
     const filter = new AbortedBatchFilter(fetched.aborted)
     for (let rest = fetched.bytes; rest.length > MAGIC_FIELD_POS;) {
       if (rest[MAGIC_FIELD_POS] !== MAGIC_V2) {
@@ -57,35 +54,6 @@ export async function* readStoredBatches(
     }
     if (next <= from || next >= fetched.lastStableOffset) return undefined
   }
-}
-
-function fetchAt(
-  cluster: Cluster,
-  wanted: TopicPartition & { readonly offset: number },
-  partitionBytesMax: number,
-): Promise<FetchedBatches> {
-  // Keep the default fetch wait, which gives the broker time to read from tiered storage.
-  const options = { ...CONSUMER_DEFAULTS, partitionBytesMax }
-  return retryKafkaRequest(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
-    const [node] = (await groupByLeader(cluster, [wanted])).keys()
-    for (;;) {
-      const response = await fetchBatches(
-        cluster,
-        { node: node!, lane: 'main' },
-        [{ ...wanted, leaderEpoch: -1 }],
-        options,
-      )
-      const fetched = response.get(clientPartitionKey(wanted))
-      // A throttled response is empty, and the connection delays the next request.
-      if (fetched === undefined) continue
-      const context = `fetch of ${wanted.topic}-${wanted.partition} at offset ${wanted.offset}`
-      if (fetched.errorCode !== ErrorCode.NONE) await cluster.refresh([wanted.topic])
-      throwIfError(fetched.errorCode, context)
-      const isLate = fetched.bytes.length === 0 && wanted.offset < fetched.lastStableOffset
-      throwIfError(isLate ? ErrorCode.REQUEST_TIMED_OUT : ErrorCode.NONE, context)
-      return fetched
-    }
-  })
 }
 
 const READS_AT_ONCE = 8

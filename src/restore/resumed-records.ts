@@ -1,0 +1,135 @@
+// Checks that the records which an earlier run restored are those of this backup. With another `--at` or `--copy` they may not be: if
+// the old cluster deleted records in between, the first batch differs, and if it lost and replaced records, the last one does.
+
+import {
+  type PartitionRecordRanges,
+  type PointInTimeBackupView,
+  readRangeWithCrc,
+  type StoredRecordRange,
+} from '../backup/open-backup.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { fetchFromLeader } from '../client/consumer/leader-fetch.ts'
+import { findOffsets } from '../client/partition-offsets.ts'
+import * as header from '../records/batch-header.ts'
+import { isCompactedAt } from '../records/filter.ts'
+import type { BackupRecordReaderOptions } from './backup-record-reader.ts'
+import type { TopicToRestore } from './chosen-topics.ts'
+import { forEachPipelined } from './pipelined.ts'
+import { isPerItemRestoreError, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+
+/** Each comparison holds a record range in memory. */
+const COMPARED_AT_ONCE = 8
+
+interface ComparisonOptions extends Pick<BackupRecordReaderOptions, 'store' | 'persist'> {
+  readonly cluster: Cluster
+  readonly backup: Pick<PointInTimeBackupView, 'pieces'>
+  /** Throws if the restore was interrupted. */
+  throwIfEnded(): void
+}
+
+/** Returns the partly restored topics that this backup can't continue. Changes nothing. Throws ObjectStoreError, RequestError. */
+export async function findUnresumableTopics(
+  options: ComparisonOptions,
+  begun: readonly TopicToRestore[],
+): Promise<readonly RestoreFailure[]> {
+  if (begun.length === 0) return []
+  const stored = await options.backup.pieces(new Set(begun.map(({ formerId }) => formerId)))
+  const byTopic = Map.groupBy(stored.values(), ({ topicId }) => topicId)
+  const errors = new Map<string, Error>()
+  const attempt = async (topic: string, action: () => Promise<void>): Promise<void> => {
+    options.throwIfEnded()
+    try {
+      if (!errors.has(topic)) await action()
+    } catch (error) {
+      if (!isPerItemRestoreError(error)) throw error
+      errors.set(topic, error)
+    }
+  }
+  // The offsets are looked up with higher concurrency, because each topic without a leader takes a whole timeout.
+  const logs: RestoredLog[][] = []
+  await forEachPipelined(begun, ({ name, formerId }) =>
+    attempt(name, async () => void logs.push(await describeLogs(options.cluster, name, byTopic.get(formerId) ?? []))),
+  )
+  const compare = (log: RestoredLog): Promise<void> =>
+    attempt(log.topic, async () => {
+      if (await isPrefixOfBackup(options, log)) return
+      throw new TopicNotRestored(
+        `an earlier run restored other records into partition ${log.stored.partition} than the backup has at this time: ` +
+          'resume with the --at and --copy of that run, or delete the topic and run the restore again',
+      )
+    })
+  await forEachPipelined(logs.flat(), compare, COMPARED_AT_ONCE)
+  return Array.from(errors, ([topic, error]) => ({ what: `topic ${topic}`, error }))
+}
+
+/** A partition's offsets in the cluster, and its records in the backup. */
+interface RestoredLog {
+  readonly topic: string
+  readonly start: number
+  readonly end: number
+  readonly stored: PartitionRecordRanges
+}
+
+async function describeLogs(
+  cluster: Cluster,
+  topic: string,
+  partitions: readonly PartitionRecordRanges[],
+): Promise<RestoredLog[]> {
+  if (partitions.length === 0) return []
+  const placesAt = (at: 'beginning' | 'end') => partitions.map(({ partition }) => ({ topic, partition, at }))
+  const starts = await findOffsets(cluster, placesAt('beginning'))
+  const ends = await findOffsets(cluster, placesAt('end'))
+  return partitions.map((stored, i) => ({ topic, start: starts[i]!.offset, end: ends[i]!.offset, stored }))
+}
+
+async function isPrefixOfBackup(
+  options: ComparisonOptions,
+  { topic, start, end, stored }: RestoredLog,
+): Promise<boolean> {
+  const { cluster } = options
+  const { partition, logStart, next, pieces } = stored
+  if (end <= logStart) return true
+  if (end > next || start > logStart) return false
+  const restored = pieces.filter(({ from, to }) => from < end && to > logStart)
+  for (const which of ['first', 'last'] as const) {
+    const expected = await findBatch(options, restored, { from: logStart, to: end, which })
+    if (expected === undefined) break
+    const offset = Math.max(logStart, header.baseOffsetAt(expected, 0))
+    const { bytes } = await fetchFromLeader(
+      cluster,
+      { topic, partition, offset },
+      { isolation: 'read_uncommitted', partitionBytesMax: 1 },
+    )
+    if (!hasRecordsOf(bytes, expected)) return false
+  }
+  return true
+}
+
+/** Returns the backup's first or last batch of records in an offset range. Transaction markers all look alike, and do not count. */
+async function findBatch(
+  { store, persist }: ComparisonOptions,
+  pieces: readonly StoredRecordRange[],
+  { from, to, which }: { readonly from: number; readonly to: number; readonly which: 'first' | 'last' },
+): Promise<Uint8Array | undefined> {
+  for (const piece of which === 'first' ? pieces : pieces.toReversed()) {
+    const bytes = await persist(() => readRangeWithCrc(store, piece))
+    const found = [...header.batchPositionsIn(bytes)]
+      .filter((at) => header.nextOffsetAt(bytes, at) > from && header.baseOffsetAt(bytes, at) < Math.min(to, piece.to))
+      .filter((at) => header.recordCountAt(bytes, at) > 0 && !header.isControlAt(bytes, at))
+      .at(which === 'first' ? 0 : -1)
+    if (found !== undefined) return bytes.subarray(found)
+  }
+  return undefined
+}
+
+/** Compares the first batches of both buffers, except for the header fields that a restore changes. */
+function hasRecordsOf(actual: Uint8Array, expected: Uint8Array): boolean {
+  if (header.completeBatchSizeAt(actual, 0) === undefined) return false
+  const isEqual = (field: (bytes: Uint8Array, at: number) => number): boolean => field(actual, 0) === field(expected, 0)
+  if (!isEqual(header.baseOffsetAt) || !isEqual(header.nextOffsetAt)) return false
+  // A copy that was made since the earlier run may have the batch in compacted form.
+  if (isCompactedAt(expected, 0)) return header.recordCountAt(actual, 0) >= header.recordCountAt(expected, 0)
+  const recordsIn = (bytes: Uint8Array): Uint8Array =>
+    bytes.subarray(header.BATCH_HEADER_BYTES, header.batchBytesAt(bytes, 0))
+  return isEqual(header.baseTimestampAt) && Buffer.compare(recordsIn(actual), recordsIn(expected)) === 0
+}

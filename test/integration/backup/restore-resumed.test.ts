@@ -1,0 +1,75 @@
+// Tests a restore that is resumed with other options than its first run had.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
+import { describeConfig } from '../../../src/client/admin/configs.ts'
+import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { BackedUpCluster } from '../../../src/server/testing/backed-up.ts'
+import { rewriteResponses, writeBatch } from '../../../src/server/testing/linked.ts'
+import { copyBackupStore, newRestoreRun, readLog } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const A = { topic: 'a', partition: 0 }
+type Options = Parameters<typeof newRestoreRun>[2]
+
+/** Every call simulates the same cluster, with the same topic id. */
+async function backedUp(values: string) {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create('a')
+  const world = await BackedUpCluster.of(cluster)
+  for (const value of values) await cluster.settle(writeBatch(world.client(), A, [value]))
+  await cluster.settle(world.backup().once(), 60_000)
+  return { world, store: await copyBackupStore(world) }
+}
+
+/** Starts a cluster whose restore failed after its first write. */
+async function interrupted(first: MemoryStore) {
+  const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
+  const settle = <T>(promise: Promise<T>) => cluster.settle(promise, 60_000)
+  const planned = async (store: MemoryStore, options: Options = {}) => {
+    const run = await newRestoreRun(cluster, store, options)
+    const plan = await settle(run.plan())
+    return { plan, dryRun: () => settle(run.expectedFailures(plan)), run: () => settle(run.run(plan)) }
+  }
+  const client = cluster.client()
+  rewriteResponses(client, produce, (response) => {
+    Object.assign(response.responses[0]!.partitionResponses[0]!, { errorCode: ErrorCode.INVALID_REQUEST })
+    return response
+  })
+  await assert.rejects((await planned(first, { cluster: client })).run(), /INVALID_REQUEST/)
+  return { client, settle, planned }
+}
+
+test('an earlier --at does not continue a topic that was restored without its trimmed records', async () => {
+  const { world, store: whole } = await backedUp('xyz')
+  await world.cluster.settle(deleteRecordsBefore(world.client(), [{ ...A, offset: 2 }]))
+  await world.cluster.settle(world.backup({ isNewBase: true }).once(), 60_000)
+  const { client, settle, planned } = await interrupted(await copyBackupStore(world))
+  const resumed = await planned(whole)
+  await assert.rejects(resumed.run(), /topic a: an earlier run restored other records/)
+  assert.equal((await resumed.dryRun()).length, 1)
+  await settle(deleteTopic(client, 'a'))
+  await (await planned(whole)).run()
+  assert.equal((await settle(readLog(client, 'a'))).batches.length, 3)
+})
+
+test('a backup that has grown continues a topic, and one with another history does not', async () => {
+  const { client, settle, planned } = await interrupted((await backedUp('xy')).store)
+  await assert.rejects((await planned((await backedUp('xqz')).store)).run(), /restored other records/)
+  await (await planned((await backedUp('xyz')).store)).run()
+  assert.equal((await settle(readLog(client, 'a'))).batches.length, 3)
+})
+
+test('a resumed restore applies --topic-config, refuses a bad one, and names what it leaves out', async () => {
+  const { store } = await backedUp('x')
+  const { client, settle, planned } = await interrupted(store)
+  await assert.rejects(planned(store, { topicConfigs: { 'retention.ms': 'never' } }), /retention.ms/)
+  const topicConfigs = { 'retention.ms': '-1', 'chronik.iceberg.mode': 'raw' }
+  const { leftOut } = await (await planned(store, { topicConfigs, replicationFactor: 3 })).run()
+  assert.match(leftOut.join('\n'), /--replication-factor for topic a.*\n.*the Iceberg table of topic a/)
+  const configs = await settle(describeConfig(client, { type: 'topic', name: 'a' }))
+  assert.equal(configs.find(({ name }) => name === 'retention.ms')!.value, '-1')
+})
