@@ -176,6 +176,8 @@ const sessions: BrokerRequestScript = async (c) => {
   await a.fetch('add the partition again')
   await a.fetch('close with an acknowledgement', { shareSessionEpoch: -1 }, [[1, 1, ACCEPT]])
   await b.take('the rest was released')
+  // When a group loses its last session, Kafka unloads its share partitions, even under a fetch that has just opened a new one.
+  await a.fetch('open while the rest is acquired')
   c.disconnect('b')
   await a.take('a lost connection releases too')
   await a.acknowledge('close by acknowledge', [[2, 2, ACCEPT]], { shareSessionEpoch: -1 })
