@@ -9,7 +9,22 @@ from kafka import KafkaProducer
 
 # The package brings that one along, so it lies there.
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../../src/chaos/clients"))
-from load import Given, Load  # noqa: E402
+from load import Given, Load, access  # noqa: E402
+
+
+def security():
+    """The driver's credentials under kafka-python's config names."""
+    configs = access()
+    if not configs:
+        return {}
+    return {
+        "security_protocol": configs["security.protocol"].upper(),
+        "ssl_cafile": configs["ssl.ca.location"],
+        "sasl_mechanism": configs["sasl.mechanism"],
+        "sasl_plain_username": configs["sasl.username"],
+        "sasl_plain_password": configs["sasl.password"],
+    }
+
 
 logging.disable(logging.CRITICAL)
 given = Given()
@@ -19,6 +34,7 @@ producer = KafkaProducer(
     client_id=given.name,
     request_timeout_ms=min(given.timeout_ms, 30000),
     max_block_ms=min(given.timeout_ms, 60000),
+    **security(),
 )
 
 

@@ -4,6 +4,7 @@
 // the earlier's sequence number and falsely report success. For the same reason, a producer is discarded after a failure.
 
 import kafkajs from 'kafkajs'
+import { readDriverCredentials } from '../../../src/chaos/clients/credentials.ts'
 import { LoadGenerator, parseLoadArguments, type GeneratedRecord } from '../../../src/chaos/clients/load.ts'
 
 interface Waiting {
@@ -21,9 +22,14 @@ const given = parseLoadArguments()
 const { Kafka, logLevel } = kafkajs
 /** kafkajs has no delivery timeout, so choose a retry count that lasts about as long. */
 const retries = Math.ceil(given.timeoutMs / RETRY_MS_MAX) + GROWING_RETRIES
+const credentials = readDriverCredentials()
 const kafka = new Kafka({
   clientId: given.name,
   brokers: given.bootstrap.split(','),
+  ...(credentials && {
+    ssl: { ca: credentials.authorities },
+    sasl: { mechanism: 'scram-sha-512', username: credentials.user, password: credentials.password },
+  }),
   logLevel: logLevel.NOTHING,
   retry: { retries, initialRetryTime: FIRST_RETRY_MS, maxRetryTime: RETRY_MS_MAX },
 })

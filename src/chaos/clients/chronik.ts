@@ -5,10 +5,18 @@ import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { Producer } from '../../client/producer/producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { addressesOf } from './addresses.ts'
+import { readDriverCredentials } from './credentials.ts'
 import { LoadGenerator, parseLoadArguments, NotAcknowledged } from './load.ts'
 
 const given = parseLoadArguments()
-const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(given.bootstrap) })
+const credentials = readDriverCredentials()
+const cluster = new Cluster(nodeEnv(), {
+  bootstrap: addressesOf(given.bootstrap),
+  ...(credentials && {
+    tls: { authorities: credentials.authorities },
+    login: { mechanism: 'SCRAM-SHA-512', user: credentials.user, password: credentials.password },
+  }),
+})
 const producer = new Producer(cluster, {
   acks: given.acks,
   deliveryTimeoutMs: given.timeoutMs,

@@ -12,10 +12,7 @@ export interface LoadDriverOptions extends Omit<LoadArguments, 'acks'> {
   readonly client: LoadClientTraits
   /** The producer's `linger.ms`, or undefined for the client's default. librdkafka and Java only. */
   readonly lingerMs?: number
-  /**
-   * The path, without extension, of the client's authentication configs: `.kcat` for librdkafka and `.properties` for Java. Other
-   * clients ignore it.
-   */
+  /** The path, without extension, of the client's authentication configs: `.properties` for Java, and `.kcat` for the others. */
   readonly accessFiles?: string
 }
 

@@ -3,6 +3,7 @@
 
 import { Limiter } from '../../env/limiter.ts'
 import { run } from '../processes/process.ts'
+import { credentialsFile } from './credentials.ts'
 import { LoadGenerator, parseLoadArguments, NotAcknowledged, type GeneratedRecord } from './load.ts'
 
 const AT_ONCE_MAX = 64
@@ -10,6 +11,8 @@ const AT_ONCE_MAX = 64
 const END_GRACE_MS = 10_000
 
 const given = parseLoadArguments()
+const configFile = credentialsFile()
+const credentials = configFile === undefined ? [] : ['-F', configFile]
 const turns = new Limiter(AT_ONCE_MAX)
 
 async function produce({ partition, key, value }: GeneratedRecord): Promise<number> {
@@ -22,7 +25,7 @@ async function produce({ partition, key, value }: GeneratedRecord): Promise<numb
   ]
   const how = [...settings.flatMap((setting) => ['-X', setting]), '-k', key, '-D', '\\x1e']
   const timeoutMs = given.timeoutMs + END_GRACE_MS
-  const done = await run('kcat', [...where, ...how], { input: value, timeoutMs })
+  const done = await run('kcat', [...credentials, ...where, ...how], { input: value, timeoutMs })
   if (done.code === 0 && !/Delivery failed/.test(done.stderr)) return -1
   const text = done.stderr.trim().split('\n').at(-1) ?? ''
   throw new NotAcknowledged('unknown', text === '' ? `ended with ${done.code}` : text)

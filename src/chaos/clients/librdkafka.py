@@ -1,20 +1,8 @@
 """confluent_kafka (librdkafka), idempotent and otherwise stock, as a driver of load (load.ts tells the protocol)."""
 
-import os
-
 from confluent_kafka import Producer
 
-from load import Given, Load
-
-
-def access():
-    """What DriverOptions.accessFiles names, but for where the cluster is."""
-    files = os.environ.get("LOAD_ACCESS")
-    if files is None:
-        return {}
-    with open(files + ".kcat") as lines:
-        pairs = [line.rstrip("\n").split("=", 1) for line in lines if "=" in line and line[0] != "#"]
-    return {name: value for name, value in pairs if name != "bootstrap.servers"}
+from load import Given, Load, access
 
 
 def serve(settings):

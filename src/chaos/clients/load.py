@@ -6,6 +6,16 @@ import threading
 import time
 
 
+def access():
+    """The librdkafka configs in LoadDriverOptions.accessFiles, without the bootstrap servers."""
+    files = os.environ.get("LOAD_ACCESS")
+    if files is None:
+        return {}
+    with open(files + ".kcat") as lines:
+        pairs = [line.rstrip("\n").split("=", 1) for line in lines if "=" in line and line[0] != "#"]
+    return {name: value for name, value in pairs if name != "bootstrap.servers"}
+
+
 class Given:
     """The command line."""
 

@@ -36,6 +36,8 @@ export const enableSecurityScenario: Scenario = {
     await movedLoad.stop()
     bench.requireAcknowledged('without a login', before.deliveries)
     bench.requireAcknowledged('with a login', moved.deliveries)
+    // The check above excuses every failure of a client that does not retry.
+    if (moved.settled.ok === 0) bench.problem('with a login: no record was acknowledged')
     bench.figures.add('records acknowledged meanwhile', before.settled.ok + moved.settled.ok)
     // Reopen the cluster, because the clients of the final check do not authenticate.
     await restartAll(bench, files.both, { commandConfig: files.admin })
