@@ -96,6 +96,26 @@ test('each partition has its own error', async (t) => {
   assert.equal(past.responses[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
 })
 
+test('FindCoordinator ends the long poll before it on its connection, and no other', async (t) => {
+  const unavailable = { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage: null, partition: -1 }
+  const rig = await openBrokerRigForTest(t, { groups: { findCoordinator: () => Promise.resolve(unavailable) } })
+  const [client, other, producer] = [await rig.connect(), await rig.connect(), await rig.connect()]
+  await rig.createTopic('idle')
+  const poll = async (consumer: typeof client) => {
+    const { responses } = await consumer.send(APIS.Fetch, 11, fetchRequest('idle', 0, { maxWaitMs: 3_600_000 }))
+    const { errorCode, highWatermark } = responses[0]!.partitions[0]!
+    assert.equal(errorCode, ErrorCode.NONE)
+    return highWatermark
+  }
+  const [elsewhere, before] = [poll(other), poll(client)]
+  const found = client.send(APIS.FindCoordinator, 2, { key: 'group', keyType: 0 })
+  const after = poll(client)
+  assert.equal((await found).errorCode, unavailable.errorCode)
+  assert.equal(await before, 0)
+  await produce(producer, 'idle', batchOf(['a']))
+  assert.deepEqual([await elsewhere, await after], [1, 1])
+})
+
 test('responses leave in request order, and requests do not wait for commits', async (t) => {
   const rig = await openBrokerRigForTest(t)
   const client = await rig.connect()

@@ -101,6 +101,7 @@ export interface RequestOrigin extends Pick<
   | 'login'
   | 'isMisrouted'
   | 'onKeyedProduce'
+  | 'pendingFetches'
   | 'onConnectionClosed'
 > {
   /** Called when a request that was not accepted immediately becomes accepted, before it completes. */
@@ -306,6 +307,7 @@ export class Dispatcher {
       connectedAtMs: from.connectedAtMs,
       onKeyedProduce: from.onKeyedProduce,
       isMisrouted: from.isMisrouted,
+      pendingFetches: from.pendingFetches,
       onConnectionClosed: from.onConnectionClosed,
     }
     const served = api ?? this.#apiVersions

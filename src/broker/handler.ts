@@ -2,6 +2,7 @@
 // that the connection may start the next one, and *completed* once its response can be written. Responses are always sent in request
 // order.
 
+import type { Bag } from '../base/bag.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { SaslLogin } from './login/login.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
@@ -53,6 +54,8 @@ export interface RequestContext extends Requester {
   readonly isMisrouted: () => boolean
   /** Reports an acknowledged produce request for several partitions, outside a transaction (`produce-coalescer.ts`). */
   readonly onKeyedProduce?: (() => void) | undefined
+  /** The connection's Fetch requests that have not completed. Each delays the responses to all later requests. */
+  readonly pendingFetches: Bag<{ expedite(): void }>
   /** Calls `callback` once if the connection closes. Returns a function that unregisters it. */
   onConnectionClosed(callback: () => void): () => void
 }

@@ -41,6 +41,7 @@ export class ClientSession {
       onAccepted: hooks.onAccepted,
       onKeyedProduce: hooks.onKeyedProduce,
       isMisrouted: hooks.isMisrouted,
+      pendingFetches: new Bag(),
       onConnectionClosed: (callback) => {
         const placed = this.#closeListeners.add(callback)
         return () => this.#closeListeners.remove(placed)

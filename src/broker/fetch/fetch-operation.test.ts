@@ -54,6 +54,24 @@ test('a fetch whose client left while it read from disk does not begin to wait',
   assert.equal(longPolls.size, 0)
 })
 
+test('a fetch that is expedited while it reads from disk returns its records, and does not begin to wait', async (t) => {
+  const log = new SlowLog()
+  const { partition } = createPartitionFixture({ log })
+  const batch = batchOf(['a'])
+  await expectAccepted(partition, batch).completed
+  const disk = Promise.withResolvers<void>()
+  log.disk = disk.promise
+  const { begin, set, longPolls } = createSessionlessTestFetch(t, [partition], { minBytes: 10_000 })
+  const fetch = begin()
+  const running = fetch.run()
+  fetch.expedite()
+  disk.resolve()
+  await new Promise(setImmediate)
+  assert.equal(longPolls.size, 0)
+  await running
+  assert.equal(set.pending[0]?.answer?.records?.bytes, batch.length)
+})
+
 test('a leadership that is lost while another partition is read from disk ends the fetch', async (t) => {
   const log = new SlowLog()
   const slow = createPartitionFixture({ log }).partition

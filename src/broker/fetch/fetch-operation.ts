@@ -46,6 +46,7 @@ export class FetchOperation implements ActiveFetch {
   #waiting: PromiseWithResolvers<void> | undefined
   #deadline: PendingDeadline | undefined
   #probeTimer: Timer | undefined
+  #isExpedited = false
   #state: 'running' | 'ended' | 'superseded' = 'running'
 
   constructor({ services, set, limits, source }: FetchOperationOptions) {
@@ -83,6 +84,12 @@ export class FetchOperation implements ActiveFetch {
     this.#reader.cancel()
     this.#set.detach()
     this.#stopWaiting()?.resolve()
+  }
+
+  /** Makes the fetch respond with what is readable now, as if its wait had expired. */
+  expedite(): void {
+    this.#isExpedited = true
+    this.#finish()
   }
 
   supersede(): void {
@@ -126,7 +133,7 @@ export class FetchOperation implements ActiveFetch {
     const awaitsRemote = this.#reader.remote?.isWaiting === true
     const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
     const isEnough = sum >= limits.minBytes && (sum > 0 || !awaitsRemote)
-    if (this.#set.isEmpty || waitMs <= 0 || isEnough) return undefined
+    if (this.#set.isEmpty || waitMs <= 0 || isEnough || this.#isExpedited) return undefined
     this.#readableBytes = sum
     return this.#wait(waitMs)
   }

@@ -40,7 +40,8 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
     'the leader reports `OFFSET_OUT_OF_RANGE` or a diverging epoch. A follower that does not serve a consumer ' +
     'redirects it to the leader. Kafka brokers cannot replicate from a Chronik node. The fetch sessions ' +
     'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session. A response in a ' +
-    'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`.'
+    'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`. A fetch stops waiting ' +
+    'when a FindCoordinator request arrives on its connection.'
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<FetchResponse> {
     if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) {
@@ -118,6 +119,7 @@ class FetchCall implements FetchSource {
   async #respondAfter(running: Promise<void>): Promise<HandlerOutcome<FetchResponse>> {
     const operation = this.#operation
     const unsubscribe = this.#context.onConnectionClosed(() => operation.abort())
+    const pending = this.#context.pendingFetches.add(operation)
     try {
       await running
       if (operation.state === 'running') return this.#respond()
@@ -125,6 +127,7 @@ class FetchCall implements FetchSource {
       return emptyResponse(ErrorCode.INVALID_FETCH_SESSION_EPOCH, this.#session.id)
     } finally {
       unsubscribe()
+      this.#context.pendingFetches.remove(pending)
       operation.abort()
     }
   }

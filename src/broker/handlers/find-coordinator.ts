@@ -39,6 +39,9 @@ export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
+    // If this response waits behind a long poll, librdkafka's retried OffsetCommit makes it discard the new coordinator and ask again.
+    // That can repeat until the member's session expires (decision 0081).
+    context.pendingFetches.forEach((fetch) => fetch.expedite())
     const keys = keysOf(context, request)
     const found = keys.map((key) => this.#find(context, request.keyType, key))
     return answer(context, await Promise.all(found))
