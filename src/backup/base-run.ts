@@ -267,10 +267,11 @@ export class BackupBaseRun {
     this.#draft = new ChunkDraft()
     this.#bufferSpace.wake()
     const { persist } = this.#retrier
+    const writtenBefore = this.#writer.written
     await this.#writer.write(draft, this.#parts.drain(), { upToMs, persist })
     this.#hasStoredOwnOffsets = hasOwnOffsets
     this.#written.wake()
-    counts.chunks.add()
+    counts.chunks.add(this.#writer.written - writtenBefore)
     counts.recordBytes.add(draft.bytes)
   }
 

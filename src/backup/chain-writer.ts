@@ -7,7 +7,7 @@ import { encodeVersioned } from '../protocol/message.ts'
 import { type DecodedIndexPage, type ChainTail } from './chain.ts'
 import {
   ConcatenatedObjectBody,
-  type ChunkDraft,
+  ChunkDraft,
   type ClusterStateUpdate,
   type ClusterStateLocations,
 } from './chunk-draft.ts'
@@ -20,7 +20,7 @@ import {
 } from './chunk-index.ts'
 import { decodeBackupOffsets } from './cluster-state.ts'
 import { listChunkIds } from './lists.ts'
-import { chunkFolder, newChunkId, indexPageFolder, parseChunkId } from './names.ts'
+import { chunkFolder, newChunkId, indexPageFolder, parseChunkId, type ParsedChunkId } from './names.ts'
 import { encodeBackupTrailer, isDamagedBackupError } from './object-footer.ts'
 import { readRangeWithCrc } from './open-backup.ts'
 import { BackupPositions } from './positions.ts'
@@ -68,6 +68,8 @@ export class ChunkChainWriter {
   #unpaged: WrittenChunk[]
   /** The id of an early chunk, checked periodically to detect that this backup copy has been deleted. */
   #witness: string | null
+  /** The number of this writer's first chunk, and when it opened the copy. Undefined if the copy was empty. */
+  readonly #resumed: { readonly number: number; readonly atMs: number } | undefined
   #written = 0
   #writerCheckedMs: number
   #upToMs: number
@@ -83,6 +85,7 @@ export class ChunkChainWriter {
     this.#number = word === null ? 0 : parseChunkId(word)!.number + 1
     this.#previous = word
     this.#witness = word
+    this.#resumed = tail && { number: this.#number, atMs: options.env.clock.nowMs() }
     const { metadata = null, secrets = null, offsets = null } = index ?? {}
     this.#state = { metadata, secrets: options.leavesOutSecrets === true ? null : secrets, offsets }
     this.#topicDefaults = index?.topicDefaults ?? null
@@ -96,6 +99,11 @@ export class ChunkChainWriter {
   /** The `upToMs` of the last chunk. -1 until the first copy is complete. */
   get upToMs(): number {
     return this.#upToMs
+  }
+
+  /** How many chunks this writer has written. */
+  get written(): number {
+    return this.#written
   }
 
   /** True while a chunk is being uploaded. */
@@ -126,7 +134,7 @@ export class ChunkChainWriter {
     }
   }
 
-  /** Appends one chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
+  /** Appends `draft` as a chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
   async write(
     draft: ChunkDraft,
     parts: ClusterStateUpdate,
@@ -134,7 +142,12 @@ export class ChunkChainWriter {
   ): Promise<ChunkIndex> {
     this.#isWriting = true
     try {
-      return await this.#write(draft, parts, how)
+      const isResuming = this.#number === this.#resumed?.number
+      const index = await this.#write(draft, parts, how)
+      // The store may complete a killed predecessor's last upload at any time, and that chunk would win the tie with this one. An
+      // empty chunk makes this chain the longer one.
+      if (isResuming) await this.#write(new ChunkDraft(), {}, how)
+      return index
     } finally {
       this.#isWriting = false
     }
@@ -197,7 +210,7 @@ export class ChunkChainWriter {
     await persist(async () => {
       const number = this.#number - 1
       const words = await listChunkIds(store, chunkFolder(folder), number)
-      isBehind = words.some((one) => one.number > number || one.word < own)
+      isBehind = words.some((one) => one.number > number || (one.word < own && !this.#isLateUpload(one)))
       isDeleted = !(await exists(store, `${chunkFolder(folder)}${this.#witness ?? own}`))
     })
     if (isDeleted) {
@@ -211,6 +224,11 @@ export class ChunkChainWriter {
         `another process is writing to ${folder}, so this one stops: run one backup process for each --name`,
       )
     }
+  }
+
+  /** Whether the chunk was still being uploaded when this writer opened the copy. It is then no sign that its writer is alive. */
+  #isLateUpload({ number, timeMs }: ParsedChunkId): boolean {
+    return number === this.#resumed?.number && timeMs < this.#resumed.atMs
   }
 }
 

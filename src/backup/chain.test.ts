@@ -43,7 +43,8 @@ test('a writer resumes where another one stopped, also across pages', async () =
   }
   assert.equal(
     [...store.objects.keys()].filter((name) => name.startsWith(indexPageFolder(TEST_BACKUP_BASE_FOLDER))).length,
-    3,
+    4,
+    '10 chunks with records and 4 empty ones fill 4 pages',
   )
   const expected = Array.from({ length: 10 }, (_, i) => [i * 2, i * 2 + 2])
   assert.deepEqual(await offsetsOf(store), expected)
@@ -67,6 +68,49 @@ test('of two concurrent writers the one that is behind stops, and the winning ch
   ])
   assert.deepEqual(await damageOf(store), [])
 })
+
+/** A copy with offsets 0 and 1, whose writer has sent offset 2 in an upload that the store completes only with `land`. */
+async function copyWithPendingUpload() {
+  const store = new MemoryStore()
+  const clock = new FakeClock({ nowMs: 1_000 })
+  const open = (seed: number) => openWriter(store, { env: { ...writerEnv(seed), clock } })
+  const earlier = await open(1)
+  await writeChunk(earlier, [testRecordRange(0, 2)])
+  await writeChunk(earlier, [testRecordRange(2, 3)])
+  const [name, content] = [...store.objects].at(-1)!
+  store.objects.delete(name)
+  clock.stall(1_000)
+  return { store, clock, earlier, open, land: () => store.objects.set(name, content) }
+}
+
+for (const when of ['before', 'after']) {
+  test(`a killed writer's upload that lands ${when} its successor's only write neither stops nor hides it`, async () => {
+    const { store, open, land } = await copyWithPendingUpload()
+    const successor = await open(2)
+    if (when === 'before') land()
+    await writeChunk(successor, [testRecordRange(2, 9)])
+    if (when === 'after') land()
+    assert.deepEqual(await offsetsOf(store), [
+      [0, 2],
+      [2, 9],
+    ])
+    assert.deepEqual(await damageOf(store), [])
+  })
+}
+
+for (const wasUploading of [true, false]) {
+  test(`a second writer yields to one that keeps writing, and was ${wasUploading ? 'uploading' : 'idle'} at its start`, async () => {
+    const { store, clock, earlier, open, land } = await copyWithPendingUpload()
+    if (!wasUploading) land()
+    const second = await open(2)
+    if (wasUploading) land()
+    await writeChunk(earlier, [testRecordRange(3, 4)])
+    clock.stall(1_000)
+    await assert.rejects(writeChunk(second, []), WrittenByOther)
+    await writeChunk(earlier, [testRecordRange(4, 5)])
+    assert.deepEqual((await offsetsOf(store)).at(-1), [4, 5])
+  })
+}
 
 test('a backup can be opened as of a point in time', async () => {
   const store = new MemoryStore()

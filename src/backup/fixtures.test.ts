@@ -154,7 +154,9 @@ test('the fixture backup-v1 is read, with its transactions and its share group',
     for await (const { object } of backup.chunks()) {
       versions.push(peekVersion(indexFromObjectTail(await store.get(object), object)))
     }
-    assert.deepEqual(versions, [0, 0, 0, 1, 1], 'only what version 0.2.0 must refuse has version 1')
+    // Each chunk of version 1 is the first of a resumed writer, which adds an empty chunk. The fixture's writer added none.
+    const expected = store === written ? [0, 0, 0, 1, 0, 1, 0] : [0, 0, 0, 1, 1]
+    assert.deepEqual(versions, expected, 'only what version 0.2.0 must refuse has version 1')
   }
 })
 
