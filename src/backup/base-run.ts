@@ -268,7 +268,11 @@ export class BackupBaseRun {
     this.#bufferSpace.wake()
     const { persist } = this.#retrier
     const writtenBefore = this.#writer.written
-    await this.#writer.write(draft, this.#parts.drain(), { upToMs, persist })
+    // The first chunk alone never completes a copy. If this process is killed and that upload lands late, a complete copy would hide
+    // the older one, which the next process has continued meanwhile.
+    const isSplit = this.#writer.isEmpty && upToMs >= 0
+    await this.#writer.write(draft, this.#parts.drain(), { upToMs: isSplit ? -1 : upToMs, persist })
+    if (isSplit) await this.#writer.write(new ChunkDraft(), {}, { upToMs, persist })
     this.#hasStoredOwnOffsets = hasOwnOffsets
     this.#written.wake()
     counts.chunks.add(this.#writer.written - writtenBefore)

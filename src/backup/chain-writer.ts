@@ -43,6 +43,11 @@ interface WrittenChunk {
   readonly index: Uint8Array
 }
 
+interface WriteOptions {
+  readonly upToMs: number
+  readonly persist: RetryStoreAction
+}
+
 export interface ChunkChainWriterOptions {
   readonly store: ObjectStore
   readonly env: { readonly clock: Clock; readonly random: Random }
@@ -101,6 +106,11 @@ export class ChunkChainWriter {
     return this.#upToMs
   }
 
+  /** True until the copy has a chunk. */
+  get isEmpty(): boolean {
+    return this.#previous === null
+  }
+
   /** How many chunks this writer has written. */
   get written(): number {
     return this.#written
@@ -135,18 +145,16 @@ export class ChunkChainWriter {
   }
 
   /** Appends `draft` as a chunk. `persist` retries each store request until it succeeds. Throws WrittenByOther. */
-  async write(
-    draft: ChunkDraft,
-    parts: ClusterStateUpdate,
-    how: { readonly upToMs: number; readonly persist: RetryStoreAction },
-  ): Promise<ChunkIndex> {
+  async write(draft: ChunkDraft, parts: ClusterStateUpdate, how: WriteOptions): Promise<ChunkIndex> {
     this.#isWriting = true
     try {
       const isResuming = this.#number === this.#resumed?.number
-      const index = await this.#write(draft, parts, how)
+      const stamped = { ...how, writtenMs: this.#options.env.clock.nowMs() }
+      const index = await this.#write(draft, parts, stamped)
       // The store may complete a killed predecessor's last upload at any time, and that chunk would win the tie with this one. An
-      // empty chunk makes this chain the longer one.
-      if (isResuming) await this.#write(new ChunkDraft(), {}, how)
+      // empty chunk makes this chain the longer one. It has the same time, so that no point in time sees the tie.
+      if (isResuming) await this.#write(new ChunkDraft(), {}, stamped)
+      if (this.#isPageDue) await this.#writePage(this.#previous!, how.persist)
       return index
     } finally {
       this.#isWriting = false
@@ -156,10 +164,9 @@ export class ChunkChainWriter {
   async #write(
     draft: ChunkDraft,
     parts: ClusterStateUpdate,
-    { upToMs, persist }: { readonly upToMs: number; readonly persist: RetryStoreAction },
+    { upToMs, persist, writtenMs }: WriteOptions & { readonly writtenMs: number },
   ): Promise<ChunkIndex> {
     const { store, env, folder, clusterId } = this.#options
-    const writtenMs = env.clock.nowMs()
     const word = newChunkId(this.#number, writtenMs, env.random)
     const { topicDefaults = this.#topicDefaults } = parts
     const facts = { clusterId, previous: this.#previous, writtenMs, upToMs, topicDefaults }
@@ -175,12 +182,13 @@ export class ChunkChainWriter {
     this.#upToMs = upToMs
     this.#unpaged.push({ word, bytes: body.bytes, index: encodedIndex })
     await this.#checkForOtherWriters(word, persist)
+    return index
+  }
+
+  get #isPageDue(): boolean {
     const indexBytes = this.#unpaged.reduce((sum, { index: one }) => sum + one.length, 0)
     const { pageChunks = PAGE_CHUNKS } = this.#options
-    if (this.#unpaged.length >= pageChunks || indexBytes >= PAGE_INDEX_BYTES) {
-      await this.#writePage(word, persist)
-    }
-    return index
+    return this.#unpaged.length >= pageChunks || indexBytes >= PAGE_INDEX_BYTES
   }
 
   async #writePage(word: string, persist: RetryStoreAction): Promise<void> {

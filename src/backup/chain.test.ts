@@ -112,6 +112,26 @@ for (const wasUploading of [true, false]) {
   })
 }
 
+test("a late upload does not change the copy as of the time of its successor's first write", async () => {
+  const { store, clock, open, land } = await copyWithPendingUpload()
+  const put = store.put.bind(store)
+  store.put = (name, body) => put(name, body).then(() => clock.stall(100))
+  const atMs = clock.nowMs()
+  await writeChunk(await open(2), [testRecordRange(2, 9)], { upToMs: 7 })
+  land()
+  assert.equal((await openChainTail(store, TEST_BACKUP_BASE_FOLDER, atMs))?.head.index.upToMs, 7)
+})
+
+test('the longest chain is read, even if a shorter one has the newest page', async () => {
+  const [store, abandoned] = [new MemoryStore(), new MemoryStore()]
+  const loser = await openWriter(abandoned, { env: writerEnv(1), pageChunks: 2 })
+  for (let i = 0; i < 3; i++) await writeChunk(loser, [testRecordRange(i, i + 1)])
+  const winner = await openWriter(store, { env: writerEnv(2) })
+  for (let i = 0; i < 4; i++) await writeChunk(winner, [testRecordRange(i, i + 1)])
+  for (const [name, content] of abandoned.objects) store.objects.set(name, content)
+  assert.deepEqual((await offsetsOf(store)).at(-1), [3, 4])
+})
+
 test('a backup can be opened as of a point in time', async () => {
   const store = new MemoryStore()
   const env = writerEnv()

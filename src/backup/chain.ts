@@ -68,7 +68,8 @@ export async function openChainTail(
       throw new MissingChunkError(folder, missing)
     }
     const chunks = chainAfter(last?.word ?? null, read)
-    if (listed.length > 0 && chunks.length === 0) continue
+    const isOvertaken = listed.some(({ number }) => number >= from + chunks.length)
+    if (isOvertaken) continue
     const known = last === undefined ? undefined : await readPage(store, folder, last.word)
     const head = chunks.at(-1) ?? known?.chunks.at(-1)
     return head === undefined ? undefined : { folder, page: known, chunks, head }

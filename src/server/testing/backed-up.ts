@@ -92,12 +92,12 @@ export class BackedUpCluster {
   }
 
   /** Sends records sequentially until `isOver` returns true. Resolves when the last one has settled. */
-  async produce(topic: string, partitions: number, isOver: () => boolean): Promise<void> {
+  async produce(topic: string, partitions: number, isOver: () => boolean, valueBytesMin = 0): Promise<void> {
     const client = this.client()
     const producer = new Producer(client, { lingerMs: 0, autoCreateTopics: false })
     for (let i = 0; !isOver(); i++) {
       const partition = i % partitions
-      const value = `${topic} ${i}`
+      const value = `${topic} ${i}`.padEnd(valueBytesMin)
       const record = { topic, partition, key: null, value: new TextEncoder().encode(value) }
       const topicId = client.topic(topic)?.topicId
       try {

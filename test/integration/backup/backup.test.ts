@@ -11,6 +11,7 @@ import { setPassword } from '../../../src/client/admin/users.ts'
 import { fetchPositionKey } from '../../../src/client/consumer/fetch-session.ts'
 import { encodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
+import { sleepFor } from '../../../src/env/retry.ts'
 import { type AclBinding, PatternType, Permission, ACL_WILDCARD } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../src/security/acl-operations.ts'
 import { SecretSealer } from '../../../src/security/sealed.ts'
@@ -41,6 +42,29 @@ test('one run copies what existed when it began, and the next run copies what wa
     const { problems, partitions } = await cluster.settle(verifyBackup(world.store, opened, {}))
     assert.deepEqual([problems, partitions], [[], 3])
   }
+})
+
+test("a new copy's first upload that lands late does not hide what the next run has backed up", async (t) => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create('orders')
+  const world = await BackedUpCluster.of(cluster)
+  await cluster.settle(world.backup().once(), 60_000)
+  // With fetches that fill early, and metadata that is slower than the group offsets, everything is read before the first chunk is due.
+  const source = metadataSourceOf(cluster)
+  const { timers } = cluster.simulation.host('slow').boot()
+  const metadata: typeof source = { read: (asked) => sleepFor(timers, 300).then(() => source.read(asked)) }
+  const put = t.mock.method(world.store, 'put', () => Promise.reject(new Error('killed')))
+  const producing = world.produce('orders', 1, () => world.acknowledged.length >= 150, 80_000)
+  await assert.rejects(cluster.settle(world.backup({ isNewBase: true, metadata }).once(), 60_000), /killed/)
+  const [name, body] = put.mock.calls[0]!.arguments
+  put.mock.restore()
+  await cluster.settle(producing)
+  const startedMs = world.nowMs
+  await cluster.settle(world.backup().once(), 60_000)
+  await cluster.settle(world.store.put(name!, body!))
+  const opened = (await cluster.settle(world.open()))!
+  assert.ok(opened.upToMs >= startedMs, `${startedMs - opened.upToMs} ms are hidden`)
+  assert.deepEqual(await cluster.settle(world.missing(opened)), [])
 })
 
 test('a partition whose log start moves faster than a fetch waits does not hold the backup up', async () => {
@@ -260,6 +284,8 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
     await create('first')
     let backup = world.backup()
     let running = backup.continuously()
+    // Let the backup start before injecting faults, because it does not retry a store that is unavailable at startup.
+    await cluster.pass(100)
     for (let i = 0; i < 6; i++) {
       if (i === 2) await create('second')
       if (i === 4) {
@@ -269,15 +295,18 @@ test('nothing is missing after node deaths, leader moves, topic churn, a store o
       if (chance.below(3) === 0) {
         backup.end()
         await cluster.settle(running, 60_000)
+        // The command line waits out an election at its start, but the test's metadata source does not.
+        const hasMetadata = (id: number) => cluster.node(id).admin.metadataCopy({ secrets: false }).ok
+        await cluster.until('every node knows the controller', () => cluster.up.every(hasMetadata))
         backup = world.backup()
         running = backup.continuously()
-        // Let the backup start before injecting faults, because it does not retry a store that is unavailable at startup.
         await cluster.pass(100)
       }
       const names = Object.keys(EVENTS)
       await EVENTS[names[chance.below(names.length)]!]!(world)
     }
-    await cluster.pass(10_000)
+    // After a long store outage, the retry takes up to 12 s, and the chunk after it 3 s.
+    await cluster.pass(16_000)
     const behindMs = world.nowMs - backup.upToMs
     assert.ok(behindMs <= 10_000, `seed ${seed}: ${behindMs} ms behind`)
     isOver = true
