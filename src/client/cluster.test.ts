@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
-import { createTopic } from './admin/topics.ts'
+import { createTopic, listTopics } from './admin/topics.ts'
 import { Cluster } from './cluster.ts'
 import { FakeBroker } from './testing/fake-broker.ts'
 
@@ -47,4 +47,19 @@ test('closing the client ends a connection that a frozen node has accepted', asy
   await simulation.settle(failed, { withinMs: 1000 })
   await simulation.settle(new Promise<void>((resolve) => simulation.after(500, resolve)))
   assert.equal(closes, 1)
+})
+
+test('the empty metadata of a starting broker does not mean that the topics are gone', async () => {
+  const simulation = new Simulation(1)
+  const address = { host: 'broker', port: 9092 }
+  let emptyResponses = 3
+  const options = { ...address, topics: { orders: 1 }, isStarting: () => emptyResponses-- > 0 }
+  await simulation.settle(new FakeBroker(simulation.host(address.host).boot(), options).start())
+  const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [address] })
+  const topics = await simulation.settle(listTopics(cluster), { withinMs: 10_000 })
+  assert.deepEqual(
+    topics.map(({ name }) => name),
+    ['orders'],
+  )
+  cluster.close()
 })

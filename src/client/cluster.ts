@@ -4,11 +4,12 @@
 import type { Brand } from '../base/brand.ts'
 import type { NetAddress } from '../env/network.ts'
 import { raceTimeout } from '../env/retry.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { StaleTopicIdTracker } from './incarnations.ts'
 import type { ClientEnv } from './client-env.ts'
-import { ClientError, RequestError, throwIfError } from './client-error.ts'
+import { ClientError, KafkaError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS, formatBrokerAddress, type ConnectionOptions } from './connection.ts'
 
 /** After a node is silent for this long, the client also tries other nodes. A silent leader is replaced in about a second. */
@@ -287,6 +288,10 @@ export class Cluster {
       connection.request(metadata, () => ({ topics: names, allowAutoTopicCreation: options.autoCreate === true })),
     )
     throwIfError(answer.errorCode, 'metadata')
+    // A Kafka broker with ZooKeeper answers before it has heard from the controller, and then reports every topic as unknown.
+    if (answer.brokers.length === 0 && answer.controllerId < 0) {
+      throw new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, 'metadata', 'the broker is starting and has no metadata yet')
+    }
     return this.#applyMetadata(answer, topics)
   }
 

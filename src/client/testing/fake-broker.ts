@@ -40,6 +40,8 @@ export interface FakeBrokerOptions {
   readonly leader?: () => { readonly nodeId: number; readonly epoch: number }
   /** The controller that this broker reports. Defaults to itself. */
   readonly controllerId?: () => number
+  /** While this returns true, metadata responses are empty. */
+  readonly isStarting?: () => boolean
 }
 
 const APIS: readonly AnyApi[] = [apiVersions, metadata, initProducerId, produce, listOffsets, fetch, createTopics]
@@ -155,6 +157,7 @@ export class FakeBroker {
   }
 
   #metadata(request: RequestOf<typeof metadata>): ResponseInputOf<typeof metadata> {
+    if (this.#options.isStarting?.() === true) return { brokers: [], controllerId: -1, topics: [] }
     const { host, port, topics, peers = [] } = this.#options
     const nodeId = this.#nodeId
     const leader = this.#options.leader?.() ?? { nodeId, epoch: 0 }

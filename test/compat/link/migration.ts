@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
+import { pythonWithNewestClients } from '../../../harness/install/provide.ts'
 import type { Program } from '../../../harness/program.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS_PER_CLUSTER } from '../../../src/chaos/processes/nodes.ts'
@@ -85,7 +86,8 @@ export class MigrationFixture {
   /** Starts applications.py in the given role, and waits until it is connected. */
   async application(role: string, bootstrap: string): Promise<Program> {
     const script = path.join(import.meta.dirname, 'applications.py')
-    const program = this.context.start('/usr/bin/python3', [script, role, bootstrap])
+    // Before 2.10, librdkafka fails records if a restarting Kafka 2.8 broker sends it empty metadata.
+    const program = this.context.start(pythonWithNewestClients, [script, role, bootstrap])
     await program.says(/ready\n/)
     return program
   }

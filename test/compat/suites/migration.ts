@@ -17,7 +17,7 @@ const CASES = [
 
 export const migrationSuite: Suite = {
   name: 'migration',
-  needs: ['java', 'kcat', 'confluent'],
+  needs: ['java', 'kcat', 'python-newest'],
   tests: (context) =>
     SOURCE_VERSIONS.flatMap((version) =>
       CASES.map(({ name, brokers, test }) => ({
