@@ -65,7 +65,7 @@ export interface PromoteOptions extends LinkOptions {
   readonly quietMs: number
   /** How long to wait for a quiet source, and for a copy that makes no progress. */
   readonly timeoutMs: number
-  /** Runs when records and offsets are equal, before any topic becomes writable. If it throws, nothing is promoted. */
+  /** Runs each time that records and offsets are equal, before any topic becomes writable. If it throws, nothing is promoted. */
   readonly beforeRelease?: () => Promise<void>
   /** Called with what the promotion is waiting for. */
   readonly onWaiting?: (obstacles: readonly PromotionObstacle[]) => void

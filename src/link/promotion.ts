@@ -19,7 +19,13 @@ import {
 } from './link-types.ts'
 import { PromotionCatchUp } from './switchover/promotion-catch-up.ts'
 import { makeLinkedTopicsWritable } from './switchover/release.ts'
-import { findLastingPromotionObstacles, SourceActivityMonitor } from './switchover/source-activity-monitor.ts'
+import {
+  findLastingPromotionObstacles,
+  SourceActivityMonitor,
+  type SourceOffsetsSample,
+} from './switchover/source-activity-monitor.ts'
+
+type DrainResult = Omit<PromotionResult, 'alreadyPromoted' | 'notLinked'>
 
 const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
@@ -52,7 +58,7 @@ export async function promote(options: PromoteOptions): Promise<PromotionResult>
     readSourceTopics(options),
   )
   refuseIfAny(linked.flatMap((link) => findLastingPromotionObstacles(link, listed)))
-  const drained = await drainAndRelease(options, linked)
+  const drained = await releaseWhenQuiet(options, linked)
   const names = new Set(links.map(({ name }) => name))
   return finished({
     ...drained,
@@ -69,23 +75,43 @@ function finished(result: PromotionResult): PromotionResult {
   return result
 }
 
+/**
+ * Starts over if only transaction markers interrupt the promotion. A record or an offset commit is refused at once, because it shows a
+ * running client that pauses for longer than `quietMs`.
+ */
+async function releaseWhenQuiet(options: PromoteOptions, linked: readonly LinkedTopic[]): Promise<DrainResult> {
+  const watch = new SourceActivityMonitor(options, linked)
+  for (;;) {
+    const quiet = await watch.untilQuiet()
+    try {
+      return await drainAndRelease(options, linked, watch, quiet)
+    } catch (error) {
+      const isWritten = error instanceof PromotionRefused && error.obstacles.every(({ kind }) => kind === 'written')
+      if (!isWritten || watch.isTimedOut || !(await watch.hasOnlyNewMarkers(quiet, await watch.sample()))) throw error
+    }
+  }
+}
+
 async function drainAndRelease(
   options: PromoteOptions,
   linked: readonly LinkedTopic[],
-): Promise<Omit<PromotionResult, 'alreadyPromoted' | 'notLinked'>> {
-  const watch = new SourceActivityMonitor(options, linked)
-  const quiet = await watch.untilQuiet()
-  const changes = async () => watch.compare(quiet, await watch.sample())
+  watch: SourceActivityMonitor,
+  quiet: SourceOffsetsSample,
+): Promise<DrainResult> {
+  const lateChanges = async (): Promise<PromotionObstacle[]> => {
+    const after = await watch.sample()
+    return (await watch.hasOnlyNewMarkers(quiet, after)) ? [] : watch.compare(quiet, after)
+  }
   const drain = new PromotionCatchUp(options, linked)
   try {
     await drain.copyUpTo(quiet)
     await options.beforeRelease?.()
-    refuseIfAny(await changes())
+    refuseIfAny(watch.compare(quiet, await watch.sample()))
     const { sourceClusterId } = linked[0]!
     const found = [...drain.problems]
     const released = await makeLinkedTopicsWritable(options.destination, linked)
     // Check the source once more, because the link cannot stop its producers, and they may have written during the promotion.
-    const late = await changes().catch((error: unknown) => {
+    const late = await lateChanges().catch((error: unknown) => {
       const reason = messageOfError(error)
       options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })
       const message = 'the source could not be checked for late writes; "chronik link verify" finds them'

@@ -111,12 +111,13 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
     }
     if (chosen.length > 0)
       world.say('waiting until the source is quiet and copied; if interrupted, repeat this command')
+    let metadataNotes: LinkNotice[] = []
     const result = await promote({
       ...linkOptionsOf(world, given, scope),
       quietMs,
       timeoutMs,
       beforeRelease: async () => {
-        notes.push(...(await copyMetadata(world, given, chosenScope, { parts, dryRun: false })))
+        metadataNotes = await copyMetadata(world, given, chosenScope, { parts, dryRun: false })
       },
       onWaiting: ([first]) =>
         world.progress?.(first === undefined ? '' : `waiting for ${first.topic}: ${first.message}`),
@@ -126,7 +127,7 @@ export function promoteAction(world: LinkCliContext, given: SwitchoverOptions, c
       .catch((error: unknown) => refuse(world, given, error))
     await finish(world, given, scope.destination, {
       result: { ...result, notLinked: [...new Set([...notLinked, ...result.notLinked])] },
-      notes,
+      notes: [...notes, ...metadataNotes],
       missing: [...late, ...result.late],
     })
     if (result.late.length > 0) {

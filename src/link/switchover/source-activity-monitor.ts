@@ -9,6 +9,8 @@ import { describeGroupsAtCoordinator } from '../../client/admin/group-descriptio
 import { findOffsets, type FoundOffset, clientPartitionKey } from '../../client/partition-offsets.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { sleepFor } from '../../env/retry.ts'
+import { isControlAt } from '../../records/batch-header.ts'
+import { BadBatchError } from '../../records/read.ts'
 import { STOPPED_PARTITION_ADVICE } from '../copy/partition-copy.ts'
 import { MISSED_TOMBSTONES_MESSAGE } from '../copy/source-cursor.ts'
 import { readAllSourceGroupOffsets } from '../copy/source-groups.ts'
@@ -19,8 +21,9 @@ import {
   SOURCE_TOPIC_MISSING_MESSAGE,
   SOURCE_TOPIC_RECREATED_MESSAGE,
 } from '../copy/source-topics.ts'
-import { mapConcurrently } from '../inspect/batch-reader.ts'
+import { mapConcurrently, readStoredBatches } from '../inspect/batch-reader.ts'
 import {
+  isExpectedLinkError,
   type LinkedTopic,
   LinkError,
   type PromotionObstacle,
@@ -45,6 +48,7 @@ export interface SourceOffsetsSample {
 export class SourceActivityMonitor {
   readonly #options: PromoteOptions
   readonly #links: readonly LinkedTopic[]
+  #waitedMs = 0
 
   /** `links` must not be empty, and must all have the same source. */
   constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
@@ -52,19 +56,24 @@ export class SourceActivityMonitor {
     this.#links = links
   }
 
+  /** Whether the calls of `untilQuiet` have together used up the timeout. */
+  get isTimedOut(): boolean {
+    return this.#waitedMs >= this.#options.timeoutMs
+  }
+
   async untilQuiet(): Promise<SourceOffsetsSample> {
-    const { source, quietMs, timeoutMs, onWaiting } = this.#options
+    const { source, quietMs, onWaiting } = this.#options
     const { timers } = source.env
     let before = await this.sample()
     // Count only the pauses towards the timeout, because sampling itself can be slow with many groups and partitions.
-    for (let waitedMs = 0; ;) {
-      waitedMs += Math.max(quietMs, PAUSE_MS_MIN)
+    for (;;) {
+      this.#waitedMs += Math.max(quietMs, PAUSE_MS_MIN)
       await sleepFor(timers, quietMs)
       const after = await this.sample()
       const changes = this.compare(before, after)
       const obstacles = changes.length > 0 ? changes : await this.#unfinishedReaders(after)
       if (obstacles.length === 0) return after
-      if (waitedMs >= timeoutMs) throw new PromotionRefused(obstacles)
+      if (this.isTimedOut) throw new PromotionRefused(obstacles)
       onWaiting?.(obstacles)
       before = after
     }
@@ -125,6 +134,42 @@ export class SourceActivityMonitor {
       }
     }
     return obstacles
+  }
+
+  /**
+   * Whether the source has changed only by transaction markers since it was quiet. A transaction that has added partitions but written
+   * no records does not hold back the last stable offset, so nothing shows it until its timeout writes the markers.
+   */
+  async hasOnlyNewMarkers(quiet: SourceOffsetsSample, after: SourceOffsetsSample): Promise<boolean> {
+    const changes = this.compare(quiet, after)
+    if (changes.length === 0 || changes.some(({ kind }) => kind !== 'written')) return false
+    const starts = new Map(quiet.ends.map((end) => [clientPartitionKey(end), end.offset]))
+    for (const [i, end] of after.ends.entries()) {
+      const from = starts.get(clientPartitionKey(end))
+      const to = Math.max(end.offset, after.stableEnds[i]!.offset)
+      if (from === undefined || (from !== to && !(await this.#areMarkers(end, from, to)))) return false
+    }
+    return true
+  }
+
+  /** True only if every offset from `from` up to, but not including, `to` was read and holds a marker. */
+  async #areMarkers({ topic, partition }: FoundOffset, from: number, to: number): Promise<boolean> {
+    const { source, log } = this.#options
+    let expected = from
+    try {
+      for await (const { bytes, next } of readStoredBatches(source, { topic, partition }, from)) {
+        if (!isControlAt(bytes, 0) || next !== ++expected) return false
+        if (next === to) return true
+      }
+    } catch (error) {
+      if (!isExpectedLinkError(error) && !(error instanceof BadBatchError)) throw error
+      log.warn('new batches in the source could not be read, and count as writes', {
+        topic,
+        partition,
+        reason: error.message,
+      })
+    }
+    return false
   }
 
   /**
