@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
-import { createTopic, listTopics } from './admin/topics.ts'
+import { createTopic } from './admin/topics.ts'
 import { Cluster } from './cluster.ts'
 import { FakeBroker } from './testing/fake-broker.ts'
 
@@ -49,14 +49,17 @@ test('closing the client ends a connection that a frozen node has accepted', asy
   assert.equal(closes, 1)
 })
 
-test('the empty metadata of a starting broker does not mean that the topics are gone', async () => {
+test('the empty metadata of starting brokers does not mean that the topics are gone', async () => {
   const simulation = new Simulation(1)
-  const address = { host: 'broker', port: 9092 }
-  let emptyResponses = 3
-  const options = { ...address, topics: { orders: 1 }, isStarting: () => emptyResponses-- > 0 }
-  await simulation.settle(new FakeBroker(simulation.host(address.host).boot(), options).start())
-  const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [address] })
-  const topics = await simulation.settle(listTopics(cluster), { withinMs: 10_000 })
+  let started: number | undefined
+  for (const node of NODES) {
+    const options = { ...node, topics: { orders: 1 }, isStarting: () => node.nodeId !== started }
+    await simulation.settle(new FakeBroker(simulation.host(node.host).boot(), options).start())
+  }
+  const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: NODES, requestTimeoutMs: 5_000 })
+  await assert.rejects(simulation.settle(cluster.refresh('all'), { withinMs: 10_000 }), /no metadata yet/)
+  simulation.after(1_000, () => (started = 3))
+  const { topics } = await simulation.settle(cluster.refresh('all'), { withinMs: 10_000 })
   assert.deepEqual(
     topics.map(({ name }) => name),
     ['orders'],

@@ -3,13 +3,13 @@
 
 import type { Brand } from '../base/brand.ts'
 import type { NetAddress } from '../env/network.ts'
-import { raceTimeout } from '../env/retry.ts'
+import { narrowJitter, poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { StaleTopicIdTracker } from './incarnations.ts'
 import type { ClientEnv } from './client-env.ts'
-import { ClientError, KafkaError, RequestError, throwIfError } from './client-error.ts'
+import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS, formatBrokerAddress, type ConnectionOptions } from './connection.ts'
 
 /** After a node is silent for this long, the client also tries other nodes. A silent leader is replaced in about a second. */
@@ -79,6 +79,8 @@ export class Cluster {
   readonly #openings = new Set<AbortController>()
   readonly #incarnations = new StaleTopicIdTracker()
   readonly #refreshes = new Map<string, Promise<ClusterInfo>>()
+  /** Addresses whose last metadata response was empty, the most recent last. They are tried after all others. */
+  readonly #starting = new Set<string>()
   #nextLane = 1
   #controllerId = -1
   #closed = false
@@ -162,7 +164,9 @@ export class Cluster {
     let failure: unknown
     const { bootstrap } = this.#options
     const others = this.#shuffled()
-    for (const address of homeFirst ? [...bootstrap, ...others] : [...others, ...bootstrap]) {
+    const addresses = homeFirst ? [...bootstrap, ...others] : [...others, ...bootstrap]
+    const rankOf = (address: NetAddress): number => [...this.#starting].indexOf(formatBrokerAddress(address))
+    for (const address of addresses.toSorted((a, b) => rankOf(a) - rankOf(b))) {
       if (tried.has(formatBrokerAddress(address))) continue
       tried.add(formatBrokerAddress(address))
       const opening = this.connectionTo(address)
@@ -284,14 +288,29 @@ export class Cluster {
     options: { readonly autoCreate?: boolean; readonly homeFirst?: boolean },
   ): Promise<ClusterInfo> {
     const names = topics === 'all' ? null : topics.map((name) => ({ name }))
-    const answer = await this.#hedgedRequest(options.homeFirst, (connection) =>
-      connection.request(metadata, () => ({ topics: names, allowAutoTopicCreation: options.autoCreate === true })),
-    )
-    throwIfError(answer.errorCode, 'metadata')
-    // A Kafka broker with ZooKeeper answers before it has heard from the controller, and then reports every topic as unknown.
-    if (answer.brokers.length === 0 && answer.controllerId < 0) {
-      throw new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, 'metadata', 'the broker is starting and has no metadata yet')
+    const ask = async (connection: BrokerConnection): Promise<ResponseOf<typeof metadata>> => {
+      const response = await connection.request(metadata, () => ({
+        topics: names,
+        allowAutoTopicCreation: options.autoCreate === true,
+      }))
+      const address = formatBrokerAddress(connection.address)
+      this.#starting.delete(address)
+      if (isFromStartingBroker(response)) this.#starting.add(address)
+      return response
     }
+    const delay = { firstMs: 50, maxMs: 500, jitter: narrowJitter(this.env.random) }
+    const answer = await poll<ResponseOf<typeof metadata>>(
+      this.env,
+      { delay, timeoutMs: this.requestTimeoutMs, until: (response) => !isFromStartingBroker(response) },
+      () => this.#hedgedRequest(options.homeFirst, ask),
+    )
+    if (isFromStartingBroker(answer)) {
+      throw new RequestError(
+        'timed-out',
+        `${[...this.#starting].join(', ')}: no metadata yet; check that the controller can reach the broker`,
+      )
+    }
+    throwIfError(answer.errorCode, 'metadata')
     return this.#applyMetadata(answer, topics)
   }
 
@@ -372,4 +391,9 @@ function topicInfo(topic: MetadataTopic): TopicInfo {
     errorCode: topic.errorCode,
     partitions,
   }
+}
+
+/** A Kafka broker with ZooKeeper responds before it has heard from the controller, and then reports every topic as unknown. */
+function isFromStartingBroker({ errorCode, brokers, controllerId }: ResponseOf<typeof metadata>): boolean {
+  return errorCode === ErrorCode.NONE && brokers.length === 0 && controllerId < 0
 }
