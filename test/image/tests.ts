@@ -274,5 +274,5 @@ test('the image for the other CPU architecture serves clients too', async () => 
   const node = await new Program(command, args).ready()
   await produce('emulated', 'localhost:9092')
   assert.deepEqual(await readAll(1, 'localhost:9092'), ['emulated'])
-  assert.deepEqual(await node.stop(), { code: 0, signal: null })
+  assert.deepEqual(await node.stop(), { code: 0, signal: null }, node.output)
 })

@@ -261,6 +261,7 @@ export class FailureTestBench {
   }
 
   async close(): Promise<void> {
+    for (const { failure } of this.#drivers) if (failure !== undefined) this.problem(failure.message)
     await Promise.all([...this.#drivers, ...this.#groups].map((client) => client.close()))
     await this.#monitor?.close()
     if (this.problems.length > 0) this.#keepHistory()

@@ -39,6 +39,8 @@ export class LoadDriver {
   readonly deliveries: ProduceAttempt[] = []
   /** The number of completed deliveries, by outcome. */
   readonly settled: Record<CallOutcome, number> = { ok: 0, fail: 0, indeterminate: 0 }
+  /** Why the driver process exited unexpectedly, with its last output. */
+  failure: Error | undefined
   readonly #options: LoadDriverOptions
   readonly #recorder: HistoryRecorder
   readonly #program: LineProtocolProcess
@@ -64,7 +66,10 @@ export class LoadDriver {
       command: [...client.command(), ...given],
       ...(options.accessFiles === undefined ? {} : { environment: { LOAD_ACCESS: options.accessFiles } }),
       onLine: (line) => this.#take(line),
-      onFailure: (error) => this.#failed?.(error),
+      onFailure: (error) => {
+        this.failure = error
+        this.#failed?.(error)
+      },
     })
   }
 
