@@ -48,7 +48,8 @@ class Load:
         sys.stdout.flush()
 
     def acknowledged(self, n, offset):
-        self.settled("ok %d %d %.3f" % (n, offset, time.time() * 1000))
+        """`offset` is None if the client inferred the acknowledgement from that of a later batch."""
+        self.settled("ok %d %d %.3f" % (n, -1 if offset is None else offset, time.time() * 1000))
 
     def failed(self, n, error):
         self.settled("no %d unknown %.3f %s" % (n, time.time() * 1000, str(error).replace("\n", " ")))
