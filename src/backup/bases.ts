@@ -72,6 +72,20 @@ export async function describeBackupBases(store: Pick<ObjectStore, 'get' | 'list
   return facts
 }
 
+/** Returns the earliest time as of which the backup, or its copy `copy`, can be restored. Undefined if no such copy is complete. */
+export async function earliestRestoreMs(
+  store: Pick<ObjectStore, 'get' | 'list'>,
+  backup: string,
+  copy: string | undefined,
+): Promise<number | undefined> {
+  for (const folder of await listBackupBases(store, backup)) {
+    if (copy !== undefined && backupBaseIdOf(folder) !== copy) continue
+    const { fromMs } = await timesOf(store, folder).catch(damagedBaseInfo)
+    if (fromMs !== null) return fromMs
+  }
+  return undefined
+}
+
 async function timesOf(
   store: Pick<ObjectStore, 'get' | 'list'>,
   folder: string,

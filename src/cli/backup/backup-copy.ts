@@ -1,7 +1,7 @@
 // Selects the backup copy that `restore` and `backup verify` read, and suggests alternatives if that copy is damaged.
 
 import type { Command } from 'commander'
-import { backupBaseIdOf, listBackupBases } from '../../backup/bases.ts'
+import { backupBaseIdOf, earliestRestoreMs, listBackupBases } from '../../backup/bases.ts'
 import { MissingChunkError } from '../../backup/chain.ts'
 import { backupFolderOf } from '../../backup/names.ts'
 import { isDamagedBackupError } from '../../backup/object-footer.ts'
@@ -47,7 +47,15 @@ export async function withBackupCopy(
     if (backup === undefined) {
       const which = copy === undefined ? '' : ` with the copy ${copy}`
       const then = atMs === undefined ? '' : ` as of ${formatLocalTime(atMs)}`
-      throw new Failure(`there is no complete backup ${name}${which}${then} (see ${suggestedBackupList(given)})`)
+      const earliestMs = atMs === undefined ? undefined : await earliestRestoreMs(store, name, copy)
+      const earliest = earliestMs === undefined ? '' : `: the earliest time is --at "${formatLocalTime(earliestMs)}"`
+      throw new Failure(
+        `there is no complete backup ${name}${which}${then}${earliest} (see ${suggestedBackupList(given)})`,
+      )
+    }
+    // The backup's own time counts too, because the machine that wrote it may have a clock that is ahead.
+    if (atMs !== undefined && atMs > Math.max(world.env.clock.nowMs(), backup.atMs)) {
+      world.say(`warning: --at ${formatLocalTime(atMs)} is in the future; check its date and time zone`)
     }
     await action(backup)
   } catch (error) {

@@ -57,6 +57,10 @@ test('a second cluster gets the data of the first, and existing data is not over
 
   const early = await atNew('restore --store STORE --at 2020-01-01')
   assert.deepEqual([early.code, /no complete backup cluster as of 2020/.test(early.said)], [1, true])
+  const earliest = await atNew(`restore --store STORE --dry-run ${suggestedAt(early)}`)
+  assert.deepEqual([earliest.code, /in the future/.test(earliest.said)], [0, false])
+  const future = await atNew('restore --store STORE --dry-run --at 2999-01-01')
+  assert.deepEqual([future.code, /2999-01-01 .* is in the future/.test(future.said)], [0, true])
   const shut = await atNew('restore --store STORE --key-file OTHER')
   assert.deepEqual([shut.code, /encrypted with a different one/.test(shut.said)], [1, true])
   const dry = await atNew('restore --store STORE --dry-run')
