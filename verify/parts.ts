@@ -130,7 +130,7 @@ export const VERIFY_COMMAND_GROUPS: readonly VerifyCommandGroup[] = [
   },
   {
     name: 'growing',
-    what: 'clusters grow and shrink: in simulated time, and as real processes on data of the last release',
+    what: 'clusters grow and shrink: in simulated time, and as real processes on data of an earlier release',
     full: [
       GROWING,
       ['node', '--test', 'verify/members/processes.ts'],

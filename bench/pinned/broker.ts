@@ -4,7 +4,7 @@ import path from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { Program } from '../../harness/program.ts'
 import { buildRelease } from '../../harness/released/checkout.ts'
-import { LATEST_RELEASE } from '../../harness/released/releases.ts'
+import { RELEASE_0_3_RC } from '../../harness/released/releases.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
@@ -79,7 +79,7 @@ export class PinnedBroker {
         ? new KafkaProcesses({ ...place, settings: KAFKA_SETTINGS })
         : new ClusterProcesses({
             ...place,
-            ...(system === 'release' ? { checkout: buildRelease(LATEST_RELEASE) } : {}),
+            ...(system === 'release' ? { checkout: buildRelease(RELEASE_0_3_RC) } : {}),
           })
   }
 

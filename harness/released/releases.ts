@@ -22,15 +22,21 @@ export const RELEASE_0_2 = {
   level: FeatureLevel.TIERS,
 } as const satisfies Release
 
-/** The latest release. Its build reports version 0.2.0, which differs from `version` below. */
-export const LATEST_RELEASE = {
+/** This build reports version 0.2.0, which differs from `version` below. */
+export const RELEASE_0_3_RC = {
   version: '0.3.0-rc.1',
   commit: '59adcd4d8a2b890d5ddde2e37fa14f2cc8e43d09',
   level: FeatureLevel.LINK,
 } as const satisfies Release
 
+export const RELEASE_0_3 = {
+  version: '0.3.0',
+  commit: '4b9fd7338337a61f87e5ec305d145569b5c0f994',
+  level: FeatureLevel.ICEBERG,
+} as const satisfies Release
+
 /** Oldest first. */
-export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, LATEST_RELEASE] as const
+export const RELEASES = [FIRST_RELEASE, RELEASE_0_2, RELEASE_0_3_RC, RELEASE_0_3] as const
 
 export type ReleasedVersion = (typeof RELEASES)[number]['version']
 

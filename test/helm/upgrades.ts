@@ -1,7 +1,7 @@
-// Upgrades from the latest release's chart to the current one, and back. No pod runs here; test/kubernetes covers running nodes.
+// Upgrades from the chart of 0.3.0-rc.1 to the current one, and back. No pod runs here; test/kubernetes covers running nodes.
 
 import assert from 'node:assert/strict'
-import { LATEST_RELEASE } from '../../harness/released/releases.ts'
+import { RELEASE_0_3_RC } from '../../harness/released/releases.ts'
 import { type HelmTestHarness, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'
@@ -10,14 +10,14 @@ const VALUES = { monitoring: { serviceMonitor: { enabled: true } } }
 
 export function upgradeTests(charts: HelmTestHarness): readonly ChartTest[] {
   return helmVersions.map((version, index) => ({
-    name: `${version}: an upgrade from ${LATEST_RELEASE.version} closes /metrics, and a downgrade restores the pods`,
+    name: `${version}: an upgrade from ${RELEASE_0_3_RC.version} closes /metrics, and a downgrade restores the pods`,
     run: () => upgradesAndDowngrades(charts, new Release(charts, version, `upgraded${index}`)),
   }))
 }
 
 async function upgradesAndDowngrades(charts: HelmTestHarness, release: Release): Promise<void> {
   const { name } = release
-  const released = charts.released(LATEST_RELEASE)
+  const released = charts.released(RELEASE_0_3_RC)
   const template = () => release.get(`statefulset/${name}`, '{.spec.template}')
   const scrapeSecret = () =>
     release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].authorization.credentials.name}')

@@ -69,7 +69,7 @@ test('a single machine survives crashes, and goes back to one node', options, as
 })
 
 test(
-  'a node of the last release gets shards, and its backup is restored to new shards',
+  'a node of an earlier release gets shards, and its backup is restored to new shards',
   { ...options, skip: whyReleasesMissing() },
   async (t) => {
     const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)

@@ -1,9 +1,9 @@
-// A secured installation of the latest release is upgraded with its chart and rolled back. The upgrade closes /metrics.
+// A secured installation of version 0.3.0-rc.1 is upgraded with its chart and rolled back. The upgrade closes /metrics.
 
 import assert from 'node:assert/strict'
 import { get } from 'node:https'
 import { whyReleasesMissing } from '../../../harness/released/checkout.ts'
-import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
+import { RELEASE_0_3_RC } from '../../../harness/released/releases.ts'
 import { helmChartDirectory } from '../../helm/charts.ts'
 import { extractReleasedChart } from '../../helm/released-chart.ts'
 import { buildImageStore } from '../kubelet/image-store.ts'
@@ -11,16 +11,16 @@ import { Kubelet } from '../kubelet/kubelet.ts'
 import type { KubeTestCluster } from '../plane/plane.ts'
 import type { Scenario } from '../scenario.ts'
 import { kubeNamespace } from './client-pod.ts'
-import { latestReleaseImage, imageRepository, currentImage, currentImageTag } from './images.ts'
+import { releaseCandidateImage, imageRepository, currentImage, currentImageTag } from './images.ts'
 import { installPodDependencies } from './needs.ts'
 
 const release = 'chronik'
-const images = [latestReleaseImage, currentImage]
+const images = [releaseCandidateImage, currentImage]
 const WAIT = ['--wait', '--timeout=600s']
 
 export const securedUpgradeScenario: Scenario = {
   name: 'secured-upgrade',
-  about: `a secured cluster of ${LATEST_RELEASE.version} is upgraded, which closes /metrics, and rolled back`,
+  about: `a secured cluster of ${RELEASE_0_3_RC.version} is upgraded, which closes /metrics, and rolled back`,
   plane: { kubelets: true },
   prepare: async () => whyReleasesMissing() ?? installPodDependencies(images),
   async run({ plane, say }) {
@@ -34,11 +34,11 @@ export const securedUpgradeScenario: Scenario = {
       return plane.helm(['upgrade', '--install', release, from, '--set', values, ...WAIT])
     }
 
-    await install(extractReleasedChart(plane.directory, LATEST_RELEASE), LATEST_RELEASE.version)
+    await install(extractReleasedChart(plane.directory, RELEASE_0_3_RC), RELEASE_0_3_RC.version)
     await chronik('topic create orders --partitions 1')
     await chronik('produce orders', 'before\n')
     assert.equal((await scrape(plane)).status, 200)
-    say(`${LATEST_RELEASE.version} runs, and serves /metrics to anyone`)
+    say(`${RELEASE_0_3_RC.version} runs, and serves /metrics to anyone`)
 
     await install(helmChartDirectory, currentImageTag)
     await chronik('produce orders', 'upgraded\n')

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { waitFor } from '../../../harness/wait.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '../../../src/base/format-level.ts'
 import { buildRelease, whyReleasesMissing } from '../../../harness/released/checkout.ts'
-import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
+import { FIRST_RELEASE, RELEASE_0_3_RC, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import type { FailureTestBench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { ProduceAttempt, LoadDriver } from '../../../src/chaos/clients/driver.ts'
@@ -66,7 +66,7 @@ const upgradeFrom = (name: string, release: Release): Scenario => ({
   },
 })
 
-export const upgrade = upgradeFrom('upgrade', LATEST_RELEASE)
+export const upgrade = upgradeFrom('upgrade', RELEASE_0_3_RC)
 export const upgradeFromRelease02 = upgradeFrom('upgrade-from-0.2', RELEASE_0_2)
 export const upgradeFromRelease01 = upgradeFrom('upgrade-from-0.1', FIRST_RELEASE)
 

@@ -1,7 +1,13 @@
 // Plans a short run with few faults. Most are "aimed": they fire when a client reaches a labelled step, such as sending a commit.
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
+import {
+  findRelease,
+  FIRST_RELEASE,
+  type Release,
+  RELEASE_0_2,
+  RELEASE_0_3_RC,
+} from '../../../harness/released/releases.ts'
 import { planTiering, SLOW_TIERING_INTERVALS } from './bucket.ts'
 import type { Build, BuildMix } from './builds.ts'
 import {
@@ -84,12 +90,9 @@ export function upgradePhaseFor(release: Release | undefined): Plan['upgrade'] {
 
 /** Chooses the released version to run alongside the current build. Throws for 0.1.0, which lacks configs that these plans set. */
 export function chooseReleasedVersion(chance: Prng, builds: BuildMix | undefined): Release {
-  const releases: readonly Release[] = [RELEASE_0_2, LATEST_RELEASE]
   const wanted = findRelease(builds ?? '')
-  if (wanted === undefined) return chance.split('release').pick(releases)
-  if (releases.includes(wanted)) return wanted
-  const versions = releases.map(({ version }) => version).join(' or ')
-  throw new Error(`this mode runs beside ${versions}, not ${wanted.version}`)
+  if (wanted === FIRST_RELEASE) throw new Error(`this mode runs beside ${RELEASE_0_2.version} or later`)
+  return wanted ?? chance.split('release').pick([RELEASE_0_2, RELEASE_0_3_RC])
 }
 
 function planBuilds(chance: Prng, nodes: number, wanted: BuildMix | undefined): Build[] | undefined {
