@@ -12,6 +12,8 @@ const HIGH_MARK_BYTES = 1 << 20
 const LOW_MARK_BYTES = 256 << 10
 const WINDOW_BYTES = 256 << 10
 const SEGMENT_BYTES_MAX = 64 << 10
+/** A segment occupies a narrow link for at most this long, so that the receiver sees bytes trickle in. */
+const SHAPED_SEGMENT_MS_MAX = 50
 /** How long a closed connection waits for the peer to close its side. */
 const LINGER_MS = 1_000
 /** The maximum delay before delivery resumes on an unblocked link, which models TCP's retransmission timer. */
@@ -44,7 +46,8 @@ export class SimConnection implements Connection {
   /** The pending `onTaken` callbacks in order, each with the byte total at which it is due. */
   #awaiting: { readonly bytes: number; readonly onTaken: () => void }[] = []
   #windowUsed = 0
-  #link: Segment[] = []
+  #link: { readonly segment: Segment; readonly sentMs: number }[] = []
+  #deliveredMs = 0
   #linkBusy = false
   #pumping = false
   #wantsDrain = false
@@ -215,7 +218,9 @@ export class SimConnection implements Connection {
   /** Copies the next segment out of the queue, across write boundaries. It is usually as large as possible and sometimes tiny. */
   #cutSegment(): Uint8Array {
     const { chance } = this.#network
-    const most = Math.min(this.#queuedBytes, SEGMENT_BYTES_MAX, WINDOW_BYTES - this.#windowUsed)
+    const bytesPerMs = this.#network.shapeOf(this.hostName, this.peerHostName)?.bytesPerMs ?? Infinity
+    const bytesMax = Math.min(SEGMENT_BYTES_MAX, Math.ceil(bytesPerMs * SHAPED_SEGMENT_MS_MAX))
+    const most = Math.min(this.#queuedBytes, bytesMax, WINDOW_BYTES - this.#windowUsed)
     const size = chance.chance(0.85) ? most : chance.between(1, chance.pick([16, 512, most]))
     const segment = this.#network.room(Math.min(size, most))
     let filled = 0
@@ -246,7 +251,7 @@ export class SimConnection implements Connection {
     if (segment.kind !== 'data') this.#endSent = true
     // A reset discards the segments that have not been delivered yet.
     if (segment.kind === 'reset') this.#link = []
-    this.#link.push(segment)
+    this.#link.push({ segment, sentMs: this.#network.scheduler.nowMs })
     if (this.#linkBusy) return
     this.#linkBusy = true
     this.#carry(this.#network.delayMs(this.hostName, this.peerHostName, bytesOf(segment)))
@@ -256,21 +261,36 @@ export class SimConnection implements Connection {
   #carry(delayMs: number): void {
     this.#network.scheduler.after(delayMs, EVENT.network, () => {
       this.#linkBusy = false
-      const [segment] = this.#link
-      if (segment === undefined || this.#peer === undefined) return
+      const [first] = this.#link
+      if (first === undefined || this.#peer === undefined) return
       if (this.#network.isBlocked(this.hostName, this.peerHostName)) return
       const host = this.#network.host(this.peerHostName)
       if (host?.powered !== true || host.address !== this.#peerAddress) return
+      const { nowMs } = this.#network.scheduler
+      const dueMs = this.#shapedArrivalMs(first.segment, first.sentMs)
+      if (dueMs > nowMs) {
+        this.#linkBusy = true
+        // The extra microsecond keeps rounding from ending the wait early.
+        return this.#carry(dueMs - nowMs + 0.001)
+      }
       this.#link.shift()
-      this.#peer.#arrive(segment)
+      this.#deliveredMs = nowMs
+      this.#peer.#arrive(first.segment)
       const [next] = this.#link
       if (next !== undefined) {
         this.#linkBusy = true
-        this.#carry(this.#network.backlogDelayMs(this.hostName, this.peerHostName, bytesOf(next)))
+        this.#carry(this.#network.backlogDelayMs(this.hostName, this.peerHostName, bytesOf(next.segment)))
       } else if (this.#closed) {
         this.#network.remove(this)
       }
     })
+  }
+
+  /** The earliest time at which the link's shape lets the next segment arrive. */
+  #shapedArrivalMs(segment: Segment, sentMs: number): number {
+    const shape = this.#network.shapeOf(this.hostName, this.peerHostName)
+    if (shape === undefined) return 0
+    return Math.max(sentMs + shape.delayMs, this.#deliveredMs) + bytesOf(segment) / shape.bytesPerMs
   }
 
   #arrive(segment: Segment): void {

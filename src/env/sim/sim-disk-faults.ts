@@ -25,9 +25,21 @@ export interface DiskFault {
   readonly times?: number
 }
 
+const HANGING_OPERATIONS = {
+  reads: ['read'],
+  writes: ['write', 'sync', 'truncate', 'syncDirectory'],
+} as const satisfies Record<string, readonly FaultyOperation[]>
+
+interface Hang {
+  readonly operations: readonly string[]
+  /** One callback per hung operation, which lets it continue. */
+  readonly waiting: (() => void)[]
+}
+
 export class DiskFaults {
   readonly #chance: Prng
   #rules: { readonly fault: DiskFault; left: number }[] = []
+  readonly #hangs = new Set<Hang>()
   /** Operations that start before this virtual time complete only after it. */
   stalledUntilMs = 0
   /** The factor by which syncs are slower than on a fast disk. It is a property of the machine, not a fault. */
@@ -46,9 +58,30 @@ export class DiskFaults {
     }
   }
 
+  /** Makes all reads, or all writes and syncs, hang until the returned function is called. They keep their slots in the disk's queues. */
+  hang(kind: keyof typeof HANGING_OPERATIONS): () => void {
+    const hang = { operations: HANGING_OPERATIONS[kind], waiting: [] }
+    this.#hangs.add(hang)
+    return () => this.#endHang(hang)
+  }
+
+  #endHang(hang: Hang): void {
+    this.#hangs.delete(hang)
+    for (const resume of hang.waiting.splice(0)) resume()
+  }
+
+  /** Calls `begin` as soon as no hang applies to the operation, which is usually at once. */
+  admit(operation: string, begin: () => void): void {
+    for (const { operations, waiting } of this.#hangs) {
+      if (operations.includes(operation)) return void waiting.push(() => this.admit(operation, begin))
+    }
+    begin()
+  }
+
   clear(): void {
     this.#rules = []
     this.stalledUntilMs = 0
+    for (const hang of this.#hangs) this.#endHang(hang)
   }
 
   /** The error that this operation must fail with, if any. */

@@ -88,7 +88,10 @@ export class SimDisk implements Disk {
       if (!this.#process.alive) return
       const queue = this.#queues.of(plan.lane, plan.operation)
       const release = (): void => queue?.release()
-      const begin = (): void => this.#begin(plan, release, resolve, reject)
+      const begin = (): void =>
+        this.#host.faults.admit(plan.operation, () => {
+          if (this.#process.alive) this.#begin(plan, release, resolve, reject)
+        })
       if (queue === undefined) begin()
       else queue.run(begin)
     })

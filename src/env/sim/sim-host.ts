@@ -4,6 +4,8 @@ import { NO_ACTIVITY } from '../activity.ts'
 import { assert } from '../../base/assert.ts'
 import type { Env, Host, LogFields, Logger, LogLevel } from '../env.ts'
 import { formatLine } from '../log-line.ts'
+import type { DutyCycle } from '../sickness.ts'
+import type { SimEvent } from './event-queue.ts'
 import type { Prng } from './prng.ts'
 import { EVENT, SimulatedExit, type Scheduler } from './scheduler.ts'
 import { SimClock, SimTimers } from './sim-clock.ts'
@@ -122,6 +124,25 @@ export class SimHost {
       scheduler.after(0, EVENT.soon, () => process.state.enter(run))
     }
     network.processReleased(process.state)
+  }
+
+  /** Pauses and resumes the host's processes in turn, beginning with a pause, until the returned function is called. */
+  pauseRepeatedly({ pausedMs, runningMs }: DutyCycle): () => void {
+    const { scheduler } = this.#world
+    let next: SimEvent
+    const pause = (): void => {
+      this.pause()
+      next = scheduler.after(pausedMs, EVENT.test, resume)
+    }
+    const resume = (): void => {
+      this.resume()
+      next = scheduler.after(runningMs, EVENT.test, pause)
+    }
+    pause()
+    return () => {
+      next.run = undefined
+      this.resume()
+    }
   }
 
   /** Cuts the power, whether or not a process is running. Unsynced data may be lost. */

@@ -11,6 +11,7 @@ import {
   type NetListener,
   type Network,
 } from '../network.ts'
+import type { LinkShape } from '../sickness.ts'
 import type { Prng } from './prng.ts'
 import { EVENT, type Scheduler } from './scheduler.ts'
 import { SimConnection } from './sim-connection.ts'
@@ -69,6 +70,7 @@ export class SimNetwork {
   #addresses = 0
   readonly #blocked = new Set<string>()
   readonly #qualities = new Map<string, LinkQuality>()
+  readonly #shapes = new Map<string, LinkShape>()
   readonly #connections = new Set<SimConnection>()
   #slab = new ArrayBuffer(SLAB_BYTES)
   #slabUsed = 0
@@ -164,11 +166,28 @@ export class SimNetwork {
     this.unanswered.clear()
     this.#blocked.clear()
     this.#qualities.clear()
+    this.#shapes.clear()
     this.#resumeAll()
   }
 
   setLink(from: string, to: string, quality: Partial<LinkQuality>): void {
     this.#qualities.set(`${from}>${to}`, { ...LINK, ...quality })
+  }
+
+  /**
+   * Shapes both directions of the links between `name` and each of `peers`, until the returned function is called. Unlike the latency
+   * of `setLink`, the delay is constant, and the delays of consecutive segments overlap.
+   */
+  shapeLinks(name: string, peers: readonly string[], shape: LinkShape): () => void {
+    const links = peers.flatMap((peer) => [`${name}>${peer}`, `${peer}>${name}`])
+    for (const link of links) this.#shapes.set(link, shape)
+    return () => {
+      for (const link of links) this.#shapes.delete(link)
+    }
+  }
+
+  shapeOf(from: string, to: string): LinkShape | undefined {
+    return this.#shapes.size > 0 ? this.#shapes.get(`${from}>${to}`) : undefined
   }
 
   isBlocked(from: string, to: string): boolean {

@@ -7,6 +7,8 @@ import { RawClient } from '../../broker/testing/raw-client.ts'
 import { batchOf, produce } from '../../broker/testing/requests.ts'
 import { Cluster } from '../../client/cluster.ts'
 import type { Env } from '../../env/env.ts'
+import type { Sickness } from '../../env/sickness.ts'
+import { sicken } from '../../env/sim/sicken.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { createTopics } from '../../protocol/messages/create-topics.ts'
 import { Chronik } from '../chronik.ts'
@@ -210,6 +212,12 @@ export class SimCluster {
   kill(id: number): void {
     this.#nodes.delete(id)
     this.host(id).kill()
+  }
+
+  /** Makes the node sick, and returns a function that heals it. */
+  sicken(id: number, sickness: Sickness): () => void {
+    const peers = [...this.ids, ...this.#joined.keys()].filter((peer) => peer !== id).map((peer) => this.#nameOf(peer))
+    return sicken({ host: this.host(id), network: this.simulation.network, peers }, sickness)
   }
 
   async stop(id: number): Promise<void> {

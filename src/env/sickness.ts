@@ -1,0 +1,35 @@
+// The ways in which one node can be sick without being dead. The simulator and `chronik chaos sick-node` inject the same ones.
+
+export const SICKNESSES = [
+  'hung-writes',
+  'hung-reads',
+  'read-errors',
+  'slow-cpu',
+  'slow-links',
+  'narrow-links',
+  'flapping',
+] as const
+
+export type Sickness = (typeof SICKNESSES)[number]
+
+/** A process is paused for `pausedMs`, then runs for `runningMs`, and so on. */
+export interface DutyCycle {
+  readonly pausedMs: number
+  readonly runningMs: number
+}
+
+export const DUTY_CYCLES = {
+  'slow-cpu': { pausedMs: 90, runningMs: 10 },
+  flapping: { pausedMs: 3_000, runningMs: 12_000 },
+} as const satisfies Partial<Record<Sickness, DutyCycle>>
+
+/** What a link does to each of its connections, in each direction. */
+export interface LinkShape {
+  readonly delayMs: number
+  readonly bytesPerMs: number
+}
+
+export const LINK_SHAPES = {
+  'slow-links': { delayMs: 200, bytesPerMs: Infinity },
+  'narrow-links': { delayMs: 0, bytesPerMs: 50 },
+} as const satisfies Partial<Record<Sickness, LinkShape>>
