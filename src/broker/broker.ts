@@ -4,6 +4,7 @@
 //   new Broker(…) → open() partitions → bind() ports → serve() requests → close()
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { RpcTransport } from '../peers/rpc.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
@@ -66,6 +67,7 @@ export interface BrokerOptions {
   readonly controller: MetadataView
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
+  readonly memory: MemoryBudget
   /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
@@ -121,6 +123,7 @@ export class Broker {
     this.#balance = new LeaderBalancer({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services)
     this.#budgets = createRequestBudgets(config['chronik.inflight.bytes.max'])
+    options.memory.track('requests', () => this.stats().requestBytes)
     const apis = [
       ...servedApis(this.#services),
       ...linkApis(this.#services),

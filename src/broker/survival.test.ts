@@ -18,6 +18,7 @@ import { DEFAULT_TIMING } from '../replication/options.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import { openStore } from '../storage/open-store.ts'
 import { ALLOWS_ALL } from '../security/authorizer.ts'
+import { MemoryBudget } from '../base/memory-budget.ts'
 import { Broker } from './broker.ts'
 import { RawClient } from './testing/raw-client.ts'
 import { batchOf, fetchRequest, produceRequest, decodeRecordValues } from './testing/requests.ts'
@@ -46,6 +47,7 @@ async function startNode(env: Env): Promise<void> {
   const staticConfigs = new Map([['log.segment.bytes', '150000']])
   const controller = await Controller.open({ log, nodeId, env, staticConfigs })
   const broker = new Broker({
+    memory: new MemoryBudget(4 * 2 ** 30),
     env,
     nodeId,
     listeners: [{ name: 'PLAINTEXT', securityProtocol: 'PLAINTEXT', bind: { host: 'node', port: PORT } }],

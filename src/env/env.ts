@@ -81,6 +81,8 @@ export interface Host {
   readonly poisonsReleasedMemory: boolean
   /** The resident memory of this process in bytes. */
   memoryBytes(): number
+  /** The memory of the container, or else of the machine, and V8's heap limit. */
+  memoryLimits(): { readonly machineBytes: number; readonly heapBytes: number }
   /** The CPU time that this process has used, over all threads. */
   cpuSeconds(): number
   /** The number of open file descriptors and their limit, or undefined if the OS does not report them. */

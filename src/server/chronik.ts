@@ -38,6 +38,7 @@ import { SINGLE_NODE_LEADER_MOVER } from '../admin/node-cluster-admin.ts'
 import { createCoordinatorMetadataView } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import { declareDiskMetrics, declareProcessMetrics, monitorStalls } from '../admin/metrics/process-metrics.ts'
+import { declareMemoryMetrics } from '../admin/metrics/memory-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMover } from '../admin/leader-moves.ts'
 import { openInternalConnector } from './internal-connector.ts'
@@ -50,6 +51,7 @@ import { openObjectStorage } from './open-object-storage.ts'
 import { whenIcebergWriterNeeded } from './iceberg-demand.ts'
 import { makeFirstUser } from './first-user.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
+import { planNodeMemory } from './node-memory.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
 import { openWarehouseCopyMark } from './warehouse-copy-mark.ts'
@@ -191,15 +193,17 @@ interface StartBasis {
 
 /** The first half of startup: opens HTTP and storage, and founds or joins the cluster. */
 async function openMember(asked: ChronikOptions, basis: StartBasis, closing: CleanupStack) {
-  const { world, dataDir, given } = basis
+  const { world, dataDir } = basis
   const { nodeId, options, file, isJoining } = await resolveNodeIdentity(asked, world, dataDir)
   const { listeners = DEFAULT_LISTENERS, levels = SUPPORTED_FEATURE_LEVELS } = options
   const metrics = new Metrics()
+  const { memory, configs: given } = planNodeMemory(basis.given, world, options.shard?.count)
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
   const known: LateBoundComponents = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
+  declareMemoryMetrics(metrics, memory)
   declareShardMetrics(metrics, options.shard)
   options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
   closing.add('loop watch', monitorStalls(metrics, env, startConfig['chronik.stall.threshold.ms']))
@@ -250,6 +254,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
     listeners,
     levels,
     metrics,
+    memory,
     trail,
     known,
     env,
@@ -295,7 +300,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
   const { calls } = node.cluster
   const runsOnCopy = openWarehouseCopyMark(env, { dataDir, controller, closing })
-  const broker = newBroker(options, certificates.listeners, { ...shared, calls, runsOnCopy })
+  const broker = newBroker(options, certificates.listeners, { ...shared, calls, runsOnCopy, memory: member.memory })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     nodeId,

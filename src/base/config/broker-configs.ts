@@ -15,6 +15,7 @@ import {
   longConfig,
   stringConfig,
 } from './definition.ts'
+import { MEMORY_BUDGET_BYTES_MIN } from '../memory-budget.ts'
 import { balanceConfigs } from './balance-configs.ts'
 import { tlsConfigs } from './tls-configs.ts'
 import { authenticationConfigs } from './authentication-configs.ts'
@@ -272,6 +273,19 @@ export const brokerConfigs = {
     importance: 'high',
     documentation: 'How often committed offsets are checked for expiry.',
   }),
+  'chronik.memory.bytes': longConfig({
+    default: -1,
+    min: -1,
+    importance: 'high',
+    documentation:
+      'The memory budget, from which the sizes of caches, buffers and client state derive. The shards of a machine split it ' +
+      "evenly, and each needs at least 256 MiB. With -1, the budget is three quarters of the container's memory limit, or of " +
+      "the machine's memory.",
+    refuse: (bytes) =>
+      bytes === -1 || bytes >= MEMORY_BUDGET_BYTES_MIN
+        ? undefined
+        : `a node needs at least ${MEMORY_BUDGET_BYTES_MIN} (${MEMORY_BUDGET_BYTES_MIN / MIB} MiB)`,
+  }),
   'chronik.connection.inflight.bytes.max': intConfig({
     default: 128 * MIB,
     min: 1024,
@@ -294,12 +308,13 @@ export const brokerConfigs = {
     min: 1024,
     documentation:
       'The maximum size of all in-flight requests of the node. When the node reaches its limit of in-flight bytes, it ' +
-      'stops reading from client sockets (backpressure).',
+      'stops reading from client sockets (backpressure). A small chronik.memory.bytes lowers the default.',
   }),
   'chronik.tail.cache.bytes': intConfig({
     default: 64 * MIB,
     min: MIB,
-    documentation: 'The size of the memory cache for the newest records of all partitions.',
+    documentation:
+      'The size of the memory cache for the newest records of all partitions. A small chronik.memory.bytes lowers the default.',
   }),
   'chronik.open.files.max': intConfig({
     default: 2048,

@@ -38,7 +38,9 @@ export const sharePartitionConfigs = {
   'chronik.share.read.cache.bytes': intConfig({
     default: 64 * 1024 * 1024,
     min: 1024 * 1024,
-    documentation: 'The maximum size of the records that this node has read for share groups and not yet delivered.',
+    documentation:
+      'The maximum size of the records that this node has read for share groups and not yet delivered. ' +
+      'A small chronik.memory.bytes lowers the default.',
   }),
   'share.coordinator.write.timeout.ms': intConfig({
     default: 5000,

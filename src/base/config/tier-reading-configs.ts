@@ -34,6 +34,7 @@ export const tieredReadConfigs = {
   'chronik.object.cache.memory.bytes': longConfig({
     default: 64 * MIB,
     min: 16 * MIB,
-    documentation: 'The maximum size of the memory cache for tiered reads, including read-ahead.',
+    documentation:
+      'The maximum size of the memory cache for tiered reads, including read-ahead. A small chronik.memory.bytes lowers the default.',
   }),
 }

@@ -13,6 +13,7 @@ import type { GroupApi, GroupCoordinatorControl } from '../../groups/group-api.t
 import { APIS } from '../../protocol/apis.ts'
 import { LogHostDouble, ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { ALLOWS_ALL, type Authorizer } from '../../security/authorizer.ts'
+import { MemoryBudget } from '../../base/memory-budget.ts'
 import { Broker } from '../broker.ts'
 import type { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
@@ -102,6 +103,7 @@ export async function openRig(options: RigOptions = {}) {
   const names = options.listeners ?? ['PLAINTEXT']
   const metrics = new Metrics()
   const broker = new Broker({
+    memory: new MemoryBudget(4 * 2 ** 30),
     metrics,
     env,
     nodeId,

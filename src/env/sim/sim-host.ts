@@ -19,6 +19,7 @@ import { SimProcess } from './sim-process.ts'
 import { simWorkers } from './sim-workers.ts'
 
 const MEMORY_BYTES = 50 << 20
+const MEMORY_LIMITS = { machineBytes: 8 * 2 ** 30, heapBytes: 4 * 2 ** 30 }
 
 /** The state that all hosts of a simulation share. */
 export interface SimWorld {
@@ -203,6 +204,7 @@ export class SimHost {
       },
       poisonsReleasedMemory: true,
       memoryBytes: () => MEMORY_BYTES,
+      memoryLimits: () => MEMORY_LIMITS,
       cpuSeconds: () => 0,
       descriptors: () => Promise.resolve(undefined),
       activity: () => Promise.resolve(NO_ACTIVITY),

@@ -53,6 +53,7 @@ export class FakeClock implements Clock, Timers {
     },
     poisonsReleasedMemory: true,
     memoryBytes: () => 0,
+    memoryLimits: () => ({ machineBytes: 8 * 2 ** 30, heapBytes: 4 * 2 ** 30 }),
     cpuSeconds: () => 0,
     descriptors: () => Promise.resolve(undefined),
     compute: (work) => work(),

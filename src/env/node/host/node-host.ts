@@ -6,6 +6,7 @@ import type { ProcessActivity } from '../../activity.ts'
 import type { Host, LogFields } from '../../env.ts'
 import { formatLine } from '../../log-line.ts'
 import { ActivityMeter } from './node-activity.ts'
+import { availableResources } from './resources.ts'
 
 /** EX_SOFTWARE from sysexits.h: the process exited because continuing would have been unsafe. */
 export const FATAL_EXIT_CODE = 70
@@ -43,6 +44,11 @@ export class NodeHost implements Host {
 
   memoryBytes(): number {
     return process.memoryUsage.rss()
+  }
+
+  memoryLimits(): { readonly machineBytes: number; readonly heapBytes: number } {
+    const heapBytes = process.getBuiltinModule('node:v8').getHeapStatistics().heap_size_limit
+    return { machineBytes: availableResources().memoryBytes, heapBytes }
   }
 
   cpuSeconds(): number {

@@ -1,0 +1,20 @@
+// The metrics of the memory budget and its shares.
+
+import type { MemoryBudget } from '../../base/memory-budget.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
+
+export function declareMemoryMetrics(metrics: Metrics, memory: MemoryBudget): void {
+  metrics.read(
+    'gauge',
+    { name: 'chronik_memory_budget_bytes', help: "The node's part of chronik.memory.bytes" },
+    () => memory.bytes,
+  )
+  const byShare = (name: string, help: string, read: () => Iterable<readonly [string, number]>): void =>
+    metrics.readEach('gauge', { name, help, labels: ['share'] }, () =>
+      [...read()].map(([share, value]) => ({ labels: [share], value })),
+    )
+  byShare('chronik_memory_limit_bytes', 'The size of each share of the memory budget', () =>
+    Object.entries(memory.shares),
+  )
+  byShare('chronik_memory_used_bytes', 'The accounted use of each share of the memory budget', () => memory.usage())
+}

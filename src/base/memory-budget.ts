@@ -1,0 +1,89 @@
+// A node's memory budget (`chronik.memory.bytes`), divided into named shares. The owner of a share keeps within `bytesOf`, and reports
+// its use through `track` (decision 0091).
+
+const MIB = 1024 * 1024
+
+/** The smallest budget of one node. An idle node takes about 100 MB. */
+export const MEMORY_BUDGET_BYTES_MIN = 256 * MIB
+
+/** The runtime's reserve covers code, threads, metadata and the young generation, plus garbage, which grows with the live data. */
+const RUNTIME = { bytes: 112 * MIB, fractionOfBudget: 0.25 }
+/** The shares on the JavaScript heap together take at most this part of V8's heap limit, because reaching that ends the process. */
+const HEAP_FRACTION_MAX = 0.5
+
+interface ShareRule {
+  /** Of the budget without the runtime's reserve. */
+  readonly percent: number
+  /** The size beyond which more memory brings no gain. */
+  readonly bytesMax?: number
+  readonly isOnHeap?: true
+}
+
+const RULES = {
+  /** Open client connections. */
+  connections: { percent: 18, isOnHeap: true },
+  /** Requests that are arriving or in flight. */
+  requests: { percent: 12, bytesMax: 256 * MIB },
+  /** Responses that are being built or that clients have not read yet. */
+  responses: { percent: 12, bytesMax: 1024 * MIB },
+  fetchSessions: { percent: 2, isOnHeap: true },
+  /** The newest records of all partitions. */
+  tailCache: { percent: 9, bytesMax: 64 * MIB },
+  /** Buffer pools and read-ahead. */
+  storageBuffers: { percent: 6, bytesMax: 128 * MIB },
+  tieredReads: { percent: 6, bytesMax: 64 * MIB },
+  shareReads: { percent: 3, bytesMax: 64 * MIB },
+  /** Batches that are queued for other nodes. */
+  replication: { percent: 4, bytesMax: 256 * MIB },
+  /** The bodies of HTTP requests and responses. */
+  http: { percent: 4, bytesMax: 256 * MIB },
+  /** The state of idempotent and transactional producers, over all replicas. */
+  producerState: { percent: 13, isOnHeap: true },
+  /** Group members, committed offsets and share state. */
+  groupState: { percent: 8, isOnHeap: true },
+  /** The transaction coordinator's transactional ids. */
+  transactionState: { percent: 3, isOnHeap: true },
+} as const satisfies Record<string, ShareRule>
+
+export type MemoryShare = keyof typeof RULES | 'runtime'
+export type MemoryShares = Readonly<Record<MemoryShare, number>>
+
+/** Returns each share in bytes. They add up to at most `bytes`. `heapBytesMax` is V8's heap limit. */
+export function divideMemory(bytes: number, heapBytesMax = Infinity): MemoryShares {
+  const rules = Object.entries<ShareRule>(RULES)
+  const runtime = Math.floor(RUNTIME.bytes + bytes * RUNTIME.fractionOfBudget)
+  const bytesPerPercent = (bytes - runtime) / 100
+  const heapPercent = rules.reduce((sum, [, { percent, isOnHeap }]) => sum + (isOnHeap ? percent : 0), 0)
+  const heapBytesPerPercent = Math.min(bytesPerPercent, (heapBytesMax * HEAP_FRACTION_MAX) / heapPercent)
+  const shares = rules.map(([name, { percent, bytesMax = Infinity, isOnHeap }]) => [
+    name,
+    Math.floor(Math.min(bytesMax, percent * (isOnHeap ? heapBytesPerPercent : bytesPerPercent))),
+  ])
+  return { runtime, ...Object.fromEntries(shares) } as MemoryShares
+}
+
+export class MemoryBudget {
+  readonly bytes: number
+  readonly shares: MemoryShares
+  readonly #users = new Map<MemoryShare, (() => number)[]>()
+
+  /** `shares` may add up to more than `bytes`, because explicit settings override the division. */
+  constructor(bytes: number, shares: MemoryShares = divideMemory(bytes)) {
+    this.bytes = bytes
+    this.shares = shares
+  }
+
+  bytesOf(share: MemoryShare): number {
+    return this.shares[share]
+  }
+
+  /** Adds a user of the share, for metrics. `usedBytes` is called at each scrape, for the life of the node. */
+  track(share: MemoryShare, usedBytes: () => number): void {
+    this.#users.set(share, [...(this.#users.get(share) ?? []), usedBytes])
+  }
+
+  /** The bytes in use, for each share that has a user. */
+  usage(): ReadonlyMap<MemoryShare, number> {
+    return new Map([...this.#users].map(([share, users]) => [share, users.reduce((sum, used) => sum + used(), 0)]))
+  }
+}

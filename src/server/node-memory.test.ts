@@ -1,0 +1,46 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
+import { planNodeMemory } from './node-memory.ts'
+import { checkOptions } from './options.ts'
+
+const MIB = 1024 * 1024
+
+function plan(machineMib: number, config: Record<string, number> = {}, shards = 1) {
+  const log = new FakeLogger()
+  const memoryLimits = () => ({ machineBytes: machineMib * MIB, heapBytes: 4096 * MIB })
+  const given = new Map(Object.entries(config).map(([name, mib]) => [name, String(mib * MIB)]))
+  const planned = planNodeMemory(given, { host: { ...new FakeClock().host, memoryLimits }, log }, shards)
+  return { ...planned, warnings: log.lines.map(({ message }) => message).join('\n') }
+}
+
+test('the default budget is three quarters of the machine, split between its shards', () => {
+  assert.equal(plan(2048).memory.bytes, 1536 * MIB)
+  assert.equal(plan(2048, {}, 3).memory.bytes, 512 * MIB)
+  assert.equal(plan(8192, { 'chronik.memory.bytes': 1024 }, 2).memory.bytes, 512 * MIB)
+})
+
+test('a machine with 4 GiB and more lowers no default, and a small budget does', () => {
+  assert.deepEqual([...plan(4096).configs], [])
+  const { configs, memory, warnings } = plan(8192, { 'chronik.memory.bytes': 256 })
+  assert.ok(memory.bytesOf('tailCache') < 16 * MIB)
+  assert.equal(configs.get('chronik.tail.cache.bytes'), String(memory.bytesOf('tailCache')))
+  assert.equal(warnings, '')
+})
+
+test('an explicit setting wins, with a warning if the shares then exceed the budget', () => {
+  const { configs, memory, warnings } = plan(8192, { 'chronik.memory.bytes': 512, 'chronik.tail.cache.bytes': 400 })
+  assert.equal(configs.get('chronik.tail.cache.bytes'), String(400 * MIB))
+  assert.equal(memory.bytesOf('tailCache'), 400 * MIB)
+  assert.match(warnings, /exceed the memory budget/)
+  assert.equal(plan(16_384, { 'chronik.tail.cache.bytes': 400 }).warnings, '')
+})
+
+test('a budget below the minimum is an error if it is explicit, and a warning if the machine is that small', () => {
+  assert.throws(() => checkOptions({ config: { 'chronik.memory.bytes': '100000000' } }), /at least 268435456/)
+  assert.throws(() => plan(8192, { 'chronik.memory.bytes': 512 }, 3), /3 shards need at least/)
+  const { memory, warnings } = plan(200)
+  assert.equal(memory.bytes, 256 * MIB)
+  assert.match(warnings, /exceeds the memory of the container/)
+})
