@@ -12,6 +12,9 @@ export interface Disk {
    * Opens a file. With `read` and `write` it must exist, and with `create` it must not. `write` and `create` also allow reading.
    * `lane` selects the queue for the file's reads, writes and syncs. `commit` never waits behind background work. Only a few
    * `background` operations (the default) run at a time on a node, in no guaranteed order (`disk-queues.ts`).
+   *
+   * `direct` is like `read`, but the reads bypass the page cache (O_DIRECT), at any position and length. They never hold up other
+   * reads. It fails with `UNSUPPORTED` if the platform or the file system lacks direct I/O.
    */
   open(path: string, mode: OpenMode, options?: { readonly lane?: DiskLane }): Promise<DiskFile>
   /** Lists a directory, sorted by UTF-16 code unit. Fails with ENOENT if it does not exist. */
@@ -44,7 +47,7 @@ export interface Disk {
   lock(path: string): Promise<{ release(): Promise<void> }>
 }
 
-export type OpenMode = 'read' | 'write' | 'create'
+export type OpenMode = 'read' | 'direct' | 'write' | 'create'
 export type DiskLane = 'commit' | 'background'
 export type EntryKind = 'file' | 'directory'
 export interface DirectoryEntry {
@@ -76,6 +79,7 @@ export type DiskErrorCode =
   | 'ENOENT'
   | 'EEXIST'
   | 'ENOSPC'
+  /** Also the errors of shared storage that may pass, such as ESTALE and ETIMEDOUT. */
   | 'EIO'
   | 'EMFILE'
   | 'EACCES'
@@ -83,6 +87,7 @@ export type DiskErrorCode =
   | 'ENOTEMPTY'
   | 'ENAMETOOLONG'
   | 'LOCKED'
+  | 'UNSUPPORTED'
   | 'OTHER'
 
 /** The error thrown by all disk operations. The only exception is a call from a killed process in the simulator. */

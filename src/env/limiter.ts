@@ -27,6 +27,17 @@ export class Limiter {
     }
   }
 
+  /** Runs `work` in a slot, and releases the slot when it settles. */
+  within<Result>(work: () => Promise<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.run(() => {
+        void work()
+          .then(resolve, reject)
+          .finally(() => this.release())
+      })
+    })
+  }
+
   release(): void {
     assert(this.#running > 0, 'released more often than run')
     const next = this.#waiting.shift()

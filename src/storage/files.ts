@@ -1,6 +1,6 @@
 // Helpers for small files that are read in one go and replaced atomically.
 
-import { DiskError, type Disk } from '../env/disk.ts'
+import { DiskError, type Disk, type DiskFile } from '../env/disk.ts'
 
 /** Returns undefined if the file does not exist. */
 export async function readFileIfExists(disk: Disk, path: string): Promise<Uint8Array | undefined> {
@@ -20,6 +20,19 @@ export async function readWholeFile(disk: Disk, path: string): Promise<Uint8Arra
     return bytes.subarray(0, read)
   } finally {
     await file.close()
+  }
+}
+
+/** Opens a file so that reads show what the disk holds. Without direct I/O they may come from the page cache, and `isDirect` is false. */
+export async function openUncached(
+  disk: Disk,
+  path: string,
+): Promise<{ readonly file: DiskFile; readonly isDirect: boolean }> {
+  try {
+    return { file: await disk.open(path, 'direct'), isDirect: true }
+  } catch (error) {
+    if (!isDiskError(error, 'UNSUPPORTED')) throw error
+    return { file: await disk.open(path, 'read'), isDirect: false }
   }
 }
 

@@ -127,7 +127,7 @@ export class LocalStore implements Store {
       ensureDirectory: (path) => this.#segments.ensureDirectory(path),
       admit: (bytes) => this.#space.admitRewrite(bytes, 'repair'),
     })
-    const reader = new SegmentReader(host, this.#files, this.#indexes)
+    const reader = new SegmentReader(env, this.#files, this.#indexes)
     this.#reads = new LogReadPath(reader, new ReadAheadCache(timers, options.readAheadBytesMin))
     this.#space = new DiskSpaceManager({
       disk,

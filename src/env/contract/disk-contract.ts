@@ -71,6 +71,32 @@ function openContract(check: Check): void {
     await reader.close()
   })
 
+  check('direct reads work at any position and length, and see unsynced writes', async ({ disk, root }) => {
+    const path = `${root}/a`
+    const bytes = testBytes(700_001)
+    const file = await disk.open(path, 'create')
+    await file.write([bytes.subarray(0, 600_000)], 0)
+    await file.sync()
+    await file.write([bytes.subarray(600_000)], 600_000)
+    await file.close()
+    const direct = await disk.open(path, 'direct').catch((error: unknown) => {
+      assert.equal((error as DiskError).code, 'UNSUPPORTED')
+      return disk.open(path, 'read')
+    })
+    const ranges = [
+      { from: 0, to: 1 },
+      { from: 4095, to: 4097 },
+      { from: 13, to: 800_000 },
+      { from: 700_001, to: 700_009 },
+    ]
+    for (const { from, to } of ranges) {
+      const target = new Uint8Array(to - from)
+      const got = target.subarray(0, await direct.read(target, from))
+      assert.equal(Buffer.compare(got, bytes.subarray(from, to)), 0, `bytes ${from} to ${to}`)
+    }
+    await direct.close()
+  })
+
   check('open below what is missing or no directory', async ({ disk, root }) => {
     await failsWith('ENOENT', disk.open(`${root}/none/a`, 'create'))
     await (await disk.open(`${root}/file`, 'create')).close()

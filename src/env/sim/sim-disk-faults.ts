@@ -44,6 +44,8 @@ export class DiskFaults {
   stalledUntilMs = 0
   /** The factor by which syncs are slower than on a fast disk. It is a property of the machine, not a fault. */
   syncSlowness = 1
+  /** Whether the file system can read past the page cache. */
+  hasDirectIo = true
 
   constructor(chance: Prng) {
     this.#chance = chance

@@ -178,13 +178,14 @@ export class SimDisk implements Disk {
   async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
     const lane = options.lane ?? 'background'
     const { files } = this
+    if (mode === 'direct' && !this.#host.faults.hasDirectIo) throw new DiskError('UNSUPPORTED', 'open', path)
     const inode = await this.perform({
       operation: 'open',
       path,
       lane,
       effect: () => (mode === 'create' ? this.#create(path) : files.file(path, 'open')),
     })
-    return new SimFile(this, inode, path, lane, mode !== 'read')
+    return new SimFile(this, inode, path, lane, mode)
   }
 
   #create(path: string): SimInode {

@@ -1,6 +1,6 @@
 // One open file of the simulated disk.
 
-import { DiskError, type DiskFile, type DiskLane } from '../disk.ts'
+import { DiskError, type DiskFile, type DiskLane, type OpenMode } from '../disk.ts'
 import { SECTOR_BYTES, type SimInode } from './sim-inode.ts'
 import type { OperationPlan, SimDisk } from './sim-disk.ts'
 
@@ -12,20 +12,23 @@ export class SimFile implements DiskFile {
   readonly #path: string
   readonly #lane: DiskLane
   readonly #writable: boolean
+  readonly #isDirect: boolean
   #running = 0
   #closing = false
   #whenIdle: (() => void) | undefined
 
-  constructor(disk: SimDisk, inode: SimInode, path: string, lane: DiskLane, writable: boolean) {
+  constructor(disk: SimDisk, inode: SimInode, path: string, lane: DiskLane, mode: OpenMode) {
     this.#disk = disk
     this.#inode = inode
     this.#path = path
     this.#lane = lane
-    this.#writable = writable
+    this.#writable = mode === 'write' || mode === 'create'
+    this.#isDirect = mode === 'direct'
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
-    return this.#perform('read', target.byteLength, { effect: () => this.#inode.read(target, position) })
+    const effect = (): number => this.#inode[this.#isDirect ? 'readDirect' : 'read'](target, position)
+    return this.#perform('read', target.byteLength, { effect })
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {

@@ -56,6 +56,17 @@ export class SimInode {
     return this.#cache.read(target, position)
   }
 
+  /** Reads the disk instead of the page cache. A kernel writes unsynced changes back first, so those are seen too. */
+  readDirect(target: Uint8Array, position: number): number {
+    const count = this.#cache.read(target, position)
+    let changedFrom = position + count
+    for (const change of this.#pending) {
+      changedFrom = Math.min(changedFrom, change.kind === 'write' ? change.start : change.bytes)
+    }
+    this.#durable.read(target.subarray(0, Math.max(0, changedFrom - position)), position)
+    return count
+  }
+
   /** Writes to the page cache and returns the id of the change. */
   write(bytes: Uint8Array, position: number): number {
     if (bytes.byteLength === 0) return 0
@@ -136,6 +147,11 @@ export class SimInode {
   /** Flips a bit both on disk and in the page cache. */
   flipBit(position: number, bit: number): void {
     this.#cache.flip(position, bit)
+    this.#durable.flip(position, bit)
+  }
+
+  /** Flips a bit on disk only, so that the page cache hides it until the next power cut. */
+  rot(position: number, bit: number): void {
     this.#durable.flip(position, bit)
   }
 

@@ -183,7 +183,7 @@ export class LogReadPath {
       log.files.swapOf(segment.baseOffset) !== undefined ||
       log.damages.ofSegment(segment.baseOffset) !== damage
     if (isStale()) return
-    const found = await this.#reader.findDamage(log.path, segmentToVerify(log, segment))
+    const found = await this.#reader.findDamageOnDisk(log.path, segmentToVerify(log, segment))
     if (isStale()) return
     if (found === undefined) log.damages.healed(segment.baseOffset)
     else log.damages.report(found, log.cleanBelow)
@@ -339,7 +339,7 @@ export function indexedSegmentOf(log: Log, segment: Pick<SegmentState, 'baseOffs
   }
 }
 
-function segmentToVerify(log: Log, { baseOffset, endOffset, bytes }: SegmentState): SegmentToVerify {
+export function segmentToVerify(log: Log, { baseOffset, endOffset, bytes }: SegmentState): SegmentToVerify {
   return {
     base: baseOffset,
     end: endOffset,

@@ -49,7 +49,10 @@ export interface SegmentToVerify {
 }
 
 /** Returns undefined if the segment is intact. */
-export async function findDamage(file: DiskFile, segment: SegmentToVerify): Promise<SegmentDamage | undefined> {
+export async function findDamage(
+  file: Pick<DiskFile, 'read'>,
+  segment: SegmentToVerify,
+): Promise<SegmentDamage | undefined> {
   const { base, end, bytes } = segment
   const scan = new DamageScan(file, segment)
   const good = await scan.follow(0, base)
@@ -61,8 +64,15 @@ export async function findDamage(file: DiskFile, segment: SegmentToVerify): Prom
 }
 
 /** The damage of a segment whose file is missing or can't be opened. */
-export function wholeSegment({ base, end, bytes }: SegmentToVerify): SegmentDamage {
+function wholeSegment({ base, end, bytes }: SegmentToVerify): SegmentDamage {
   return { segment: base, from: base, to: end, position: 0, endPosition: bytes }
+}
+
+/** The damage of a segment whose file is missing or unreadable. Rethrows any other error. */
+export function damageOfFailedOpen(segment: SegmentToVerify, error: unknown): SegmentDamage {
+  if (isDiskError(error, 'EIO')) return { ...wholeSegment(segment), failedRead: { position: 0, bytes: 1 } }
+  if (!isDiskError(error, 'ENOENT')) throw error
+  return wholeSegment(segment)
 }
 
 interface Place {
@@ -71,7 +81,7 @@ interface Place {
 }
 
 class DamageScan {
-  readonly #file: DiskFile
+  readonly #file: Pick<DiskFile, 'read'>
   readonly #segment: SegmentToVerify
   #window = new Uint8Array(0)
   #windowAt = 0
@@ -79,7 +89,7 @@ class DamageScan {
   #unreadable = false
   failedRead: FailedRead | undefined
 
-  constructor(file: DiskFile, segment: SegmentToVerify) {
+  constructor(file: Pick<DiskFile, 'read'>, segment: SegmentToVerify) {
     this.#file = file
     this.#segment = segment
   }
@@ -103,7 +113,7 @@ class DamageScan {
     const { bytes } = this.#segment
     // Search from `position` itself, because if the bad batches are missing entirely, the good ones begin right there.
     for (let at = position; at + BATCH_HEADER_BYTES <= bytes;) {
-      const block = await this.#load(at, BATCH_HEADER_BYTES)
+      const block = await this.#load(at)
       const unreadable = this.#unreadable
       let next = at + Math.max(1, block.length - BATCH_HEADER_BYTES + 1)
       for (let i = nextMagic(block, 0); i !== undefined; i = nextMagic(block, i + 1)) {
@@ -130,10 +140,14 @@ class DamageScan {
     if (header === undefined || !this.#plausible(header, 0, position)) return undefined
     const [base, last] = [baseOffsetAt(header, 0), lastOffsetAt(header, 0)]
     const size = batchBytesAt(header, 0)
-    const batch = await this.#view(position, size)
-    if (batch === undefined) return undefined
-    if (crc32c(batch.subarray(ATTRIBUTES_FIELD_POS)) !== crcAt(batch, 0)) return undefined
-    return { base, end: asOffset(last + 1), bytes: size }
+    let crc = 0
+    // Read in windows, because a corrupt length may span the whole segment.
+    for (let at = 0; at < size; at += WINDOW_BYTES) {
+      const part = await this.#view(position + at, Math.min(WINDOW_BYTES, size - at))
+      if (part === undefined) return undefined
+      crc = crc32c(at === 0 ? part.subarray(ATTRIBUTES_FIELD_POS) : part, crc)
+    }
+    return crc === crcAt(header, 0) ? { base, end: asOffset(last + 1), bytes: size } : undefined
   }
 
   #plausible(bytes: Uint8Array, at: number, position: number): boolean {
@@ -156,14 +170,14 @@ class DamageScan {
   /** Returns undefined if any of the bytes are missing or unreadable. */
   async #view(position: number, bytes: number): Promise<Uint8Array | undefined> {
     const at = position - this.#windowAt
-    if (at < 0 || at + bytes > this.#window.length) await this.#load(position, bytes)
+    if (at < 0 || at + bytes > this.#window.length) await this.#load(position)
     const from = position - this.#windowAt
     return from + bytes <= this.#window.length ? this.#window.subarray(from, from + bytes) : undefined
   }
 
-  /** Loads a window of the file from `position`, of at least `bytes` if the file has them. */
-  async #load(position: number, bytes: number): Promise<Uint8Array> {
-    const window = new Uint8Array(Math.max(bytes, WINDOW_BYTES))
+  /** Loads a window of the file from `position`. */
+  async #load(position: number): Promise<Uint8Array> {
+    const window = new Uint8Array(WINDOW_BYTES)
     let read = 0
     this.#unreadable = false
     try {

@@ -89,6 +89,20 @@ test('a repair that reads back other bytes leaves the old file in place', async 
   assert.deepEqual(await world.read(log), Buffer.concat(sent))
 })
 
+test('a repair is read back from the disk, not from the page cache', async () => {
+  const { world, log, sent, overwrite, repair } = await storedLog()
+  await overwrite(FILE, sent[0]!.length + MAGIC_FIELD_POS)
+  await assert.rejects(world.read(log), /are damaged/)
+  world.disk.holds = ({ operation }) => operation === 'syncDirectory'
+  const repairing = assert.rejects(log.repair(sent[1]!, summarizeBatches(sent[1]!)), /returned other bytes/)
+  const swap = () => world.host.files.files().find(({ path }) => path.endsWith('.swap'))
+  for (await world.pass(100); swap() === undefined; await world.pass(100)) world.disk.begin(() => true)
+  swap()!.file.rot(100, 0)
+  world.disk.release()
+  await world.do(repairing)
+  assert.equal(await repair(), 2)
+})
+
 test('an unfinished repair is abandoned when the old bytes can be read again', async () => {
   const { world, log, sent, fail } = await storedLog()
   const recover = fail('read')

@@ -30,7 +30,7 @@ async function oneSegment(world: StoreTestMachine) {
   await world.do(disk.makeDirectory(path))
   const files = new FileCache(disk, 4)
   const indexes = new IndexStore(disk, files, logger, STORE_DEFAULTS)
-  const reader = new SegmentReader(host, files, indexes)
+  const reader = new SegmentReader(world.env, files, indexes)
   const batch = testBatch({ baseOffset: 0, epoch: 1 })
   const state = new JournaledLogState({
     incarnation: 1,

@@ -2,15 +2,16 @@
 // as corruption, and never moves the log end (law R5).
 
 import type { Offset } from '../../base/brand.ts'
+import type { Disk, DiskFile } from '../../env/disk.ts'
 import { scanBatches } from './batch-scan.ts'
 import type { FileCache } from './file-cache.ts'
-import { isDiskError } from '../files.ts'
+import { isDiskError, openUncached } from '../files.ts'
 import {
+  damageOfFailedOpen,
   type FailedRead,
   findDamage,
   type SegmentDamage,
   type SegmentToVerify,
-  wholeSegment,
 } from '../recovery/find-damage.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import { type SegmentReadResult, readBatches, type SequentialReadPosition } from './read-batches.ts'
@@ -22,12 +23,14 @@ import { StoreError, type ReadRequest } from '../store.ts'
 const START: SegmentScanStart = { position: 0 }
 
 export class SegmentReader {
+  readonly #disk: Disk
   readonly #files: FileCache
   readonly #indexes: IndexStore
   readonly #buffers: MemoryPool
 
-  constructor(host: PoolHost, files: FileCache, indexes: IndexStore) {
+  constructor({ host, disk }: { readonly host: PoolHost; readonly disk: Disk }, files: FileCache, indexes: IndexStore) {
     this.#buffers = new MemoryPool(host)
+    this.#disk = disk
     this.#files = files
     this.#indexes = indexes
   }
@@ -105,23 +108,39 @@ export class SegmentReader {
     const path = segmentFile(directory, segment.base, 'log')
     return this.#files
       .use(path, (file) => findDamage(file, segment))
-      .catch((error: unknown) => {
-        if (isDiskError(error, 'EIO')) return { ...wholeSegment(segment), failedRead: { position: 0, bytes: 1 } }
-        if (!isDiskError(error, 'ENOENT')) throw error
-        return wholeSegment(segment)
-      })
+      .catch((error: unknown) => damageOfFailedOpen(segment, error))
   }
 
-  /** Repeats a read that failed. It reopens the file first, because a descriptor of shared storage may stay broken after an outage. */
+  /** Like `findDamage`, but past the page cache, which may hide a bad sector. */
+  findDamageOnDisk(directory: string, segment: SegmentToVerify): Promise<SegmentDamage | undefined> {
+    const path = segmentFile(directory, segment.base, 'log')
+    return this.#onDisk(path, (file) => findDamage(file, segment)).catch((error: unknown) =>
+      damageOfFailedOpen(segment, error),
+    )
+  }
+
+  /**
+   * Repeats a read that failed, past the page cache. It also drops the cached descriptor, because on shared storage that may stay
+   * broken after an outage.
+   */
   async stillFails(directory: string, base: Offset, { position, bytes }: FailedRead): Promise<boolean> {
     const path = segmentFile(directory, base, 'log')
     try {
       await this.#files.forget(path)
-      await this.#files.use(path, (file) => file.read(new Uint8Array(bytes), position))
+      await this.#onDisk(path, (file) => file.read(new Uint8Array(bytes), position))
       return false
     } catch (error) {
       if (!isSegmentDamageError(error)) throw error
       return isDiskError(error, 'EIO')
+    }
+  }
+
+  async #onDisk<T>(path: string, body: (file: DiskFile) => Promise<T>): Promise<T> {
+    const { file } = await openUncached(this.#disk, path)
+    try {
+      return await body(file)
+    } finally {
+      await file.close()
     }
   }
 

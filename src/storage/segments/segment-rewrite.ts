@@ -5,7 +5,7 @@
 import { crc32c } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
 import type { Disk, DiskFile } from '../../env/disk.ts'
-import { openTruncated, unlinkIfExists } from '../files.ts'
+import { openTruncated, openUncached, unlinkIfExists } from '../files.ts'
 import { segmentFile, swapFile } from './segment-files.ts'
 
 const COPY_BYTES = 1024 * 1024
@@ -73,9 +73,9 @@ export class SegmentRewrite {
     await this.#disk.syncDirectory(this.#directory)
   }
 
-  /** Reads the finished file, and returns whether it has the bytes that were written. Throws DiskError. */
+  /** Reads the finished file past the page cache, and returns whether it has the bytes that were written. Throws DiskError. */
   async readsBack(): Promise<boolean> {
-    const file = await this.#disk.open(this.#path, 'read')
+    const { file } = await openUncached(this.#disk, this.#path)
     try {
       const buffer = new Uint8Array(Math.min(COPY_BYTES, this.bytes))
       let crc = 0

@@ -4,10 +4,13 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { readdir, readFile, readlink } from 'node:fs/promises'
+import { open, readdir, readFile, readlink } from 'node:fs/promises'
+import { constants as osConstants } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
+import { getSystemErrorName } from 'node:util'
 import { DiskError } from '../../disk.ts'
+import { toDiskError } from './disk-error.ts'
 import { fragmentBytes, NodeDisk } from './node-disk.ts'
 import { dropBytes } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
@@ -53,6 +56,64 @@ test('reads do not wait behind syncs if there are enough threads', () => {
   }
 })
 
+/** The open flags of this process's descriptor for the path. */
+async function openFlagsOf(path: string): Promise<number> {
+  for (const fd of await readdir('/proc/self/fd')) {
+    if ((await readlink(`/proc/self/fd/${fd}`).catch(() => '')) !== path) continue
+    return Number.parseInt(/flags:\s*(\d+)/.exec(await readFile(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] ?? '', 8)
+  }
+  return assert.fail(`${path} is not open`)
+}
+
+test(
+  'on Linux a direct file bypasses the page cache, or its file system is reported',
+  { skip: process.platform !== 'linux' },
+  async (t) => {
+    const path = join(await temporaryDirectory(t), 'segment')
+    const disk = new NodeDisk()
+    await assert.rejects(disk.open('/proc/self/status', 'direct'), { code: 'UNSUPPORTED' })
+    await (await disk.open(path, 'create')).close()
+    const plain = await open(path, constants.O_RDONLY | constants.O_DIRECT).catch(() => undefined)
+    if (plain === undefined) return assert.rejects(disk.open(path, 'direct'), { code: 'UNSUPPORTED' })
+    await plain.close()
+    const file = await disk.open(path, 'direct')
+    assert.equal((await openFlagsOf(path)) & constants.O_DIRECT, constants.O_DIRECT)
+    await file.close()
+  },
+)
+
+test('the passing errors of shared storage count as EIO, also those that Node knows only by number', () => {
+  const codeOf = (name: 'ESTALE' | 'ETIMEDOUT' | 'EDQUOT' | 'EINVAL'): string => {
+    const errno = -osConstants.errno[name]
+    return toDiskError(Object.assign(new Error(name), { errno, code: getSystemErrorName(errno) }), 'read', '/a').code
+  }
+  assert.deepEqual((['ESTALE', 'ETIMEDOUT', 'EDQUOT', 'EINVAL'] as const).map(codeOf), [
+    'EIO',
+    'EIO',
+    'ENOSPC',
+    'OTHER',
+  ])
+})
+
+const EXHAUSTED = `
+import { closeSync, openSync } from 'node:fs'
+import { NodeDisk } from ${JSON.stringify(new URL('./node-disk.ts', import.meta.url).href)}
+const disk = new NodeDisk()
+await disk.stat('/')
+const held = []
+try { for (;;) held.push(openSync('/dev/null')) } catch {}
+setTimeout(() => held.forEach((fd) => closeSync(fd)), 50)
+await Promise.all([disk.open('/dev/null', 'read'), disk.list('/'), disk.syncDirectory(process.argv[1])])
+`
+
+test('calls that need a descriptor wait until one is free', async (t) => {
+  const script = 'ulimit -n 128 && exec "$0" --input-type=module -e "$1" "$2"'
+  const child = spawn('sh', ['-c', script, process.execPath, EXHAUSTED, await temporaryDirectory(t)], {
+    stdio: 'inherit',
+  })
+  assert.deepEqual(await once(child, 'exit'), [0, null])
+})
+
 // Check the O_DSYNC flag directly, because only a power failure would otherwise reveal that it is missing.
 test(
   'on Linux each write to a file of the commit lane is durable by itself',
@@ -66,14 +127,7 @@ test(
       ['background', false],
     ] as const) {
       const file = await disk.open(path, 'write', { lane })
-      const fds = await Promise.all(
-        (await readdir('/proc/self/fd')).map(async (fd) => {
-          const target = await readlink(`/proc/self/fd/${fd}`).catch(() => '')
-          return target === path ? fd : undefined
-        }),
-      )
-      const info = await readFile(`/proc/self/fdinfo/${fds.find((fd) => fd !== undefined)}`, 'utf8')
-      const flags = Number.parseInt(/flags:\s*(\d+)/.exec(info)?.[1] ?? '', 8)
+      const flags = await openFlagsOf(path)
       assert.equal((flags & constants.O_DSYNC) === constants.O_DSYNC, through, lane)
       await file.close()
     }

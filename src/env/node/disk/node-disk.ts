@@ -11,15 +11,20 @@ import {
   type EntryKind,
   type OpenMode,
 } from '../../disk.ts'
+import { retry } from '../../retry.ts'
+import { NodeClock, NodeTimers } from '../node-clock.ts'
+import { DirectReads } from './direct-reads.ts'
+import { DIRECT_OPEN } from './disk-error.ts'
 import { lockFile } from './disk-lock.ts'
 import type { ActivityMeter } from '../host/node-activity.ts'
 import { NodeFile } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
 import { threadShares } from '../host/threads.ts'
 
-const { O_CREAT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
+const { O_CREAT, O_DIRECT, O_DIRECTORY, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR } = fs.constants
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: O_RDONLY,
+  direct: O_RDONLY | O_DIRECT,
   write: O_RDWR,
   create: O_RDWR | O_CREAT | O_EXCL,
 }
@@ -30,24 +35,56 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
  */
 const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
 
+const DESCRIPTOR_RETRIES = {
+  delay: { firstMs: 10, maxMs: 500 },
+  timeoutMs: 60_000,
+  isRetriable: (error: unknown): boolean => error instanceof DiskError && error.code === 'EMFILE',
+}
+
 export class NodeDisk implements Disk {
+  readonly #time = { clock: new NodeClock(), timers: new NodeTimers() }
   readonly #pool: DiskPool
+  /** Created on first use. Null if the platform lacks direct I/O. */
+  #direct: DirectReads | null | undefined
 
   constructor(meter?: ActivityMeter) {
     this.#pool = new DiskPool(threadShares(), meter)
   }
 
   async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
+    if (mode === 'direct') return this.#openDirect(path)
     const lane = options.lane ?? 'background'
     const through = lane === 'commit' && mode !== 'read' ? WRITE_THROUGH : 0
-    const fd = await this.#pool.run<number>(lane, 'open', path, (done) =>
+    const fd = await this.#withDescriptor<number>({ lane, operation: 'open', path }, (done) =>
       fs.open(path, OPEN_FLAGS[mode] | through, 0o644, done),
     )
     return new NodeFile(this.#pool, { lane, path }, { fd, writesThrough: through !== 0 })
   }
 
+  async #openDirect(path: string): Promise<DiskFile> {
+    if (this.#direct === undefined) this.#direct = DirectReads.create(this.#pool) ?? null
+    const direct = this.#direct
+    if (direct === null) throw new DiskError('UNSUPPORTED', DIRECT_OPEN, path, 'this platform lacks direct I/O')
+    const fd = await this.#withDescriptor<number>({ operation: DIRECT_OPEN, path }, (done) =>
+      fs.open(path, OPEN_FLAGS.direct, done),
+    )
+    const file = new NodeFile(this.#pool, { lane: 'background', path }, { fd, writesThrough: false, direct })
+    try {
+      // Some file systems accept the flag, and reject only the reads.
+      await file.read(new Uint8Array(1), 0)
+    } catch (error) {
+      // Other errors may concern only the first block, and the caller's own reads will report them.
+      if (!(error instanceof DiskError) || error.code !== 'UNSUPPORTED') return file
+      await file.close()
+      throw error
+    }
+    return file
+  }
+
   async list(path: string): Promise<DirectoryEntry[]> {
-    const found = await this.#run<fs.Dirent[]>('list', path, (done) => fs.readdir(path, { withFileTypes: true }, done))
+    const found = await this.#withDescriptor<fs.Dirent[]>({ operation: 'list', path }, (done) =>
+      fs.readdir(path, { withFileTypes: true }, done),
+    )
     return found
       .map((entry): DirectoryEntry => ({ name: entry.name, kind: kindOf(entry) }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -110,7 +147,9 @@ export class NodeDisk implements Disk {
   }
 
   async syncDirectory(path: string): Promise<void> {
-    const fd = await this.#run<number>('syncDirectory', path, (done) => fs.open(path, O_RDONLY | O_DIRECTORY, done))
+    const fd = await this.#withDescriptor<number>({ operation: 'syncDirectory', path }, (done) =>
+      fs.open(path, O_RDONLY | O_DIRECTORY, done),
+    )
     try {
       await this.#run<void>('syncDirectory', path, (done) => fs.fsync(fd, (error) => done(error, undefined)))
     } finally {
@@ -137,6 +176,18 @@ export class NodeDisk implements Disk {
     const held = lockFile(path)
     // oxlint-disable-next-line require-await -- the port's form
     return { release: async () => held.release() }
+  }
+
+  /** Runs a call that needs a new file descriptor, and waits while there is none, as during a burst of connections. */
+  #withDescriptor<T>(
+    {
+      lane = 'background',
+      operation,
+      path,
+    }: { readonly lane?: DiskLane; readonly operation: string; readonly path: string },
+    start: (done: Callback<T>) => void,
+  ): Promise<T> {
+    return retry(this.#time, DESCRIPTOR_RETRIES, () => this.#pool.run(lane, operation, path, start))
   }
 
   #run<T>(operation: string, path: string, start: (done: Callback<T>) => void): Promise<T> {

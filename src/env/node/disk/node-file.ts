@@ -3,6 +3,7 @@
 import * as fs from 'node:fs'
 import { assert } from '../../../base/assert.ts'
 import { DiskError, type DiskFile, type DiskLane } from '../../disk.ts'
+import type { DirectReads } from './direct-reads.ts'
 import type { DiskPool } from './pool.ts'
 
 /** Linux takes at most this many buffers in one writev (IOV_MAX). */
@@ -16,36 +17,47 @@ export class NodeFile implements DiskFile {
   readonly #path: string
   readonly #fd: number
   readonly #writesThrough: boolean
+  readonly #direct: DirectReads | undefined
   #running = 0
   #closing = false
   #whenIdle: (() => void) | undefined
 
-  /** `writesThrough` is true if the descriptor was opened so that each write is durable when it returns. */
+  /**
+   * `writesThrough` is true if the descriptor was opened so that each write is durable when it returns. `direct` is set if it was
+   * opened with O_DIRECT.
+   */
   constructor(
     pool: DiskPool,
     place: { readonly lane: DiskLane; readonly path: string },
-    descriptor: { readonly fd: number; readonly writesThrough: boolean },
+    descriptor: { readonly fd: number; readonly writesThrough: boolean; readonly direct?: DirectReads },
   ) {
     this.#pool = pool
     this.#lane = place.lane
     this.#path = place.path
     this.#fd = descriptor.fd
     this.#writesThrough = descriptor.writesThrough
+    this.#direct = descriptor.direct
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
     return this.#during('read', async () => {
       let filled = 0
       while (filled < target.byteLength) {
-        const offset = filled
-        const length = Math.min(target.byteLength - offset, BYTES_PER_CALL_MAX)
-        const got = await this.#pool.run<number>(this.#lane, 'read', this.#path, (done) => {
-          fs.read(this.#fd, target, offset, length, position + offset, done)
-        })
+        const got = await this.#readSome(target, filled, position + filled)
         if (got === 0) break
         filled += got
       }
       return filled
+    })
+  }
+
+  #readSome(target: Uint8Array, offset: number, position: number): Promise<number> {
+    if (this.#direct !== undefined) {
+      return this.#direct.read({ fd: this.#fd, path: this.#path }, target.subarray(offset), position)
+    }
+    const length = Math.min(target.byteLength - offset, BYTES_PER_CALL_MAX)
+    return this.#pool.run<number>(this.#lane, 'read', this.#path, (done) => {
+      fs.read(this.#fd, target, offset, length, position, done)
     })
   }
 

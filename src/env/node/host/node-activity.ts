@@ -25,6 +25,7 @@ export class BusyTime {
 
 /** Classifies an operation by the name of its file (docs/internals/storage.md). */
 export function diskWorkOf(operation: string, path: string): DiskWork {
+  if (operation.startsWith('direct')) return 'otherDisk'
   if (path.endsWith('.journal')) return 'journal'
   if (path.endsWith('.log')) return operation === 'read' ? 'segmentRead' : 'segmentWrite'
   const name = path.slice(path.lastIndexOf('/') + 1)
