@@ -24,8 +24,8 @@
 //   --shrink      with --seed: leave out every fault that the failure does not need
 //   --bug NAME    plant a bug
 //   --fixed       with --bug: use the faults that the bug needs, but do not plant it
-//   --bugs        plant each bug in turn (or --bug NAME alone), and print what finds it and after how many seeds (at most --seeds, 30,
-//                 from --from on; short ones, where those can show it); with --mode or --features, only their bugs;
+//   --bugs        plant each bug in turn (or --bug NAME alone), and print its first finding, its time and the seeds that it took (at most
+//                 --seeds, 30, from --from on; short ones, where those can show it); with --mode or --features, only their bugs;
 //                 the bugs of --regressions are left out
 //   --recorded    with --bugs and --mode: only the bugs with a recorded finding, each from its recorded seed on, and only that finding
 //                 counts (implied by --mode combined)

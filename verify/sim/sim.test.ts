@@ -11,6 +11,7 @@ import { runSeed } from './runner/run.ts'
 import { STORE_FAULTS } from './faults/store-faults.ts'
 import { SHUTDOWN_FAULTS } from './faults/shutdown-faults.ts'
 import { UPGRADE_FAULTS } from './faults/upgrades.ts'
+import type { World } from './world/world.ts'
 
 test('a run is determined by its seed', async () => {
   const options = { seed: 16, mode: 'short', builds: 'one', nodes: 3 } as const
@@ -23,6 +24,24 @@ test('a run is determined by its seed', async () => {
   const faultsOf = ({ story }: typeof first) => story.filter((line) => line.startsWith('fault: '))
   assert.deepEqual(faultsOf(fewer), faultsOf(first).slice(1), 'the other faults are as they were')
   assert.ok(first.faults > 1 && first.acknowledged > 50 && first.starts > 1)
+})
+
+test('a run ends at the finding that it is given, and not at an earlier problem', async () => {
+  let foundAtMs = 0
+  const provoke = async (world: World): Promise<void> => {
+    for (const where of ['earlier', 'wanted', 'later']) {
+      await world.sleep(50)
+      world.report({ name: 'stuck', where, text: 'planted' })
+      if (where === 'wanted') foundAtMs = world.nowMs
+    }
+  }
+  const bug = { name: 'reports', what: 'three problems are reported', provoke }
+  const result = await runSeed({ seed: 1, mode: 'short', builds: 'one', nodes: 1, bug, endsAt: /^stuck: wanted/ })
+  assert.deepEqual(
+    result.problems.map(({ where }) => where),
+    ['earlier', 'wanted'],
+  )
+  assert.equal(result.virtualMs, foundAtMs)
 })
 
 test('plans cover every fault, no faults, and clusters of one, three and five nodes', () => {

@@ -3,7 +3,7 @@
 import { formatSeedRange } from '../../../harness/seed-range.ts'
 import type { Bug } from '../world/bug.ts'
 import type { RunContext, RunFailures } from './context.ts'
-import type { SeedTask } from './summary.ts'
+import { matchesFinding, type SeedTask } from './summary.ts'
 
 export interface BugSearch {
   readonly bug: Bug
@@ -13,9 +13,17 @@ export interface BugSearch {
   readonly finding?: RegExp | undefined
 }
 
-export type SearchResult =
-  | { readonly outcome: 'found'; readonly tried: number; readonly findings: readonly string[] }
-  | { readonly outcome: 'missed' | 'skipped'; readonly tried: number }
+export interface SearchResult {
+  readonly outcome: 'found' | 'missed' | 'skipped'
+  readonly tried: number
+  /** The names of the problems that revealed the bug. */
+  readonly findings: readonly string[]
+  /** Why seeds gave no result, because they hung or crashed the simulator. That does not count as detecting the bug. */
+  readonly broken: readonly string[]
+  readonly seconds: number
+}
+
+const ANY_FINDING = /^/
 
 /** Prints the result of each search as it ends. Fails unless every bug is found within `seedsMax` seeds and the time budget. */
 export async function searchForBugs(
@@ -38,24 +46,31 @@ export async function searchForBugs(
 }
 
 export async function findBug(
-  { pool, isOutOfTime }: RunContext,
-  { bug, task, finding }: BugSearch,
+  { pool, isOutOfTime }: Omit<RunContext, 'print'>,
+  { bug, task, finding = ANY_FINDING }: BugSearch,
   seedsMax: number,
 ): Promise<SearchResult> {
-  for (let tried = 0; tried < seedsMax; tried++) {
-    if (isOutOfTime()) return { outcome: 'skipped', tried }
-    const { problems } = await pool.run({ ...task, seed: task.seed + tried, bug: bug.name })
-    const names = problems
-      // A crash of the simulator itself does not count as detecting the bug.
-      .filter(({ name, where, text }) => name !== 'broken' && (finding?.test(`${name}: ${where}: ${text}`) ?? true))
-      .map(({ name }) => name)
-    if (names.length > 0) return { outcome: 'found', tried: tried + 1, findings: [...new Set(names)] }
+  const startedMs = performance.now()
+  const broken: string[] = []
+  const ended = (outcome: SearchResult['outcome'], tried: number, findings: string[] = []): SearchResult => {
+    return { outcome, tried, findings, broken, seconds: (performance.now() - startedMs) / 1000 }
   }
-  return { outcome: 'missed', tried: seedsMax }
+  for (let tried = 0; tried < seedsMax; tried++) {
+    if (isOutOfTime()) return ended('skipped', tried)
+    const { problems } = await pool.run({ ...task, seed: task.seed + tried, bug: bug.name, endsAt: finding })
+    const names = new Set<string>()
+    for (const problem of problems) {
+      if (problem.name === 'broken') broken.push(`${problem.where} is broken: ${problem.text}`)
+      else if (matchesFinding(problem, finding)) names.add(problem.name)
+    }
+    if (names.size > 0) return ended('found', tried + 1, [...names])
+  }
+  return ended('missed', seedsMax)
 }
 
 export function describeSearch({ bug, task }: BugSearch, result: SearchResult): string {
-  return `${bug.name.padEnd(28)} ${describeResult(task, result)}\n${' '.repeat(29)}(${bug.what})`
+  const first = `${bug.name.padEnd(28)} ${describeResult(task, result)}`
+  return [first, `(${bug.what}; ${result.seconds.toFixed(1)} s)`, ...result.broken].join(`\n${' '.repeat(29)}`)
 }
 
 function describeResult(task: SeedTask, result: SearchResult): string {

@@ -44,7 +44,7 @@ export class SeedProcessPool {
   }
 
   run(task: SeedTask): Promise<Summary> {
-    const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV })
+    const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV, serialization: 'advanced' })
     return new Promise((resolve) => {
       const stopWaiting = startWatchdog(
         SEED_MS_MAX,

@@ -14,7 +14,7 @@ import { formatErrorStack } from '../world/problems.ts'
 import { replaceMethod } from '../world/replace.ts'
 import { World } from '../world/world.ts'
 import { planSeed } from './plan-seed.ts'
-import type { SeedOptions, SeedResult } from './summary.ts'
+import { matchesFinding, type SeedOptions, type SeedResult } from './summary.ts'
 
 /** How much longer than planned the fault phase may last while features finish their own faults. */
 const OVERTIME_MS_MAX = 80_000
@@ -27,6 +27,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
   const world = new World({ simulation, spec, plan, without, products: await loadServerBuilds(plan.release) })
   const { cluster } = world
   for (const name of counters) world.count(name, 0)
+  if (options.endsAt !== undefined) endAtFinding(world, options.endsAt)
   try {
     const bugChance = simulation.chance.split('bug')
     if (bug?.wrap !== undefined) cluster.wraps.push(bug.wrap(bugChance, simulation))
@@ -53,6 +54,22 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
     starts: cluster.machines.reduce((sum, { starts }) => sum + starts, world.starts),
     traceHash: simulation.traceHash,
     virtualMs: simulation.nowMs,
+  }
+}
+
+/** Makes the first matching problem the last one, and ends the run by throwing from the next event. */
+function endAtFinding(world: World, finding: RegExp): void {
+  let isFound = false
+  const report = world.report.bind(world)
+  world.report = (problem) => {
+    // The checks that run while the error unwinds see an incomplete history, so their reports mean nothing.
+    if (isFound) return
+    report(problem)
+    isFound = world.problems.includes(problem) && matchesFinding(problem, finding)
+    if (!isFound) return
+    world.simulation.after(0, () => {
+      throw new Error('the run has reached its finding')
+    })
   }
 }
 

@@ -22,6 +22,8 @@ export interface SeedTask {
   readonly bug?: string | undefined
   /** Draws the plan that `bug` needs, but does not plant the bug. */
   readonly fixed?: boolean | undefined
+  /** Ends the run at the first problem that matches this finding, because a search for a planted bug needs no more. */
+  readonly endsAt?: RegExp | undefined
 }
 
 export interface SeedOptions extends Omit<SeedTask, 'bug'> {
@@ -50,6 +52,11 @@ export interface SeedResult extends Summary {
 }
 
 const TEXT_MAX = 2_000
+
+/** Whether the problem's `name: where: text` matches the pattern. */
+export function matchesFinding({ name, where, text }: Problem, pattern: RegExp): boolean {
+  return pattern.test(`${name}: ${where}: ${text.slice(0, TEXT_MAX)}`)
+}
 
 export function summarize({ planned: _planned, story: _story, problems, ...counts }: SeedResult): Summary {
   return { ...counts, problems: problems.map((problem) => ({ ...problem, text: problem.text.slice(0, TEXT_MAX) })) }

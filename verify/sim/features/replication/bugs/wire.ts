@@ -122,12 +122,8 @@ export const WIRE_BUGS: readonly Bug[] = [
         rewriteRequest(fetch, frame, asked, (body) => {
           if (body.maxWaitMs === 0 || ++count <= 10) return body
           waiting.add(asked.correlationId)
-          const maxBytes = 0x7fff_ffff
-          const topics = body.topics.map((topic) => ({
-            ...topic,
-            partitions: topic.partitions.map((one) => ({ ...one, partitionMaxBytes: maxBytes })),
-          }))
-          return { ...body, minBytes: maxBytes, maxBytes, topics }
+          // The partitions' limits stay far below `minBytes`, so the fetch waits. Otherwise the reader would repeat it in a busy loop.
+          return { ...body, minBytes: 0x7fff_ffff, maxBytes: 0x7fff_ffff }
         }),
       response: (frame, asked) =>
         rewriteResponse(fetch, frame, asked, (body) => ({
