@@ -10,14 +10,15 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseProgramArguments } from '../../../harness/command-line.ts'
-import { run } from '../../../src/chaos/processes/process.ts'
 import { parseChaosOptions } from '../../../src/chaos/parse-options.ts'
 import type { ChaosFindings, LiveView } from '../../../src/chaos/report-data.ts'
 import { ChaosRun } from '../../../src/chaos/run.ts'
+import { BUGS } from '../../sim/profiles.ts'
+import { findBug } from '../../sim/runner/hunt.ts'
+import { SeedProcessPool } from '../../sim/runner/pool.ts'
 import { plantedBugs, type PlantedBug } from './planted.ts'
 
 const TRIES = 4
-const SIMULATOR_MS_MAX = 240_000
 
 const { values } = parseProgramArguments(import.meta.filename, {
   options: { bug: { type: 'string' }, port: { type: 'string' } },
@@ -56,20 +57,26 @@ function namesIn({ anomalies, end }: ChaosFindings): string[] {
   return [...names]
 }
 
-async function bySimulator(bug: string): Promise<string[]> {
-  const main = path.join(import.meta.dirname, '../../sim/main.ts')
-  const done = await run(process.execPath, [main, '--bugs', '--bug', bug], { timeoutMs: SIMULATOR_MS_MAX })
-  const found = /seeds (\d+): (.*)/.exec(done.stdout.toString())
-  return found === null ? [] : [`${found[2]} (simulator, seed ${found[1]})`]
+async function bySimulator(name: string): Promise<string[]> {
+  const bug = BUGS.find((known) => known.name === name)!
+  const search = { bug, task: { seed: 1, mode: bug.mode ?? 'short', nodes: bug.nodes } } as const
+  const pool = new SeedProcessPool(1)
+  const { findings, tried, broken } = await findBug({ pool, isOutOfTime: () => false }, search, TRIES)
+  pool.close()
+  if (findings.length === 0 && broken.length > 0) throw new Error(`the simulator failed: ${broken.join('; ')}`)
+  return findings.map((finding) => `${finding} (simulator, seed ${tried})`)
 }
 
 const wanted = plantedBugs.filter(({ name }) => values.bug === undefined || name === values.bug)
-if (wanted.length === 0) throw new Error(`there is no error ${values.bug} to plant`)
-let missed = 0
+if (wanted.length === 0) throw new Error(`there is no bug ${values.bug} to plant`)
+const missed: string[] = []
 for (const bug of wanted) {
+  const startedMs = performance.now()
   const names = await hunt(bug)
-  if (names.length === 0) missed++
+  if (names.length === 0) missed.push(bug.name)
   console.log(`${bug.name.padEnd(26)} ${names.length === 0 ? 'NOT FOUND' : names.join(', ')}`)
-  console.log(`${' '.repeat(27)}${bug.what}`)
+  console.log(`${' '.repeat(27)}(${bug.what}; ${((performance.now() - startedMs) / 1000).toFixed(1)} s)`)
 }
-process.exit(missed === 0 ? 0 : 1)
+// The verification report quotes the last line of a failed command.
+if (missed.length > 0) console.log(`not found: ${missed.join(', ')}`)
+process.exit(missed.length === 0 ? 0 : 1)
