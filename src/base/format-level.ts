@@ -72,9 +72,14 @@ export const FeatureLevel = {
   SUBNET_ACLS: 17,
   /** Every build that supports this level shortens a log's folder name that is too long (decision 0088). */
   LONG_TOPIC_NAMES: 17,
+  /** Producer snapshots may hold packed entries, and the id ranges of evicted producers (decision 0092). */
+  PACKED_PRODUCERS: 19,
 } as const
 
-export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = { min: FeatureLevel.FIRST, max: FeatureLevel.SUBNET_ACLS }
+export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
+  min: FeatureLevel.FIRST,
+  max: FeatureLevel.PACKED_PRODUCERS,
+}
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */
 export const CHRONIK_FEATURE_NAME = 'chronik.version'

@@ -38,7 +38,7 @@ const RULES = {
   /** The bodies of HTTP requests and responses. */
   http: { percent: 4, bytesMax: 256 * MIB },
   /** The state of idempotent and transactional producers, over all replicas. */
-  producerState: { percent: 13, isOnHeap: true },
+  producerState: { percent: 13, bytesMax: 128 * MIB, isOnHeap: true },
   /** Group members, committed offsets and share state. */
   groupState: { percent: 8, isOnHeap: true },
   /** The transaction coordinator's transactional ids. */

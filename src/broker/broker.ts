@@ -34,6 +34,7 @@ import { LeaderBalancer } from './leader-balancer.ts'
 import { declarePartitionMetrics } from './partition-metrics.ts'
 import { ListenerSaslRegistry } from './login/listener-logins.ts'
 import { createLoginFactory } from './login/logins.ts'
+import { openProducerMemory } from './open-producer-memory.ts'
 import { openSchemaRegistryService } from './open-registry.ts'
 import { createShareManager, applyMetadataToShareManager } from './open-share.ts'
 import { PasswordVerifier } from './login/password-verifier.ts'
@@ -114,9 +115,10 @@ export class Broker {
     const { env, host, controller, authorizer } = options
     const config = controller.brokerConfigs()
     const nodeId: NodeId = asNodeId(options.nodeId)
-    this.partitions = new Partitions({ ...options, nodeId, metadata: controller })
+    const { producerMemory, producerIdThrottle } = openProducerMemory(options)
+    this.partitions = new Partitions({ ...options, nodeId, metadata: controller, producerMemory })
     this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock })
-    this.#services = openServices(options, this)
+    this.#services = openServices(options, { partitions: this.partitions, cluster: this.cluster, producerIdThrottle })
     this.transactions = this.#services.transactions
     this.share = this.#services.share
     this.registry = this.#services.registry
@@ -285,7 +287,7 @@ export class Broker {
 /** Creates the services that the request handlers use. */
 function openServices(
   options: BrokerOptions,
-  { partitions, cluster }: Pick<Services, 'partitions' | 'cluster'>,
+  { partitions, cluster, producerIdThrottle }: Pick<Services, 'partitions' | 'cluster' | 'producerIdThrottle'>,
 ): Services {
   const { env, host, controller, groups, authorizer } = options
   const producerIds = new ProducerIds(controller)
@@ -312,6 +314,7 @@ function openServices(
       slotsMax: controller.brokerConfigs()['max.incremental.fetch.session.cache.slots'],
     }),
     producerIds,
+    producerIdThrottle,
     tokenSecrets: new TokenSecrets(controller),
   }
 }

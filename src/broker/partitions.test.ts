@@ -10,6 +10,7 @@ import type { LogSpec } from '../replicated-log/replicated-log.ts'
 import { LogHostDouble, type ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { StoreError } from '../storage/store.ts'
 import { Partitions } from './partitions.ts'
+import { ProducerMemory } from '../partition/producers/producer-memory.ts'
 
 /** A log host whose opens complete only when the test allows it. */
 class SlowHost extends LogHostDouble {
@@ -53,6 +54,7 @@ async function setUp(onTurn = (): void => {}) {
     nodeId: asNodeId(1),
     host,
     metadata: controller,
+    producerMemory: new ProducerMemory({ clock: time.clock, bytesMax: 2 ** 27, retryWindowMs: 1 }),
     groups: {
       addPartition: (index) => groupEvents.push(`add ${index}`),
       removePartition: (index) => groupEvents.push(`remove ${index}`),

@@ -18,6 +18,7 @@ import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
 import { Partition } from '../partition/partition.ts'
+import type { ProducerMemory } from '../partition/producers/producer-memory.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
@@ -57,6 +58,7 @@ export interface PartitionsOptions {
   readonly nodeId: NodeId
   readonly host: ReplicatedLogHost
   readonly metadata: MetadataView
+  readonly producerMemory: ProducerMemory
   /** Notified of the local `__consumer_offsets` partitions and of deleted topics. */
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
@@ -71,6 +73,7 @@ export class Partitions {
   readonly #groups: PartitionsOptions['groups']
   readonly #remoteLogOf: RemoteLogFactory | undefined
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
+  readonly #producerMemory: ProducerMemory
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()
   readonly #byName = new Map<string, LocalTopic>()
@@ -85,6 +88,7 @@ export class Partitions {
     this.#host = options.host
     this.#metadata = options.metadata
     this.#groups = options.groups
+    this.#producerMemory = options.producerMemory
     this.#remoteLogOf = options.olderRecordsOf
     this.host(OFFSETS_TOPIC, options.groups)
   }
@@ -336,6 +340,7 @@ export class Partitions {
       config: topic.config,
       env: this.#env,
       rebuilds: this.#rebuilds,
+      producerMemory: this.#producerMemory,
       formatLevel: () => this.#host.formatLevel,
       link: () => this.#metadata.image.links.get(topic.image.id),
       table: () => ({

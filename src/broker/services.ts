@@ -13,6 +13,7 @@ import type { ShareManager } from '../share/share.ts'
 import type { RequestDeadlineTimer } from './deadlines.ts'
 import type { FetchSessions } from './fetch/fetch-sessions.ts'
 import type { Partitions } from './partitions.ts'
+import type { ProducerIdThrottle } from './producer-id-throttle.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { TokenSecrets } from './token-secrets.ts'
 
@@ -36,5 +37,6 @@ export interface Services {
   readonly registry: RegistryService
   readonly fetchSessions: FetchSessions
   readonly producerIds: ProducerIds
+  readonly producerIdThrottle: ProducerIdThrottle
   readonly tokenSecrets: TokenSecrets
 }

@@ -23,6 +23,7 @@ import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
 import { SegmentRetention } from './retention/segment-retention.ts'
 import { appendProducedBatch, type ProduceRequest, type ProduceResult } from './produce.ts'
+import type { ProducerMemory } from './producers/producer-memory.ts'
 import { ProducerTracker } from './producers/producer-tracker.ts'
 import { isSameRetention } from './retention/retention.ts'
 import { TableHold, type TableNeed } from './retention/table-hold.ts'
@@ -54,6 +55,7 @@ export interface PartitionOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
   /** Limits concurrent producer state rebuilds across a node's partitions. */
   readonly rebuilds: Limiter
+  readonly producerMemory: ProducerMemory
   /** The feature level whose formats this node's data directory may hold. */
   readonly formatLevel: () => number
   /** The part of the log in tiered storage. Absent if this node has no object store. */
@@ -107,6 +109,7 @@ export class Partition {
     const producers = new ProducerTracker({
       ...shared,
       thresholdFactor,
+      memory: options.producerMemory,
       onLoaded: () => {
         void this.#abortedIndex.load()
         this.#wake()

@@ -103,7 +103,11 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.KAFKA_STORAGE_ERROR,
+  ErrorCode.REQUEST_TIMED_OUT,
 ])
+
+const EVICTED_MESSAGE =
+  "this producer's state was evicted (chronik.producer.state.bytes), so the batch can't be checked for duplicates"
 
 export function appendProducedBatch(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
   const result = decide(target, request, nowMs)
@@ -237,6 +241,9 @@ function checkProducer(
       return refused(ErrorCode.INVALID_PRODUCER_EPOCH, check.detail)
     case 'early':
       return refused(check.error, check.detail)
+    // Clients retry this error in the same epoch, and never conclude from it that the batch is not in the log.
+    case 'unprovable':
+      return refused(ErrorCode.REQUEST_TIMED_OUT, EVICTED_MESSAGE)
     case 'out-of-order':
       return refused(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, check.detail)
     case 'duplicate':

@@ -16,6 +16,7 @@ const CONFIG_OF_SHARE = {
   tailCache: 'chronik.tail.cache.bytes',
   tieredReads: 'chronik.object.cache.memory.bytes',
   shareReads: 'chronik.share.read.cache.bytes',
+  producerState: 'chronik.producer.state.bytes',
 } as const satisfies Partial<Record<MemoryShare, keyof typeof brokerConfigs>>
 
 export interface NodeMemory {

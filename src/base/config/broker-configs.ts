@@ -210,6 +210,24 @@ export const brokerConfigs = {
     dynamic: 'cluster-wide',
     documentation: 'How long the state of an idle producer id is kept.',
   }),
+  'chronik.producer.id.expiration.min.ms': intConfig({
+    default: 3_600_000,
+    min: 1,
+    importance: 'low',
+    documentation:
+      'How long the state of an idle producer id is kept when chronik.producer.state.bytes is nearly full. It must exceed the ' +
+      "longest time for which a producer retries a batch (the client's delivery.timeout.ms).",
+  }),
+  'chronik.producer.state.bytes': intConfig({
+    default: 128 * MIB,
+    min: 1024,
+    // A partition's snapshot must stay below `SNAPSHOT_BYTES_MAX`.
+    max: 128 * MIB,
+    importance: 'low',
+    documentation:
+      'The memory for the state of idempotent and transactional producers, over all replicas of the node. A short-lived ' +
+      'producer takes about 13 bytes per partition. A small chronik.memory.bytes lowers the default.',
+  }),
   'group.min.session.timeout.ms': intConfig({
     default: 6_000,
     min: 0,

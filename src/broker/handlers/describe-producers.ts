@@ -1,6 +1,7 @@
 // DescribeProducers: each partition's idempotent producers and open transactions, which consoles display.
 
-import type { ProducerEntry, ProducerState } from '../../partition/producers/producer-state.ts'
+import type { ProducerEntry } from '../../partition/producers/producer-entry.ts'
+import type { ProducerState } from '../../partition/producers/producer-state.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
@@ -18,19 +19,23 @@ type PartitionAnswer = Response['topics'][number]['partitions'][number]
 
 /** How many producers to describe before yielding to the event loop. */
 const PRODUCERS_PER_TURN = 1_000
+/** The most producers in one response, besides those with an open transaction. Unpacking millions would exhaust the heap. */
+const PRODUCERS_MAX = 50_000
 
 export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Any replica of a partition can answer DescribeProducers, from its own log. The last timestamp of a producer is the ' +
-    'time when its last batch reached the node.'
+    'time when its last batch reached the node. A response lists every producer with an open transaction, and at most 50,000 others.'
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const turns = new Turns(this.services.env.timers)
     const topics: Response['topics'][number][] = []
+    let left = PRODUCERS_MAX
     for (const { name, partitionIndexes } of request.topics) {
       const partitions: PartitionAnswer[] = []
       for (const index of partitionIndexes) {
-        const answer = this.#describe(context, name, index)
+        const answer = this.#describe(context, name, index, left)
+        left -= answer.activeProducers.filter(({ currentTxnStartOffset }) => currentTxnStartOffset === -1).length
         partitions.push(answer)
         await turns.take(1 + (answer.activeProducers.length * STEPS_PER_TURN) / PRODUCERS_PER_TURN)
       }
@@ -49,7 +54,7 @@ export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
     }
   }
 
-  #describe(requester: Requester, topic: string, index: number): PartitionAnswer {
+  #describe(requester: Requester, topic: string, index: number, othersMax: number): PartitionAnswer {
     const name = { topic, topicId: ZERO_UUID, index }
     const partition = findPartition(this.services, requester, AclOperation.read, name)
     if (typeof partition === 'number') return refused(index, partition)
@@ -59,9 +64,24 @@ export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
     return {
       partitionIndex: index,
       errorCode: ErrorCode.NONE,
-      activeProducers: Array.from(state.entries(), (entry) => described(entry, state)),
+      activeProducers: listed(state, othersMax).map((entry) => described(entry, state)),
     }
   }
+}
+
+/** The producers with an open transaction, and up to `othersMax` others, recently active ones first. */
+function listed(state: ProducerState, othersMax: number): ProducerEntry[] {
+  const entries = new Map<number, ProducerEntry>()
+  let others = 0
+  for (const entry of state.entries()) {
+    if (state.ledger.openOf(entry.producerId) === undefined && others++ === othersMax) break
+    entries.set(entry.producerId, entry)
+  }
+  for (const { producerId } of state.ledger.allOpen()) {
+    const entry = state.get(producerId)
+    if (entry !== undefined) entries.set(producerId, entry)
+  }
+  return [...entries.values()]
 }
 
 function described(entry: ProducerEntry, { ledger }: ProducerState) {

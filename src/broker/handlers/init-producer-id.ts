@@ -12,7 +12,7 @@ import { fencedErrorForVersion, mayUseTransactionalId } from './transactions/tra
 
 type Request = RequestOf<typeof initProducerId>
 type Response = ResponseInputOf<typeof initProducerId>
-type Needed = Pick<Services, 'producerIds' | 'authorizer' | 'transactions'>
+type Needed = Pick<Services, 'producerIds' | 'producerIdThrottle' | 'authorizer' | 'transactions'>
 
 const FENCED_SINCE = 4
 
@@ -20,6 +20,8 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
   readonly notes = [
     'An idempotent producer always gets a new producer id with epoch 0, even if it sends its previous id ' +
       '(KIP-360).',
+    'While the memory for producer state is nearly full, a client that creates many idempotent producers is delayed, or gets ' +
+      'COORDINATOR_LOAD_IN_PROGRESS and retries.',
     'With a transactional id, the request aborts an open transaction and waits up to 2 s for that before it fails ' +
       'with CONCURRENT_TRANSACTIONS.',
     'Two-phase commit (KIP-939) is not supported.',
@@ -47,6 +49,10 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
       if (!isAllowed) return this.failed(request, ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
       const error = await producerIds.skipIdsBelow(usedBelow)
       if (error !== ErrorCode.NONE) return this.failed(request, error)
+    }
+    // A producer that sends its previous id is recovering from an error, and is not new.
+    if (producerId === -1 && !(await this.#services.producerIdThrottle.admit(context))) {
+      return this.failed(request, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
     }
     const next = await this.#services.producerIds.next()
     if (next.kind === 'failed') return this.failed(request, next.error)

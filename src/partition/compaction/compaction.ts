@@ -24,8 +24,11 @@ import { StoreError, type SegmentInfo, type StoredLog } from '../../storage/stor
 import { recordsWithoutHeaders } from '../../records/read.ts'
 import { type CompactedBatch, CompactionOutput, NO_DELETE_HORIZON } from './compaction-output.ts'
 import { KeyOffsetMap } from './key-offsets.ts'
-import { BATCHES_PER_PRODUCER } from '../producers/producer-state.ts'
+import { BATCHES_PER_PRODUCER } from '../producers/producer-entry.ts'
 import { type CompactionTransactionState, TransactionCleaner } from '../transactions/cleaner.ts'
+
+/** Bounds the memory of a pass. All batches of further producers keep their sequences. */
+const TRACKED_PRODUCERS_MAX = 50_000
 
 export type CompactableLog = Pick<StoredLog, 'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'>
 
@@ -186,7 +189,7 @@ async function findNewest(log: CompactableLog, end: Offset, options: Pass): Prom
       const last = lastOfProducer.get(producerId) ?? []
       if (last.length === BATCHES_PER_PRODUCER) last.shift()
       last.push(baseOffset)
-      lastOfProducer.set(producerId, last)
+      if (lastOfProducer.size < TRACKED_PRODUCERS_MAX) lastOfProducer.set(producerId, last)
     }
     upTo = header.nextOffsetAt(chunk, at)
   }

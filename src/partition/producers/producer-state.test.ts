@@ -9,6 +9,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
 import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { batchOf, NOW_MS } from '../testing/fixture.ts'
+import { entriesOf } from './entry-page.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
 import { endOfBatch, ProducerState } from './producer-state.ts'
 
@@ -17,6 +18,8 @@ const batch = (baseSequence: number, count = 1, producerEpoch = 0, producerId = 
     Array.from({ length: count }, (_, i) => `v${i}`),
     { producer: { producerId, producerEpoch, baseSequence } },
   )
+
+const asStored = (state: ProducerState) => Array.from(state.entries(), (entry) => ({ ...entry, earlierRecords: 0 }))
 
 function appender(state: ProducerState) {
   let next = 0
@@ -129,7 +132,7 @@ test('a snapshot round-trips the state, and any corruption is detected', () => {
           sequences.set(key, sequence + 1)
         }
         const bytes = encodeProducerSnapshot(state, SUPPORTED_FEATURE_LEVELS.max)
-        assert.deepEqual(decodeProducerSnapshot(bytes), [...state.entries()])
+        assert.deepEqual([...decodeProducerSnapshot(bytes)!.entries], asStored(state))
         bytes[damageAt % bytes.length]! ^= 0x10
         assert.equal(decodeProducerSnapshot(bytes), undefined)
         assert.equal(decodeProducerSnapshot(bytes.subarray(0, damageAt % bytes.length)), undefined)
@@ -169,8 +172,8 @@ for (const { name, level, logAppendTimeMs } of FIXTURES) {
   }
 
   test(`${name} stays readable`, () => {
-    const entries = decodeProducerSnapshot(readFileSync(fileOf(name)))
-    assert.deepEqual(entries, [...fixtureState(logAppendTimeMs).entries()])
+    const { entries } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
+    assert.deepEqual([...entries], asStored(fixtureState(logAppendTimeMs)))
   })
 
   test(`${name} matches what its feature level writes`, () => {
@@ -178,3 +181,21 @@ for (const { name, level, logAppendTimeMs } of FIXTURES) {
     assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
   })
 }
+
+test('producer-snapshot-v4 stays readable, and matches what its feature level writes', () => {
+  const state = fixtureState(NOW_MS)
+  const append = appender(state)
+  append(batch(0, 1, 2, 3))
+  state.restore({ ...state.get(3)!, lastSeenMs: NOW_MS - 1 })
+  state.pack(3)
+  state.evictIdlest(1, NOW_MS)
+  append(batch(0, 1, 0, 11))
+  const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
+  const file = fileOf('producer-snapshot-v4')
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'producer-snapshot-v4') writeFileSync(file, written, { flag: 'wx' })
+  assert.deepEqual(Buffer.from(written), readFileSync(file))
+  const { entries, packed } = decodeProducerSnapshot(readFileSync(file))!
+  assert.deepEqual([...entries], [state.get(11)])
+  assert.deepEqual(packed!.pages.flatMap(entriesOf), [...fixtureState(NOW_MS).entries()])
+  assert.deepEqual(packed!.evicted, [{ firstId: 3, lastId: 3, producerEpochMax: 2, evictedMs: NOW_MS }])
+})

@@ -1,9 +1,11 @@
 // A partition's state for idempotent producers (KIP-98) and their transactions, used to detect duplicate and missing batches. It does
 // no I/O: the partition feeds it each batch that the log appends (law R9), and consults it before an append. The rules come from
 // Kafka's `ProducerAppendInfo` and `ProducerStateManager`.
+//
+// An entry is either an object or packed, never both. Packing loses nothing, and the producer's next batch unpacks its entry.
 
 import { assert } from '../../base/assert.ts'
-import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import {
   baseOffsetAt,
@@ -23,42 +25,12 @@ import {
 } from '../../records/batch-header.ts'
 import { markerAt } from '../../records/markers.ts'
 import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
-
-/** Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`: as many as a client may have in flight. */
-export const BATCHES_PER_PRODUCER = 5
+import { EvictedProducers } from './evicted-producers.ts'
+import { PackedProducers } from './packed-producers.ts'
+import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry } from './producer-entry.ts'
 
 /** How many expired producers keep their next sequence. Small, because few producers live that long and partitions may be many. */
 const EXPIRED_MAX = 100
-
-/** A batch that is in the log. */
-export interface ProducedBatch {
-  readonly firstSequence: number
-  readonly lastSequence: number
-  readonly baseOffset: Offset
-  /** Inclusive. */
-  readonly lastOffset: Offset
-  readonly leaderEpoch: LeaderEpoch
-  /** Set if the topic used LogAppendTime. Snapshots before `FeatureLevel.PRODUCERS_APPEND_TIMES` do not store it. */
-  readonly logAppendTimeMs?: number
-}
-
-export interface ProducerEntry {
-  readonly producerId: number
-  producerEpoch: number
-  /** The latest batches of `producerEpoch`, oldest first, at most `BATCHES_PER_PRODUCER`. Empty after a marker of a new epoch. */
-  batches: ProducedBatch[]
-  /** Wall-clock time at which the last batch reached this node. Expiry is based on it. */
-  lastSeenMs: number
-  /** Its last transaction marker. */
-  marker?: ProducerMarker
-}
-
-export interface ProducerMarker {
-  readonly offset: Offset
-  readonly coordinatorEpoch: number
-  /** True if only markers were seen in this epoch, so the producer may have sent batches that are no longer known. */
-  readonly isSequenceUnknown: boolean
-}
 
 export type SequenceCheck =
   | { readonly kind: 'next' }
@@ -81,53 +53,60 @@ export function endOfBatch(batch: ProducedBatch): Position {
 
 export class ProducerState {
   readonly ledger = new TransactionLedger()
+  readonly packed = new PackedProducers()
+  readonly evicted = new EvictedProducers()
+  /** The unpacked entries, in the order in which they were created or unpacked. */
   readonly #entries = new Map<number, ProducerEntry>()
-  /**
-   * Per producer, the number of contiguous records seen just before its cached batches. The Java client may retry some of them: while
-   * a timed-out batch awaits its retry, later ones are acknowledged and new ones are sent, so more than `BATCHES_PER_PRODUCER` may
-   * follow it. (Kafka then reports an out-of-order sequence, and the client retries until `delivery.timeout.ms`.) Not stored in
-   * snapshots.
-   */
-  readonly #earlier = new Map<number, number>()
   /** Expired producers, oldest first, each with its last batch. */
   readonly #expired = new Map<number, ProducerEntry>()
   #forgottenBelow = 0
 
   get size(): number {
+    return this.#entries.size + this.packed.size
+  }
+
+  get unpackedCount(): number {
     return this.#entries.size
   }
 
-  entries(): Iterable<ProducerEntry> {
-    return this.#entries.values()
+  /** All entries, the unpacked ones first. With `from`, it may skip those that have no batch at or above that offset. */
+  *entries(from = -Infinity): Iterable<ProducerEntry> {
+    yield* this.#entries.values()
+    yield* this.packed.entries(from)
   }
 
   /** True if a snapshot would have nothing to store. */
   get isEmpty(): boolean {
-    return this.#entries.size === 0 && this.#expired.size === 0 && this.ledger.isUnused
+    return this.size === 0 && this.#expired.size === 0 && this.evicted.isEmpty && this.ledger.isUnused
   }
 
-  /** The entries for a snapshot. Includes expired producers, whose next batch would otherwise look like a gap after a restart. */
+  /**
+   * The unpacked entries for a snapshot. Includes expired producers, whose next batch would otherwise look like a gap after a restart,
+   * unless they may have written again since.
+   */
   *snapshotEntries(): Iterable<ProducerEntry> {
     yield* this.#entries.values()
-    for (const entry of this.#expired.values()) {
-      if (!this.#entries.has(entry.producerId)) yield entry
+    for (const [producerId, entry] of this.#expired) {
+      if (this.get(producerId) === undefined && !this.evicted.mayInclude(producerId)) yield entry
     }
   }
 
+  /** The result is a copy if the entry is packed. */
   get(producerId: number): ProducerEntry | undefined {
-    return this.#entries.get(producerId)
+    return this.#entries.get(producerId) ?? this.packed.get(producerId)
   }
 
   /** Whether the producer's next sequence in this epoch is known. */
   knowsSequence(producerId: number, producerEpoch: number): boolean {
-    const entry = this.#entries.get(producerId)
+    const entry = this.get(producerId)
     return entry !== undefined && hasSequence(entry, producerEpoch)
   }
 
-  /** Whether the batch or marker at this offset is among the last of its producer. */
+  /** Whether the batch or marker at this offset is among the last of its producer, or may be. */
   remembers(producerId: number, baseOffset: Offset): boolean {
-    const entry = this.#entries.get(producerId)
-    if (entry === undefined) return false
+    const entry = this.get(producerId)
+    // Another replica may rebuild an evicted producer's entry from this log.
+    if (entry === undefined) return this.evicted.mayInclude(producerId)
     if (entry.marker?.offset === baseOffset) return true
     return entry.batches.some((batch) => batch.baseOffset === baseOffset)
   }
@@ -139,7 +118,7 @@ export class ProducerState {
   check(bytes: Uint8Array, at: number, startsAtZero = false): SequenceCheck {
     const producerId = producerIdAt(bytes, at)
     assert(producerId >= 0, 'a sequence check needs a producer id')
-    const entry = this.#entries.get(producerId)
+    const entry = this.get(producerId)
     const epoch = producerEpochAt(bytes, at)
     const first = baseSequenceAt(bytes, at)
     if (entry === undefined || !hasSequence(entry, epoch)) {
@@ -166,7 +145,7 @@ export class ProducerState {
     const expected = previous === undefined ? 0 : incrementSequence(previous.lastSequence, 1)
     if (first === expected) return NEXT
     const oldest = entry.batches[0]
-    if (oldest !== undefined && this.#isEarlier(entry, first, last)) {
+    if (oldest !== undefined && isEarlier(entry, first, last)) {
       return { kind: 'old-duplicate', oldest }
     }
     return {
@@ -174,15 +153,6 @@ export class ProducerState {
       expected,
       detail: `producer ${producerId} sent sequence ${first}, expected ${expected}`,
     }
-  }
-
-  /** Whether all of these sequences are known to be in the log, before the cached batches. */
-  #isEarlier({ producerId, batches }: ProducerEntry, first: number, last: number): boolean {
-    const [oldest] = batches
-    const earlier = this.#earlier.get(producerId)
-    if (oldest === undefined || earlier === undefined) return false
-    const back = distance(first, oldest.firstSequence)
-    return back <= earlier && distance(first, last) < back
   }
 
   /** Updates the state with the batch at `at`, which the log has appended and assigned offsets to. */
@@ -197,14 +167,14 @@ export class ProducerState {
     const producerEpoch = producerEpochAt(bytes, at)
     const isControl = isControlAt(bytes, at)
     const isSequenceUnknown = isControl && !this.knowsSequence(producerId, producerEpoch)
-    let entry = this.#entries.get(producerId)
+    let entry = this.#entries.get(producerId) ?? this.#unpack(producerId)
     if (entry === undefined) {
-      entry = { producerId, producerEpoch, batches: [], lastSeenMs: nowMs }
+      entry = { producerId, producerEpoch, batches: [], lastSeenMs: nowMs, earlierRecords: 0 }
       this.#entries.set(producerId, entry)
     } else if (entry.producerEpoch !== producerEpoch) {
       entry.producerEpoch = producerEpoch
       entry.batches = []
-      this.#earlier.delete(producerId)
+      entry.earlierRecords = 0
     }
     entry.lastSeenMs = nowMs
     const baseOffset = baseOffsetAt(bytes, at)
@@ -213,7 +183,7 @@ export class ProducerState {
       if (marker === undefined) return
       const { coordinatorEpoch } = marker
       entry.marker = { offset: baseOffset, coordinatorEpoch, isSequenceUnknown }
-      this.#earlier.delete(producerId)
+      entry.earlierRecords = 0
       this.ledger.addMarker(marker, baseOffset)
       return
     }
@@ -225,7 +195,7 @@ export class ProducerState {
     const firstSequence = baseSequenceAt(bytes, at)
     // Batches written by a coordinator have no sequence, so there is nothing to cache.
     if (firstSequence < 0) return
-    if (entry.batches.length === BATCHES_PER_PRODUCER) this.#forgetOldest(entry)
+    if (entry.batches.length === BATCHES_PER_PRODUCER) forgetOldest(entry)
     const batch = {
       firstSequence,
       lastSequence: lastSequenceAt(bytes, at),
@@ -237,18 +207,20 @@ export class ProducerState {
     entry.batches.push(logAppendTimeMs === undefined ? batch : { ...batch, logAppendTimeMs })
   }
 
-  #forgetOldest(entry: ProducerEntry): void {
-    const { producerId, batches } = entry
-    const oldest = batches.shift()
-    const next = batches[0]
-    if (oldest === undefined || next === undefined) return
-    const { firstSequence, lastSequence } = oldest
-    if (incrementSequence(lastSequence, 1) !== next.firstSequence || isBeforeMarker(entry, oldest)) {
-      this.#earlier.delete(producerId)
-      return
+  #unpack(producerId: number): ProducerEntry | undefined {
+    const entry = this.packed.take(producerId)
+    if (entry !== undefined) this.#entries.set(producerId, entry)
+    return entry
+  }
+
+  /** Packs up to `count` entries, beginning with the one that has been unpacked longest. */
+  pack(count: number): void {
+    let left = count
+    for (const [producerId, entry] of this.#entries) {
+      if (left-- <= 0) return
+      this.packed.add(entry)
+      this.#entries.delete(producerId)
     }
-    const count = (this.#earlier.get(producerId) ?? 0) + distance(firstSequence, next.firstSequence)
-    this.#earlier.set(producerId, Math.min(count, EARLIER_MAX))
   }
 
   restore(entry: ProducerEntry): void {
@@ -259,19 +231,45 @@ export class ProducerState {
 
   /** Forgets producers last seen at or before `nowMs - expirationMs` (`producer.id.expiration.ms`), unless they have a transaction open. */
   expire(nowMs: number, expirationMs: number): void {
+    const seenUpToMs = nowMs - expirationMs
+    const unlessIdle = (entry: ProducerEntry): ProducerEntry | undefined => {
+      if (entry.lastSeenMs > seenUpToMs || this.#hasOpenTransaction(entry)) return entry
+      this.#keepNextSequence(entry)
+      return undefined
+    }
+    this.packed.rewrite(unlessIdle, ({ oldestMs }) => oldestMs <= seenUpToMs)
     for (const [producerId, entry] of this.#entries) {
-      if (nowMs - entry.lastSeenMs < expirationMs) continue
-      if (this.ledger.openOf(producerId) !== undefined) continue
-      this.#entries.delete(producerId)
-      this.#earlier.delete(producerId)
-      this.#expired.delete(producerId)
-      const last = entry.batches.at(-1)
-      if (last !== undefined) this.#expired.set(producerId, { ...entry, batches: [last] })
+      if (unlessIdle(entry) === undefined) this.#entries.delete(producerId)
     }
-    for (const producerId of this.#expired.keys()) {
-      if (this.#expired.size <= EXPIRED_MAX) return
-      this.#expired.delete(producerId)
-    }
+  }
+
+  /** Frees about `bytes` by expiring the longest idle packed entries last seen at or before `seenUpToMs`. Returns their number. */
+  expireIdlest(bytes: number, seenUpToMs: number): number {
+    const expired = this.packed.removeIdlest(bytes, seenUpToMs, (entry) => !this.#hasOpenTransaction(entry))
+    for (const entry of expired) this.#keepNextSequence(entry)
+    return expired.length
+  }
+
+  /** Frees about `bytes` by evicting the longest idle packed entries, whose producers may still retry (law R12). Returns their number. */
+  evictIdlest(bytes: number, nowMs: number): number {
+    // A transactional producer stays, because its entry also fences the markers of a former coordinator.
+    const isIdempotent = (entry: ProducerEntry): boolean =>
+      entry.marker === undefined && !this.#hasOpenTransaction(entry)
+    const evicted = this.packed.removeIdlest(bytes, Infinity, isIdempotent)
+    for (const { producerId } of evicted) this.#expired.delete(producerId)
+    this.evicted.add(evicted, nowMs)
+    return evicted.length
+  }
+
+  #hasOpenTransaction({ producerId }: ProducerEntry): boolean {
+    return this.ledger.openOf(producerId) !== undefined
+  }
+
+  #keepNextSequence(entry: ProducerEntry): void {
+    this.#expired.delete(entry.producerId)
+    const last = entry.batches.at(-1)
+    if (last !== undefined) this.#expired.set(entry.producerId, { ...entry, batches: [last], earlierRecords: 0 })
+    if (this.#expired.size > EXPIRED_MAX) this.#expired.delete(this.#expired.keys().next().value!)
   }
 
   /** The expected first sequence of a producer without state: where it left off if it expired in this epoch, otherwise 0. */
@@ -285,24 +283,43 @@ export class ProducerState {
   forgetBelow(offset: number): void {
     if (offset <= this.#forgottenBelow) return
     this.#forgottenBelow = offset
+    const trim = (entry: ProducerEntry): ProducerEntry | undefined => {
+      const batches = entry.batches.filter(({ baseOffset }) => baseOffset >= offset)
+      if (batches.length < entry.batches.length) entry.earlierRecords = 0
+      entry.batches = batches
+      if (entry.marker !== undefined && entry.marker.offset < offset) delete entry.marker
+      return batches.length > 0 || entry.marker !== undefined || this.#hasOpenTransaction(entry) ? entry : undefined
+    }
+    this.packed.rewrite(trim, () => true)
     for (const entries of [this.#entries, this.#expired]) {
-      for (const [producerId, entry] of entries) {
-        const batches = entry.batches.filter(({ baseOffset }) => baseOffset >= offset)
-        if (batches.length < entry.batches.length) this.#earlier.delete(producerId)
-        entry.batches = batches
-        if (entry.marker !== undefined && entry.marker.offset < offset) delete entry.marker
-        const isEmpty = batches.length === 0 && entry.marker === undefined
-        if (isEmpty && this.ledger.openOf(producerId) === undefined) entries.delete(producerId)
-      }
+      for (const [producerId, entry] of entries) if (trim(entry) === undefined) entries.delete(producerId)
     }
   }
 
   clear(): void {
     this.#forgottenBelow = 0
     this.#entries.clear()
-    this.#earlier.clear()
+    this.packed.restore([])
+    this.evicted.restore([])
     this.ledger.restore(emptyTransactionLedger(asOffset(0)))
   }
+}
+
+/** Whether all of these sequences are known to be in the log, before the cached batches. */
+function isEarlier({ batches: [oldest], earlierRecords }: ProducerEntry, first: number, last: number): boolean {
+  if (oldest === undefined) return false
+  const back = distance(first, oldest.firstSequence)
+  return back <= earlierRecords && distance(first, last) < back
+}
+
+function forgetOldest(entry: ProducerEntry): void {
+  const oldest = entry.batches.shift()
+  const next = entry.batches[0]
+  if (oldest === undefined || next === undefined) return
+  const isContiguous =
+    incrementSequence(oldest.lastSequence, 1) === next.firstSequence && !isBeforeMarker(entry, oldest)
+  const count = entry.earlierRecords + distance(oldest.firstSequence, next.firstSequence)
+  entry.earlierRecords = isContiguous ? Math.min(count, EARLIER_MAX) : 0
 }
 
 function hasSequence(entry: ProducerEntry, producerEpoch: number): boolean {

@@ -17,25 +17,28 @@ import { nextOffsetAt } from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { runWithLimiter } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
-import { ProducerState } from './producer-state.ts'
+import { BudgetedProducerState } from './budgeted-state.ts'
+import type { ProducerMemory } from './producer-memory.ts'
+import type { ProducerState } from './producer-state.ts'
 import { readBatchesUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
 
 /** A snapshot is saved after at most this many appended bytes, which limits how much a restart has to replay. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
 const SNAPSHOT_BATCHES = 10_000
+/** A large state is saved less often: after a batch for every this many producers, and as many times its packed size in bytes. */
+const SNAPSHOT_SIZE_FACTOR = 4
 /** The snapshot threshold for an idle partition. */
 const IDLE_SNAPSHOT_BYTES = 1024 * 1024
 /** On close, a snapshot is saved only if at least this many bytes were appended since the last one. */
 const CLOSE_SNAPSHOT_BYTES = 256 * 1024
 /** The minimum delay before a failed rebuild is retried on demand. */
 const REBUILD_RETRY_MS = 1_000
-/** No producer expires for this long after a rebuild, which is longer than clients retry a batch. */
-const KEPT_AFTER_REBUILD_MS = 3_600_000
 
 export class ProducerTracker {
-  readonly state = new ProducerState()
+  readonly state: ProducerState
   readonly judge: SequenceValidator
+  readonly #budgeted: BudgetedProducerState
   readonly #log: ReplicatedLog
   readonly #clock: Clock
   readonly #logger: Logger
@@ -79,6 +82,7 @@ export class ProducerTracker {
     readonly logger: Logger
     /** Limits how many partitions of a node replay their logs at once, because each replay reads megabytes. */
     readonly rebuilds: Limiter
+    readonly memory: ProducerMemory
     /** The feature level whose formats the log's directory may hold. */
     readonly formatLevel: () => number
     /** Scales the snapshot thresholds (`staggerFactor`). Default: 1. */
@@ -93,9 +97,17 @@ export class ProducerTracker {
     this.#thresholdFactor = options.thresholdFactor ?? 1
     this.#snapshots = new ProducerSnapshots(options.log, options.logger, options.formatLevel)
     this.#wallClockOffsetMs = options.clock.nowMs() - options.clock.monotonicMs()
+    this.#budgeted = new BudgetedProducerState({
+      memory: options.memory,
+      nowMs: () => this.#nowMs(),
+      loadedForMs: () => (this.#isLoaded ? this.#clock.monotonicMs() - this.#loadedSinceMs : undefined),
+      formatLevel: options.formatLevel,
+    })
+    this.state = this.#budgeted.state
     this.judge = new SequenceValidator({
       log: options.log,
       state: this.state,
+      mayHaveEvicted: (producerId, epoch) => this.#budgeted.mayHaveEvicted(producerId, epoch),
       isLoaded: () => this.#isLoaded,
       nowMs: () => this.#nowMs(),
     })
@@ -139,13 +151,17 @@ export class ProducerTracker {
     if (!this.#isLoaded) return this.#checkAwaitedSnapshot()
     const nowMs = this.#nowMs()
     for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
-      this.state.observe(batches, at, nowMs)
+      this.#budgeted.observe(batches, at, nowMs)
       this.judge.onBatchAppended(batches, at, nowMs)
       this.#batchesSinceSnapshot++
       this.#next = nextOffsetAt(batches, at)
     }
     this.#bytesSinceSnapshot += batches.length
-    const progress = Math.max(this.#bytesSinceSnapshot / SNAPSHOT_BYTES, this.#batchesSinceSnapshot / SNAPSHOT_BATCHES)
+    const { packed } = this.state
+    const progress = Math.max(
+      this.#bytesSinceSnapshot / Math.max(SNAPSHOT_BYTES, packed.bytes * SNAPSHOT_SIZE_FACTOR),
+      this.#batchesSinceSnapshot / Math.max(SNAPSHOT_BATCHES, packed.size / SNAPSHOT_SIZE_FACTOR),
+    )
     if (progress >= this.#thresholdFactor) this.#saveSnapshotLater()
   }
 
@@ -172,14 +188,9 @@ export class ProducerTracker {
     return isDue
   }
 
-  /**
-   * Expires idle producers, but not soon after a rebuild, because a snapshot's times come from another process whose clock may have
-   * been wrong.
-   */
+  /** Applies `producer.id.expiration.ms`. */
   expire(expirationMs: number): void {
-    const loadedMs = this.#clock.monotonicMs() - this.#loadedSinceMs
-    if (!this.#isLoaded || loadedMs < Math.min(expirationMs, KEPT_AFTER_REBUILD_MS)) return
-    this.state.expire(this.#nowMs(), expirationMs)
+    if (this.#isLoaded) this.#budgeted.expire(expirationMs)
   }
 
   /**
@@ -259,7 +270,8 @@ export class ProducerTracker {
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
     if (to < this.#log.logEnd.offset) {
-      const state = await runWithLimiter(this.#rebuilds, () => this.#snapshots.stateAt(to, this.#nowMs()))
+      const copy = this.#budgeted.emptyCopy()
+      const state = await runWithLimiter(this.#rebuilds, () => this.#snapshots.stateAt(to, copy, this.#nowMs()))
       if (state !== undefined) return this.#snapshots.save(to, state)
     }
     return this.#isLoaded && this.#saveSnapshot()
@@ -291,6 +303,7 @@ export class ProducerTracker {
     this.#closed = true
     if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
     this.#isLoaded = false
+    this.#budgeted.close()
     this.#rebuild++
     this.#wake()
   }
@@ -322,7 +335,7 @@ export class ProducerTracker {
     this.#wake()
     // A log that was never written loads at once. (A log that was deleted up to its end may still have state in a snapshot.)
     if (this.#log.logEnd.offset === 0) {
-      this.state.clear()
+      this.#budgeted.clear()
       this.#finish()
       return
     }
@@ -349,11 +362,11 @@ export class ProducerTracker {
     }
     // `onSnapshot` restarts the rebuild when the leader's snapshot arrives.
     if (known.kind === 'damaged' && this.#log.localStart > 0 && this.#reportLostState()) return
-    this.state.clear()
+    this.#budgeted.clear()
     let next = asOffset(this.#log.localStart)
     const { tombstonesRemovedBelow } = this.#log
     if (known.kind === 'found') {
-      this.#snapshots.restore(this.state, known.image, known.at.offset, this.#nowMs())
+      this.#snapshots.restore(this.#budgeted, known.image, known.at.offset, this.#nowMs())
       next = asOffset(Math.max(next, known.at.offset))
     }
     this.#bytesSinceSnapshot = 0
@@ -397,7 +410,7 @@ export class ProducerTracker {
     const nowMs = this.#nowMs()
     for (const bytes of read.chunks) {
       eachBatch(bytes, (at) => {
-        this.state.observe(bytes, at, nowMs)
+        this.#budgeted.observe(bytes, at, nowMs)
         this.#batchesSinceSnapshot++
       })
     }

@@ -15,10 +15,14 @@ export type SequenceValidationResult =
   | SequenceCheck
   /** The batch follows one that was rejected and will be retried. */
   | { readonly kind: 'early'; readonly error: ErrorCode; readonly detail: string }
+  /** The producer's entry may have been evicted, so the batch could be a retry of one in the log (law R12). */
+  | { readonly kind: 'unprovable' }
 
 export interface SequenceValidatorOptions {
   readonly log: Pick<ReplicatedLog, 'role'>
   readonly state: ProducerState
+  /** See `BudgetedProducerState.mayHaveEvicted`. */
+  readonly mayHaveEvicted: (producerId: number, producerEpoch: number) => boolean
   /** Whether the state covers the whole log. */
   readonly isLoaded: () => boolean
   readonly nowMs: () => number
@@ -39,6 +43,8 @@ export class SequenceValidator {
     const isKnown = this.#options.state.knowsSequence(producerId, producerEpochAt(batch, 0))
     const mayBeEarly = verdict.kind === 'out-of-order' || (verdict.kind === 'next' && !isKnown)
     if (!mayBeEarly) return verdict
+    // An out-of-order error is no safer than an append, because clients then resend the batch in a new epoch.
+    if (this.#options.mayHaveEvicted(producerId, producerEpochAt(batch, 0))) return { kind: 'unprovable' }
     const nowMs = this.#options.nowMs()
     const expected =
       verdict.kind === 'out-of-order'
@@ -80,7 +86,7 @@ export class SequenceValidator {
   markTruncatedMissing(from: Offset): void {
     const sinceMs = this.#options.nowMs()
     const error = ErrorCode.NOT_LEADER_OR_FOLLOWER
-    for (const { producerId, producerEpoch, batches } of this.#options.state.entries()) {
+    for (const { producerId, producerEpoch, batches } of this.#options.state.entries(from)) {
       for (const { baseOffset, firstSequence: sequence } of batches) {
         if (baseOffset >= from) {
           this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs })

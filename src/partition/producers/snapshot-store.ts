@@ -6,14 +6,11 @@ import type { Logger } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError, type LogReadResult } from '../../storage/store.ts'
 import { eachBatch } from '../batches.ts'
-import {
-  decodeFullProducerSnapshot,
-  decodeProducerSnapshot,
-  encodeProducerSnapshot,
-  type ProducerSnapshotContents,
-} from './producer-snapshot.ts'
-import { ProducerState } from './producer-state.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot, type ProducerSnapshotContents } from './producer-snapshot.ts'
+import type { BudgetedProducerState } from './budgeted-state.ts'
+import type { ProducerState } from './producer-state.ts'
 import { emptyTransactionLedger } from '../transactions/ledger.ts'
+import type { ProducerEntry } from './producer-entry.ts'
 
 export type ProducerSnapshotLookup =
   | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerSnapshotContents }
@@ -46,7 +43,7 @@ export class ProducerSnapshots {
     const { held, ahead, read } = listing
     for (const at of held.toReversed()) {
       const snapshot = await read(at)
-      const image = snapshot === undefined ? undefined : decodeFullProducerSnapshot(snapshot.bytes)
+      const image = snapshot === undefined ? undefined : decodeProducerSnapshot(snapshot.bytes)
       if (image !== undefined) return { kind: 'found', at, image }
       if (listing.isUnreadable !== true)
         this.#logger.warn('a corrupt producer snapshot was skipped', { offset: at.offset })
@@ -57,15 +54,29 @@ export class ProducerSnapshots {
   }
 
   /** Fills an empty state from the snapshot at `offset`. Times are capped at `nowMs`, because the writer's clock may have been ahead. */
-  restore(state: ProducerState, image: ProducerSnapshotContents, offset: Offset, nowMs: number): void {
-    for (const entry of image.entries) {
-      state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
-    }
+  restore(target: BudgetedProducerState, image: ProducerSnapshotContents, offset: Offset, nowMs: number): void {
+    const { state } = target
+    // The ledger comes first, because it protects the producers with an open transaction from eviction.
     const ledger = image.ledger ?? emptyTransactionLedger(offset)
     const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
     state.ledger.restore({ ...ledger, open })
     // Compaction has passed this snapshot, so its open transactions have ended. End them here, because their markers may have been removed.
     if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
+    const capped = (entry: ProducerEntry): ProducerEntry => ({
+      ...entry,
+      lastSeenMs: Math.min(entry.lastSeenMs, nowMs),
+    })
+    const { pages = [], evicted = [] } = image.packed ?? {}
+    state.packed.restore(pages.map((page) => ({ ...page, bytes: new Uint8Array(page.bytes) })))
+    state.packed.rewrite(capped, ({ newestMs }) => newestMs > nowMs)
+    state.evicted.restore(
+      evicted.map((range) => ({ ...range, evictedMs: Math.min(range.evictedMs, Math.ceil(nowMs)) })),
+    )
+    target.onChanged()
+    for (const entry of image.entries) {
+      state.restore(capped(entry))
+      target.onChanged()
+    }
   }
 
   /** The offset of the newest durable snapshot at a committed position, or undefined if there is none at or above `offset`. */
@@ -93,20 +104,24 @@ export class ProducerSnapshots {
     return isDurable
   }
 
-  /** Rebuilds the state at a committed offset from the newest snapshot below it and the later batches. Undefined if unreadable. */
-  async stateAt(end: Offset, nowMs: number): Promise<ProducerState | undefined> {
+  /**
+   * Rebuilds the state at a committed offset in `copy`, from the newest snapshot below it and the later batches. Undefined if
+   * unreadable.
+   */
+  async stateAt(end: Offset, copy: BudgetedProducerState, nowMs: number): Promise<ProducerState | undefined> {
     const known = await this.#log.snapshots.latest(end)
-    const image = known === undefined ? undefined : decodeFullProducerSnapshot(known.bytes)
+    const image = known === undefined ? undefined : decodeProducerSnapshot(known.bytes)
     if (image === undefined && this.#log.localStart > 0) return undefined
-    const state = new ProducerState()
+    const { state } = copy
+    copy.clear()
     const { tombstonesRemovedBelow } = this.#log
     let next = image === undefined ? asOffset(0) : known!.at.offset
-    if (image !== undefined) this.restore(state, image, next, nowMs)
+    if (image !== undefined) this.restore(copy, image, next, nowMs)
     try {
       while (next < end) {
         const read = await readBatchesUnlessDeleted(this.#log, next, end)
         if (read === undefined) return undefined
-        for (const bytes of read.chunks) eachBatch(bytes, (at) => state.observe(bytes, at, nowMs))
+        for (const bytes of read.chunks) eachBatch(bytes, (at) => copy.observe(bytes, at, nowMs))
         next = read.next
       }
     } catch (error) {
@@ -115,7 +130,7 @@ export class ProducerSnapshots {
       throw error
     }
     // Start over if compaction removed tombstones or markers meanwhile, because the replay may have missed a marker.
-    if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, nowMs)
+    if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, copy, nowMs)
     state.ledger.markCommitted(end)
     return state
   }

@@ -11,6 +11,7 @@ import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Partition, type PartitionOptions } from '../partition.ts'
+import { ProducerMemory, type ProducerMemoryOptions } from '../producers/producer-memory.ts'
 
 export const NOW_MS = 1_700_000_000_000
 
@@ -23,6 +24,9 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     readonly log?: Log
     readonly config?: Partial<TopicConfigs>
     readonly rebuilds?: Limiter
+    /** Default: a share that no test fills. */
+    readonly memory?: Partial<ProducerMemoryOptions>
+    readonly level?: number
     readonly older?: RemoteLog
     readonly table?: PartitionOptions['table']
   } = {},
@@ -30,6 +34,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
   const clock = new FakeClock({ nowMs: NOW_MS })
   const logger = new FakeLogger('warn')
+  const memory = new ProducerMemory({ clock, bytesMax: 2 ** 27, retryWindowMs: 3_600_000, ...options.memory })
   const partition = new Partition({
     topic: 'topic',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
@@ -38,11 +43,12 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     config: configWith(options.config),
     env: { clock, log: logger },
     rebuilds: options.rebuilds ?? new Limiter(1),
-    formatLevel: () => SUPPORTED_FEATURE_LEVELS.max,
+    producerMemory: memory,
+    formatLevel: () => options.level ?? SUPPORTED_FEATURE_LEVELS.max,
     ...(options.older === undefined ? {} : { older: options.older }),
     ...(options.table === undefined ? {} : { table: options.table }),
   })
-  return { log, clock, logger, partition }
+  return { log, clock, logger, memory, partition }
 }
 
 /** A batch of `values`, one record each, at the test's time. */

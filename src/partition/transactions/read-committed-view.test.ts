@@ -11,7 +11,7 @@ import { Prng } from '../../env/sim/prng.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { StoreError } from '../../storage/store.ts'
-import { decodeFullProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
 import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
@@ -258,8 +258,10 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   await turn()
   const { state } = partition.producers
   const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, FeatureLevel.TRANSACTIONS))
-  assert.deepEqual(decodeFullProducerSnapshot(snapshot), {
-    entries: [...state.entries()],
+  const { entries, ...rest } = decodeProducerSnapshot(snapshot)!
+  assert.deepEqual([...entries], [...state.entries()])
+  assert.deepEqual(rest, {
+    packed: undefined,
     ledger: {
       open: [{ producerId: 3, producerEpoch: 0, firstOffset: 5, lastOffset: 5, startedMs: NOW_MS }],
       ending: [],

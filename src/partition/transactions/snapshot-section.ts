@@ -1,4 +1,4 @@
-// The part of a producer snapshot (version 3) that describes transactions.
+// The part of a producer snapshot (from version 3 on) that describes transactions.
 //
 //   for each producer, in order: int8 (0 no marker, 1 a marker, 2 a marker and an unknown sequence) · unless 0: int64 offset ·
 //   int32 coordinator epoch
@@ -7,15 +7,15 @@
 //   uint32 count × (int64 first offset · int64 marker offset) of those whose marker may be uncommitted
 
 import { asOffset, type Offset } from '../../base/brand.ts'
-import { ByteReader, ByteWriter, FormatError } from '../../storage/byte-io.ts'
-import type { ProducerEntry } from '../producers/producer-state.ts'
+import { ByteReader, ByteWriter } from '../../storage/byte-io.ts'
+import type { ProducerEntry, ProducerMarker } from '../producers/producer-entry.ts'
 import type { EndingTransaction, TransactionLedgerSnapshot, OpenTransaction } from './ledger.ts'
 
 const WITHOUT_MARKER = 0
 const WITH_MARKER = 1
 const WITH_UNKNOWN_SEQUENCE = 2
 
-export function encodeTransactions(entries: readonly ProducerEntry[], ledger: TransactionLedgerSnapshot): Uint8Array {
+export function encodeTransactions(entries: Iterable<ProducerEntry>, ledger: TransactionLedgerSnapshot): Uint8Array {
   const out = new ByteWriter()
   for (const { marker } of entries) {
     if (marker === undefined) {
@@ -44,39 +44,45 @@ export function encodeTransactions(entries: readonly ProducerEntry[], ledger: Tr
   return out.view()
 }
 
-/** Also sets the markers of `entries`. Returns undefined if the bytes are malformed. */
-export function decodeTransactions(
-  bytes: Uint8Array,
-  entries: readonly ProducerEntry[],
-): TransactionLedgerSnapshot | undefined {
-  const input = new ByteReader(bytes)
+export interface TransactionSection {
+  readonly ledger: TransactionLedgerSnapshot
+  /** Returns a function that decodes the next producer's marker at each call. */
+  markers(): () => ProducerMarker | undefined
+}
+
+/** `input` reads `bytes`, and is at the start of a section for `producers` entries. Throws FormatError if the section is malformed. */
+export function decodeTransactions(input: ByteReader, bytes: Uint8Array, producers: number): TransactionSection {
+  const start = input.position
   const offset = (): Offset => asOffset(input.i64())
-  try {
-    for (const entry of entries) {
-      const kind = input.u8()
-      if (kind === WITHOUT_MARKER) continue
-      const isSequenceUnknown = kind === WITH_UNKNOWN_SEQUENCE
-      entry.marker = { offset: offset(), coordinatorEpoch: input.i32(), isSequenceUnknown }
-    }
-    const lastMarkerOffset = offset()
-    const recordsEnd = offset()
-    const open: OpenTransaction[] = []
-    for (let left = input.u32(); left > 0; left--) {
-      open.push({
-        producerId: input.i64(),
-        producerEpoch: input.i32(),
-        firstOffset: offset(),
-        lastOffset: offset(),
-        startedMs: input.i64(),
-      })
-    }
-    const ending: EndingTransaction[] = []
-    for (let left = input.u32(); left > 0; left--) {
-      ending.push({ firstOffset: offset(), markerOffset: offset() })
-    }
-    return input.remaining === 0 ? { open, ending, lastMarkerOffset, recordsEnd } : undefined
-  } catch (error) {
-    if (error instanceof FormatError) return undefined
-    throw error
+  for (let left = producers; left > 0; left--) decodeMarker(input)
+  const lastMarkerOffset = offset()
+  const recordsEnd = offset()
+  const open: OpenTransaction[] = []
+  for (let left = input.u32(); left > 0; left--) {
+    open.push({
+      producerId: input.i64(),
+      producerEpoch: input.i32(),
+      firstOffset: offset(),
+      lastOffset: offset(),
+      startedMs: input.i64(),
+    })
   }
+  const ending: EndingTransaction[] = []
+  for (let left = input.u32(); left > 0; left--) {
+    ending.push({ firstOffset: offset(), markerOffset: offset() })
+  }
+  return {
+    ledger: { open, ending, lastMarkerOffset, recordsEnd },
+    markers() {
+      const markers = new ByteReader(bytes, start)
+      return () => decodeMarker(markers)
+    },
+  }
+}
+
+function decodeMarker(input: ByteReader): ProducerMarker | undefined {
+  const kind = input.u8()
+  if (kind === WITHOUT_MARKER) return undefined
+  const isSequenceUnknown = kind === WITH_UNKNOWN_SEQUENCE
+  return { offset: asOffset(input.i64()), coordinatorEpoch: input.i32(), isSequenceUnknown }
 }

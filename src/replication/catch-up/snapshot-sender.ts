@@ -13,7 +13,7 @@ import type { Snapshot, StoredLog } from '../../storage/store.ts'
 import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import { encodeGroupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
 import type { RaftGroupServices } from '../group/group-services.ts'
-import { isTransactionalSnapshot } from '../group/transaction-level.ts'
+import { levelOfSnapshot } from '../group/transaction-level.ts'
 
 const CHUNK_BYTES = 256 * 1024
 
@@ -66,8 +66,8 @@ export class SnapshotSender {
     if (sending.found === undefined) return false
     const { snapshot } = sending.found
     const { node, stored, defer } = this.#options
-    const hasTransactions = snapshot !== undefined && isTransactionalSnapshot(stored, snapshot.bytes)
-    if (hasTransactions && !node.knowsLevel(to, FeatureLevel.TRANSACTIONS)) {
+    const level = snapshot === undefined ? FeatureLevel.FIRST : levelOfSnapshot(stored, snapshot.bytes)
+    if (level > FeatureLevel.FIRST && !node.knowsLevel(to, level)) {
       this.forget(to)
       defer(to)
       return false

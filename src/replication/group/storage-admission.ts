@@ -8,7 +8,7 @@ import type { StoredLog } from '../../storage/store.ts'
 import { hasVoterConfiguration } from '../epoch-starts-codec.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { RaftGroupServices } from './group-services.ts'
-import { hasTransactionalWireBatch, isTransactionalSnapshot } from './transaction-level.ts'
+import { hasTransactionalWireBatch, levelOfSnapshot } from './transaction-level.ts'
 
 /** Returns false if the follower must defer, so that the leader retries. `bytes` is an append's batches or an install's snapshot chunk. */
 export function canStoreFromLeader(
@@ -29,7 +29,7 @@ export function canStoreFromLeader(
   if (message.kind === 'install') {
     if (message.begin > message.logStart && level < FeatureLevel.TIERS) return false
     const isFirstPiece = message.snapshot?.from === 0
-    return level >= FeatureLevel.TRANSACTIONS || !isFirstPiece || !isTransactionalSnapshot(stored, bytes)
+    return !isFirstPiece || level >= levelOfSnapshot(stored, bytes)
   }
   if (bytes.length === 0) return true
   if (level < FeatureLevel.TRANSACTIONS && hasTransactionalWireBatch(message.batches)) return false

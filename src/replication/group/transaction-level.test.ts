@@ -8,7 +8,7 @@ import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { buildMarker } from '../../records/markers.ts'
 import { at, buildSingleRecordBatch } from '../testing/fake-log.ts'
 import { RaftGroupHarness } from '../testing/group-harness.ts'
-import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
+import { levelOfSnapshot, PACKED_SNAPSHOT_VERSION, TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
 const term = asLeaderEpoch(2)
 const marker = () => buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
@@ -34,6 +34,14 @@ test('a directory below the feature level defers transactional batches and snaps
     group.receive(2, { kind: 'install', ...install }, [Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION)])
     assert.equal(group.takeKinds().includes('deferred to 2'), level < FeatureLevel.TRANSACTIONS)
   }
+})
+
+test('the version of a producer snapshot decides its feature level, and that of a metadata snapshot does not', () => {
+  const versions = [2, TRANSACTIONAL_SNAPSHOT_VERSION, PACKED_SNAPSHOT_VERSION]
+  const levels = (priority: 'records' | 'metadata') =>
+    versions.map((v) => levelOfSnapshot({ priority }, Uint8Array.of(v)))
+  assert.deepEqual(levels('records'), [FeatureLevel.FIRST, FeatureLevel.TRANSACTIONS, FeatureLevel.PACKED_PRODUCERS])
+  assert.deepEqual(levels('metadata'), [FeatureLevel.FIRST, FeatureLevel.FIRST, FeatureLevel.FIRST])
 })
 
 test('a follower whose disk is full stores markers from its reserve, but no records with them', () => {

@@ -1,19 +1,23 @@
 // A replica accepts transactional batches, and snapshots that describe them, only if its build and its data directory have the
 // feature level. A directory's level lags the metadata, and an older build that opened it would expose aborted records.
+// The same holds for snapshots with packed producer entries, which an older build would discard.
 
+import { FeatureLevel } from '../../base/format-level.ts'
 import { isTransactionalOrControlAt } from '../../records/markers.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { WireBatch } from './group-codec.ts'
 
 /** The first byte of a producer snapshot that has transaction state (`partition/producers/producer-snapshot.ts`). */
 export const TRANSACTIONAL_SNAPSHOT_VERSION = 3
+/** The first byte of a producer snapshot that has packed entries. */
+export const PACKED_SNAPSHOT_VERSION = 4
 
-/**
- * Whether the snapshot is a producer snapshot with transaction state. `head` is the snapshot or its first chunk. Snapshots of the
- * metadata log never are.
- */
-export function isTransactionalSnapshot({ priority }: Pick<StoredLog, 'priority'>, head: Uint8Array): boolean {
-  return priority !== 'metadata' && head[0] === TRANSACTIONAL_SNAPSHOT_VERSION
+/** The feature level that a replica needs for the snapshot. `head` is the snapshot or its first chunk. */
+export function levelOfSnapshot({ priority }: Pick<StoredLog, 'priority'>, head: Uint8Array): number {
+  // The metadata log's snapshots have their own versions.
+  if (priority === 'metadata') return FeatureLevel.FIRST
+  if (head[0] === PACKED_SNAPSHOT_VERSION) return FeatureLevel.PACKED_PRODUCERS
+  return head[0] === TRANSACTIONAL_SNAPSHOT_VERSION ? FeatureLevel.TRANSACTIONS : FeatureLevel.FIRST
 }
 
 export function hasTransactionalWireBatch(batches: readonly WireBatch[]): boolean {

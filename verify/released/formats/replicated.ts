@@ -35,7 +35,8 @@ import {
   type RaftConfiguration,
 } from '../../../src/replication/group/descriptor.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../../src/partition/producers/producer-snapshot.ts'
-import { type ProducerEntry, ProducerState } from '../../../src/partition/producers/producer-state.ts'
+import type { ProducerEntry } from '../../../src/partition/producers/producer-entry.ts'
+import { ProducerState } from '../../../src/partition/producers/producer-state.ts'
 import { type Format, format } from './format.ts'
 
 const LARGE = 2 ** 40 + 77
@@ -214,7 +215,7 @@ const produced = {
 /** The first feature level. It is redefined here because the released build has no table of levels to import. */
 const FIRST_LEVEL = 1
 
-const producerSnapshot = format<readonly ProducerEntry[]>({
+const producerSnapshot = format<readonly Omit<ProducerEntry, 'earlierRecords'>[]>({
   name: 'producer snapshot',
   values: [
     [],
@@ -225,10 +226,15 @@ const producerSnapshot = format<readonly ProducerEntry[]>({
   ],
   write: (entries) => {
     const state = new ProducerState()
-    for (const one of entries) state.restore(one)
+    for (const one of entries) state.restore({ ...one, earlierRecords: 0 })
     return encodeProducerSnapshot(state, FIRST_LEVEL)
   },
-  read: decodeProducerSnapshot,
+  read(bytes) {
+    // Releases up to 0.3 return only the entries.
+    const decoded = decodeProducerSnapshot(bytes) as ReturnType<typeof decodeProducerSnapshot> | ProducerEntry[]
+    const entries = Array.isArray(decoded) ? decoded : decoded?.entries
+    return entries && Array.from(entries, ({ earlierRecords: _, ...stored }) => stored)
+  },
 })
 
 const voters = [

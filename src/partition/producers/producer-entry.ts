@@ -1,0 +1,43 @@
+// What a partition knows about one producer, like Kafka's `ProducerStateEntry`.
+
+import type { LeaderEpoch, Offset } from '../../base/brand.ts'
+
+/** Kafka's `ProducerStateEntry.NUM_BATCHES_TO_RETAIN`: as many as a client may have in flight. */
+export const BATCHES_PER_PRODUCER = 5
+
+/** A batch that is in the log. */
+export interface ProducedBatch {
+  readonly firstSequence: number
+  readonly lastSequence: number
+  readonly baseOffset: Offset
+  /** Inclusive. */
+  readonly lastOffset: Offset
+  readonly leaderEpoch: LeaderEpoch
+  /** Set if the topic used LogAppendTime. Snapshots before `FeatureLevel.PRODUCERS_APPEND_TIMES` do not store it. */
+  readonly logAppendTimeMs?: number
+}
+
+export interface ProducerEntry {
+  readonly producerId: number
+  producerEpoch: number
+  /** The latest batches of `producerEpoch`, oldest first, at most `BATCHES_PER_PRODUCER`. Empty after a marker of a new epoch. */
+  batches: ProducedBatch[]
+  /** Wall-clock time at which the last batch reached this node. Expiry is based on it. */
+  lastSeenMs: number
+  /** Its last transaction marker. */
+  marker?: ProducerMarker
+  /**
+   * The number of contiguous records seen just before `batches`. The Java client may retry some of them: while a timed-out batch
+   * awaits its retry, later ones are acknowledged and new ones are sent, so more than `BATCHES_PER_PRODUCER` may follow it. (Kafka
+   * then reports an out-of-order sequence, and the client retries until `delivery.timeout.ms`.) Snapshots keep it only for packed
+   * entries.
+   */
+  earlierRecords: number
+}
+
+export interface ProducerMarker {
+  readonly offset: Offset
+  readonly coordinatorEpoch: number
+  /** True if only markers were seen in this epoch, so the producer may have sent batches that are no longer known. */
+  readonly isSequenceUnknown: boolean
+}
