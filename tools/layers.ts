@@ -7,7 +7,7 @@ export const layers: readonly (readonly string[])[] = [
   ['records', 'security', 'schemas'],
   ['storage', 'client', 'objects'],
   ['peers'],
-  ['replication'],
+  ['replication', 'health'],
   ['replicated-log'],
   ['partition', 'controller', 'groups', 'transactions', 'share', 'schema-registry', 'tiering'],
   ['broker', 'backup', 'query'],

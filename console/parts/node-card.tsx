@@ -46,7 +46,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
   const stats = latestSample(history, node.nodeId)
   const controls = cluster.controller.leader === node.nodeId
   const cpu = rateSeries(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
-  const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
+  const state = stateOf(node)
   const isSupervised =
     node.machine !== undefined && cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
   return (
@@ -66,6 +66,11 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
           <span class="badge">metadata {node.role}</span>
         )}
         {node.leaving === true && <span class="badge behind">leaving, {pluralize(node.replicas, 'replica')} left</span>}
+        {node.health?.causes.map(({ cause, detail }) => (
+          <span key={cause} class="badge behind" title={detail}>
+            {cause}
+          </span>
+        ))}
         {node.behind > 0 && <span class="badge behind">{pluralize(node.behind, 'replica')} out of sync</span>}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
         {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && (
@@ -117,4 +122,10 @@ function Figures(props: { readonly stats: LiveNodeStats; readonly cpu: number | 
       ))}
     </dl>
   )
+}
+
+function stateOf({ up, draining, health }: NodeStatus): string {
+  if (!up) return 'down'
+  if (draining) return 'draining'
+  return health?.isDemoted === true ? 'demoted' : 'up'
 }

@@ -54,7 +54,9 @@ export function summarizeHealth({ nodes, partitions, controller, spareNodes }: C
   if (controller.leader === null) {
     return { mood: 'warn', headline, detail: 'A controller election is in progress.' }
   }
-  return { headline, ...outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes }) }
+  const { mood, detail } = outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes })
+  const isDegraded = nodes.some(({ health }) => health !== undefined && health.causes.length > 0)
+  return { headline, detail, mood: isDegraded ? 'warn' : mood }
 }
 
 function headlineOf(
@@ -95,7 +97,12 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
   const { underMinInSync, underReplicated } = partitions
   const down = nodes.filter((node) => !node.up)
   const draining = nodes.filter((node) => node.draining)
-  const troubles: string[] = []
+  const troubles = nodes.flatMap(({ nodeId, health }) =>
+    (health?.causes ?? []).map(
+      ({ cause, detail }) =>
+        `Node ${nodeId} is ${health?.isDemoted === true ? 'demoted' : 'degraded'} (${cause}): ${detail}.`,
+    ),
+  )
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

@@ -262,6 +262,21 @@ tests:
           - { labels: '{alertname="ChronikDiskStalled", instance="stalled-ill"}', value: 1 }
           - { labels: '{alertname="ChronikEventLoopStalled", instance="loop-ill"}', value: 1 }
 
+  - name: an unhealthy node
+    interval: 15s
+    input_series:
+      - { series: 'chronik_unhealthy{job="chronik", instance="a", cause="pauses"}', values: 0x4 1 1 0x10 }
+      - { series: 'chronik_unhealthy{job="chronik", instance="reads-ill", cause="pauses"}', values: 0x16 }
+      - { series: 'chronik_unhealthy{job="chronik", instance="reads-ill", cause="disk-reads"}', values: 0x4 1x12 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples: []
+      - expr: count by (alertname, instance, cause) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="ChronikNodeUnhealthy", instance="reads-ill", cause="disk-reads"}', value: 1 }
+
   - name: damage, suspects
     interval: 1m
     input_series:

@@ -1,5 +1,6 @@
 // The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
 
+import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 
 /** The cluster as this node sees it. Queries are served from memory. */
@@ -105,6 +106,8 @@ export interface NodeView {
   readonly encrypted?: boolean
   /** A human-readable reason why the responding node cannot reach this node. Absent if it is reachable or is the responding node. */
   readonly trouble?: string
+  /** Absent if the node is down, or runs a version that does not report its health. */
+  readonly health?: HealthVerdict
   /** `host:port`, as advertised; by listener name. */
   readonly kafka: Readonly<Record<string, string>>
   readonly raft: string | null

@@ -4,8 +4,15 @@ import { stackOfError } from '../base/error-text.ts'
 import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
+import type { Staleness } from '../health/verdict.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
-import { allowsOnCluster, type Requester, type Authorizer, withoutDenialLogging } from '../security/authorizer.ts'
+import {
+  ALLOWS_ALL,
+  allowsOnCluster,
+  type Requester,
+  type Authorizer,
+  withoutDenialLogging,
+} from '../security/authorizer.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import { AclOperation } from '../security/acl-operations.ts'
 import type { Router } from './api/router.ts'
@@ -30,6 +37,8 @@ export interface HttpApiOptions {
   readonly readiness: (when?: ReadinessCriteria) => Readiness
   /** Returns undefined until the node has loaded the cluster metadata. */
   readonly here: () => Promise<ApiContext> | undefined
+  /** See `NodeHealthView`. */
+  readonly staleness?: () => Staleness | undefined
   /** Returns undefined while the node is not serving. */
   readonly registry?: () => Pick<RegistryService, 'answer'> | undefined
   /** Returns undefined while the node is not serving. */
@@ -94,6 +103,7 @@ async function answerRegistry(
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    refuseIfStale(api.staleness?.())
     const authenticate = async () => requesterOf(request, await authenticateCaller(request, api))
     const parts = { registry: api.registry?.(), quotas: api.quotas?.(), guard, authenticate }
     return await serveRegistryRequest(request, parts)
@@ -106,6 +116,7 @@ async function answerCatalog(request: HttpRequest, api: HttpApiOptions): Promise
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
+    refuseIfStale(api.staleness?.())
     const serve = api.catalog?.()
     if (serve === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
     const { guard, callers, authorizer } = api
@@ -141,6 +152,8 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   }
   const refusal = checkRequestGuard(request, api.guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
+  const staleness = (): Staleness | undefined => stalenessFor(path, api)
+  refuseIfStale(staleness())
   const caller = await authenticateCaller(request, api, path === SESSION_PATH)
   const here = api.here()
   if (here === undefined) {
@@ -155,8 +168,31 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
     requester: requesterOf(request, caller),
     authorizer: api.authorizer,
     visit,
+    isStale: () => staleness() !== undefined,
     quotas: api.quotas?.(),
   })
+}
+
+const STATUS_PATH = `${API_PATH}/cluster`
+/** What an operator needs in order to recover a cluster that has lost its majority. */
+const RECOVERY_PATHS: ReadonlySet<string> = new Set([
+  SESSION_PATH,
+  STATUS_PATH,
+  `${STATUS_PATH}/losses`,
+  `${STATUS_PATH}/accept-loss`,
+])
+
+/** Why this node must not serve the path now, if its metadata is stale (law R8). */
+function stalenessFor(path: string, api: HttpApiOptions): Staleness | undefined {
+  const staleness = api.staleness?.()
+  if (staleness?.kind === 'unconfirmed') return RECOVERY_PATHS.has(path) ? undefined : staleness
+  // The status names the cause, and without ACLs it takes no authorization.
+  return api.authorizer === ALLOWS_ALL && (path === STATUS_PATH || path === SESSION_PATH) ? undefined : staleness
+}
+
+function refuseIfStale(staleness: Staleness | undefined): void {
+  if (staleness === undefined) return
+  throw new ApiError('NOT_READY', `this node refuses requests, because ${staleness.reason}; ask another node`)
 }
 
 /** Throws ApiError if the credentials are wrong, or missing where they are required. */

@@ -90,7 +90,13 @@ export class ClusterLeaderMover implements LeaderMover {
     if (preferred !== leader.nodeId) return preferred
     return host
       .inSync(id, replicas)
-      .find((node) => node !== leader.nodeId && host.isLeaderEligible(node) && !controller.image.draining.has(node))
+      .find(
+        (node) =>
+          node !== leader.nodeId &&
+          host.isLeaderEligible(node) &&
+          !host.isDemoted(node) &&
+          !controller.image.draining.has(node),
+      )
   }
 
   /** Waits until this node learns of the new leader. Returns `guess` on timeout. */

@@ -12,6 +12,7 @@ import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
+import type { NodeHealthView } from '../health/verdict.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
@@ -69,6 +70,8 @@ export interface BrokerOptions {
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
   readonly memory: MemoryBudget
+  /** Absent: every node counts as healthy. */
+  readonly health?: NodeHealthView | undefined
   /** RPCs to and from the other nodes. Absent on a single node. */
   readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
@@ -117,7 +120,7 @@ export class Broker {
     const nodeId: NodeId = asNodeId(options.nodeId)
     const { producerMemory, producerIdThrottle } = openProducerMemory(options)
     this.partitions = new Partitions({ ...options, nodeId, metadata: controller, producerMemory })
-    this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock })
+    this.cluster = new ClusterView({ nodeId, metadata: controller, host, clock: env.clock, health: options.health })
     this.#services = openServices(options, { partitions: this.partitions, cluster: this.cluster, producerIdThrottle })
     this.transactions = this.#services.transactions
     this.share = this.#services.share
@@ -132,7 +135,13 @@ export class Broker {
       ...icebergApis(this.#services, options.runsOnCopy),
     ]
     const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
-    const dispatcher = new Dispatcher({ apis, authorizer, log: env.log, metrics: counting })
+    const dispatcher = new Dispatcher({
+      apis,
+      authorizer,
+      log: env.log,
+      metrics: counting,
+      isStale: () => this.cluster.isStale,
+    })
     this.#throttling = new Throttling(env, controller, options.metrics)
     const shared = {
       network: env.network,
@@ -184,9 +193,16 @@ export class Broker {
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => ({ connectionsMax: Infinity, connectionsPerHostMax: Infinity }),
     })
+    options.health?.onShedClients(() => this.#closeConnections())
     if (options.metrics === undefined) return
     declareConnectionMetrics(options.metrics, this.#listeners)
     declarePartitionMetrics(options.metrics, this)
+  }
+
+  #closeConnections(): void {
+    for (const listener of [...this.#listeners, this.#internalListener]) {
+      for (const connection of [...listener.connections]) connection.close()
+    }
   }
 
   /** Opens the partitions that are assigned to this node, and follows metadata changes from now on. */

@@ -10,6 +10,7 @@ import {
 } from '../controller/metadata/metadata-image.ts'
 import { nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock } from '../env/env.ts'
+import type { NodeHealthView } from '../health/verdict.ts'
 import type { Partition } from '../partition/partition.ts'
 import { inSyncCountOf } from '../replication/leader/in-sync.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
@@ -35,20 +36,35 @@ export class ClusterView {
   readonly metadata: MetadataView
   readonly switching: VoterChangeElectionTracker
   readonly #host: ReplicatedLogHost
+  readonly #health: NodeHealthView | undefined
 
   constructor(options: {
     readonly nodeId: NodeId
     readonly metadata: MetadataView
     readonly host: ReplicatedLogHost
     readonly clock: Clock
+    readonly health?: NodeHealthView | undefined
   }) {
+    this.#health = options.health
     this.nodeId = options.nodeId
     this.metadata = options.metadata
     this.#host = options.host
     this.switching = new VoterChangeElectionTracker(options.clock, (node) => this.isUp(node))
   }
 
-  /** The nodes to advertise to clients of this listener, sorted by id. */
+  /** The nodes to advertise to clients of this listener, sorted by id: the live ones, except sick nodes that lead nothing. */
+  advertised(listener: string): NodeAddress[] {
+    const nodes = this.nodes(listener)
+    const healthy = nodes.filter(({ nodeId }) => this.#health?.isHidden(nodeId as NodeId) !== true)
+    return healthy.length > 0 ? healthy : nodes
+  }
+
+  /** True while this node must not authorize requests, or answer them from its metadata (law R8). */
+  get isStale(): boolean {
+    return this.#health?.staleness() !== undefined
+  }
+
+  /** The live nodes that have this listener, sorted by id. See `brokersToAdvertise`. */
   nodes(listener: string): NodeAddress[] {
     const brokers = [...this.metadata.image.brokers.values()]
     return this.#addresses(
@@ -96,9 +112,9 @@ export class ClusterView {
     return this.#host.isUp(nodeId)
   }
 
-  /** The node is up, is not stopping, and its disk responds and has space. */
-  isLeaderEligible(nodeId: NodeId): boolean {
-    return this.#host.isLeaderEligible(nodeId)
+  /** The node is up, is neither stopping nor demoted, and its disk responds and has space. */
+  isHealthy(nodeId: NodeId): boolean {
+    return this.#host.isLeaderEligible(nodeId) && !this.#host.isDemoted(nodeId)
   }
 
   /** Returns those of `nodes` that are in-sync voters of the partition. */

@@ -4,7 +4,7 @@
 import { assert } from '../base/assert.ts'
 import { stackOfError } from '../base/error-text.ts'
 import type { Logger } from '../env/env.ts'
-import { API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
+import { API_KEYS, API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { compileErrorCodeFinder } from '../protocol/error-fields.ts'
 import { MissingBytes, ProtocolError } from '../protocol/errors.ts'
@@ -131,6 +131,11 @@ interface ApiSchemas<Request, Response> {
  */
 const NON_PRODUCE_REQUEST_BYTES_MAX = 8 * 1024 * 1024
 
+/** What a client needs in order to find another node. While the metadata is stale, any other request closes the connection. */
+const SERVED_WHILE_STALE: ReadonlySet<number> = new Set(
+  [API_KEYS.ApiVersions, API_KEYS.SaslHandshake, API_KEYS.SaslAuthenticate, API_KEYS.Metadata].map(({ key }) => key),
+)
+
 export const EMPTY_CONNECTION_REPLY: ConnectionReply = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }
 const CLOSE: ConnectionReply = { ...EMPTY_CONNECTION_REPLY, kind: 'close' }
 
@@ -251,13 +256,17 @@ export class Dispatcher {
   readonly #authorizer: Authorizer
   readonly #log: Logger
   readonly #metrics: RequestMetrics | undefined
+  readonly #isStale: () => boolean
 
   constructor(options: {
     readonly apis: readonly ServedApi[]
     readonly authorizer: Authorizer
     readonly log: Logger
     readonly metrics: RequestMetrics | undefined
+    /** See `ClusterView.isStale`. */
+    readonly isStale: () => boolean
   }) {
+    this.#isStale = options.isStale
     this.#byKey = new Map(options.apis.map((api) => [api.key, api]))
     assert(this.#byKey.size === options.apis.length, 'an API is served twice')
     const apiVersions = this.#byKey.get(API_VERSIONS_KEY)
@@ -296,6 +305,9 @@ export class Dispatcher {
     const header = readRequestHeader(reader)
     const { clientId, correlationId } = header
     const api = this.#find(header, frame.length)
+    if (this.#isStale() && !SERVED_WHILE_STALE.has(header.apiKey)) {
+      return { answer: CLOSE, accepted: true, counted: undefined }
+    }
     const known = api !== undefined
     const context = {
       // KIP-511: an ApiVersions request of an unknown version gets a version 0 response, whatever its body.

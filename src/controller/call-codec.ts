@@ -6,6 +6,8 @@ import { type CommandArgsOf, type CommandName, COMMANDS } from './command-table.
 export interface CommandCall {
   readonly name: CommandName
   readonly args: CommandArgsOf<CommandName>
+  /** The caller's applied metadata offset when it authorized the command. Older versions neither send nor check it. */
+  readonly authorizedAt?: number
 }
 
 export interface CommandResponse {
@@ -17,17 +19,18 @@ export interface CommandResponse {
 
 const VERSION = 1
 
-export function encodeCommandCall({ name, args }: CommandCall): Uint8Array {
-  return encode({ version: VERSION, name, args })
+export function encodeCommandCall({ name, args, authorizedAt }: CommandCall): Uint8Array {
+  return encode({ version: VERSION, name, args, authorizedAt })
 }
 
 const isCommandName = (name: unknown): name is CommandName => typeof name === 'string' && Object.hasOwn(COMMANDS, name)
 
 /** Throws unless the body is a known command with valid arguments. */
 export function decodeCommandCall(body: Uint8Array): CommandCall {
-  const { name, args } = decode(body)
+  const { name, args, authorizedAt } = decode(body)
   if (!isCommandName(name)) throw new Error(`no command ${String(name)}`)
-  return { name, args: json.check<CommandArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
+  const call = { name, args: json.check<CommandArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
+  return authorizedAt === undefined ? call : { ...call, authorizedAt: json.check(json.integer, authorizedAt, 'offset') }
 }
 
 export function encodeCommandResponse({ result, offset }: CommandResponse): Uint8Array {

@@ -8,6 +8,7 @@ import type { Clock, Timers } from '../env/env.ts'
 import { poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
+import { AccessChanges } from './access-changes.ts'
 import { decodeCommandResponse, decodeCommandCall, encodeCommandResponse, encodeCommandCall } from './call-codec.ts'
 import {
   type CommandArgsOf,
@@ -53,6 +54,7 @@ export class CommandForwarder {
   readonly #nodeId: NodeId
   readonly #env: ForwarderOptions['env']
   readonly #link: ControllerTransport
+  readonly #accessChanges: AccessChanges
 
   constructor({ controller, runLocally, nodeId, env, link }: ForwarderOptions) {
     this.#controller = controller
@@ -60,12 +62,21 @@ export class CommandForwarder {
     this.#nodeId = nodeId
     this.#env = env
     this.#link = link
+    this.#accessChanges = new AccessChanges(env.clock)
+    // What was replayed before now may have ended with such a change.
+    this.#accessChanges.applied(controller.image.offset)
+    controller.onChange(({ image, accessRulesChanged, usersChanged }) => {
+      if (accessRulesChanged || usersChanged) this.#accessChanges.applied(image.offset)
+    })
     link.onCall((_from, body) => this.#serve(body))
   }
 
   async run<Name extends CommandName>(name: Name, args: CommandArgsOf<Name>): Promise<CommandResultOf<Name>> {
     const policy = { delay: LEADER_RETRY_MS, timeoutMs: LEADER_WAIT_MS_MAX }
-    const { result } = await poll(this.#env, { ...policy, until: ({ done }) => done }, () => this.#attempt(name, args))
+    // Retries keep this offset, because the caller does not authorize them again.
+    const authorizedAt = this.#controller.image.offset
+    const attempt = () => this.#attempt(name, args, authorizedAt)
+    const { result } = await poll(this.#env, { ...policy, until: ({ done }) => done }, attempt)
     return result
   }
 
@@ -73,10 +84,11 @@ export class CommandForwarder {
   async #attempt<Name extends CommandName>(
     name: Name,
     args: CommandArgsOf<Name>,
+    authorizedAt: number,
   ): Promise<{ readonly done: boolean; readonly result: CommandResultOf<Name> }> {
     const leader = this.#controller.controllerId
     if (leader === undefined || leader === this.#nodeId) {
-      const result = await this.#local(name, args)
+      const result = await this.#local(name, args, authorizedAt)
       return { done: !isNotController(result), result }
     }
     const command = COMMANDS[name]
@@ -86,7 +98,9 @@ export class CommandForwarder {
     }
     let why = 'this node has not caught up with it'
     try {
-      const answer = decodeCommandResponse(await this.#link.call(leader, encodeCommandCall({ name, args })))
+      const answer = decodeCommandResponse(
+        await this.#link.call(leader, encodeCommandCall({ name, args, authorizedAt })),
+      )
       const result = json.check(command.result, answer.result, `${name} result`)
       if (isNotController(result)) return { done: false, result }
       if (await this.#waitUntilApplied(answer.offset)) return { done: true, result }
@@ -115,12 +129,21 @@ export class CommandForwarder {
   }
 
   async #serve(body: Uint8Array): Promise<Uint8Array> {
-    const { name, args } = decodeCommandCall(body)
-    const result = await this.#local(name, args)
+    const { name, args, authorizedAt } = decodeCommandCall(body)
+    const result = await this.#local(name, args, authorizedAt)
     return encodeCommandResponse({ result, offset: this.#controller.image.offset })
   }
 
-  async #local<Name extends CommandName>(name: Name, args: CommandArgsOf<Name>): Promise<CommandResultOf<Name>> {
+  async #local<Name extends CommandName>(
+    name: Name,
+    args: CommandArgsOf<Name>,
+    authorizedAt: number | undefined,
+  ): Promise<CommandResultOf<Name>> {
+    // `catchUp` changes nothing, and is how a node that is behind learns what it lacks.
+    if (name !== 'catchUp' && authorizedAt !== undefined && this.#accessChanges.isMissedAt(authorizedAt)) {
+      const text = 'The node that received the request had not applied the latest ACLs and users. Try again.'
+      return COMMANDS[name].refuse(commandError('NOT_CONTROLLER', text), args)
+    }
     const result = await this.#runLocally(name, args)
     if (COMMANDS[name].waitsForAllNodes && !isNotController(result)) await this.#waitForAllNodes()
     return result

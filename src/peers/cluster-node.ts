@@ -12,7 +12,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import type { Store } from '../storage/store.ts'
 import { Rpc } from './rpc.ts'
-import { DiskHealth } from './disk-health.ts'
+import { DiskHealth, type DiskStalls } from './disk-health.ts'
 import type { ClusterFormation } from './formation.ts'
 import { FrameKind } from './frame-kinds.ts'
 import { Liveness } from './liveness/liveness.ts'
@@ -73,6 +73,13 @@ export interface ClusterHandlers extends Pick<
   onHandOver(): void
 }
 
+/** The part of the health monitor that leadership depends on. */
+export interface HealthPolicy {
+  /** Whether the node, which may be this one, should lead only where no other node can. */
+  isDemoted(node: NodeId): boolean
+  onPeerDown(peer: NodeId): void
+}
+
 /** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
 
@@ -88,6 +95,7 @@ export class ClusterNode {
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
   #diskHealth: DiskHealth | undefined
+  #health: HealthPolicy | undefined
   #transport: Transport | undefined
   #liveness: Liveness | undefined
   #formation: ClusterFormation | undefined
@@ -103,7 +111,7 @@ export class ClusterNode {
     this.calls = new Rpc({
       timers: env.timers,
       log: env.log,
-      send: (to, frame) => this.#hasRoomForCall(to) && this.send(to, 'control', frame),
+      send: (to, frame, lane) => this.#hasRoomForCall(to) && this.send(to, lane, frame),
     })
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
@@ -178,6 +186,7 @@ export class ClusterNode {
         onPeerDown: (peer) => {
           this.calls.peerDown(peer)
           this.#diskHealth?.peerDown(peer)
+          this.#health?.onPeerDown(peer)
           handlers.onPeerDown(peer)
         },
         onClaim: (group, leader, epoch) => handlers.onClaim(group, leader, epoch),
@@ -277,6 +286,15 @@ export class ClusterNode {
     return this.#transport?.queueTo(to, lane)
   }
 
+  /** What the data lane to the peer has sent on its current connection, and what it still holds. */
+  dataLaneOf(peer: NodeId): { readonly sentBytes: number; readonly pendingBytes: number } {
+    const transport = this.#transport
+    return {
+      sentBytes: transport?.sentBytes(peer, 'data') ?? 0,
+      pendingBytes: transport?.pendingBytes(peer, 'data') ?? 0,
+    }
+  }
+
   /** See `Transport.flush`. */
   flush(lane: Lane): void {
     this.#transport?.flush(lane)
@@ -321,6 +339,24 @@ export class ClusterNode {
   /** The current sync latency of this node's disk. */
   get syncMs(): number {
     return this.#diskHealth?.syncMs ?? 0
+  }
+
+  get stalls(): DiskStalls {
+    return this.#diskHealth?.stalls ?? { count: 0, currentMs: 0 }
+  }
+
+  setHealthPolicy(policy: HealthPolicy): void {
+    this.#health = policy
+  }
+
+  /** See `HealthPolicy`. A demoted node is still eligible to lead. */
+  isDemoted(node: NodeId): boolean {
+    return this.#health?.isDemoted(node) ?? false
+  }
+
+  /** How many groups the node leads, by its own account. 0 on a standalone node. */
+  leadershipsOf(node: NodeId): number {
+    return this.#liveness?.claimCountOf(node) ?? 0
   }
 
   /** Peers that are up and refuse producers because their disk is full. */

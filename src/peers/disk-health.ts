@@ -40,6 +40,11 @@ export interface DiskHealthOptions {
   readonly say: (status: Uint8Array) => void
 }
 
+export interface DiskStalls {
+  readonly count: number
+  readonly currentMs: number
+}
+
 export class DiskHealth {
   readonly #options: DiskHealthOptions
   readonly #unfitPeers = new Set<NodeId>()
@@ -54,6 +59,7 @@ export class DiskHealth {
   /** How long the pending flush has taken so far, or undefined if none is pending. */
   #waitedMs: number | undefined
   #stalled = false
+  #stalls = 0
   #stalledMs = STALLED_MS
   /** Time since the disk last recovered from a stall. */
   #steadyMs = STEADY_MS
@@ -80,6 +86,11 @@ export class DiskHealth {
   get syncMs(): number {
     const out = this.#waitedMs === undefined ? 0 : this.#waitedMs
     return Math.min(Math.max(this.#syncMs, out), SYNC_MS_MAX)
+  }
+
+  /** How often the disk has stalled, and for how long the current stall has lasted, or 0. */
+  get stalls(): DiskStalls {
+    return { count: this.#stalls, currentMs: this.#stalled ? (this.#waitedMs ?? 0) : 0 }
   }
 
   /** `mayTakeOver` for a peer, according to its latest status. */
@@ -161,7 +172,10 @@ export class DiskHealth {
       })
     } else {
       this.#waitedMs += sinceMs
-      if (this.#waitedMs >= this.#stalledMs) this.#stalled = true
+      if (this.#waitedMs >= this.#stalledMs && !this.#stalled) {
+        this.#stalled = true
+        this.#stalls++
+      }
     }
     this.#steadyMs += sinceMs
     if (this.#steadyMs >= 10 * STEADY_MS) this.#stalledMs = STALLED_MS

@@ -26,6 +26,7 @@ export const RpcMethodId = {
   VERIFY_REMOTE: 22,
   DISK_USAGE: 23,
   SHARE_PAUSE: 24,
+  HEALTH: 25,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -34,7 +34,7 @@ class Requester {
 }
 
 /** The encoded `lastCall` field: a tagged field of two bytes, which older builds skip. */
-const LAST_CALL = `010002${'0018'}`
+const LAST_CALL = `010002${'0019'}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 

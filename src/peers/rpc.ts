@@ -11,6 +11,7 @@ import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from './frame-kinds.ts'
+import type { Lane } from './transport/transport.ts'
 
 /** The node was unreachable, disconnected, timed out or sent no valid response, so the outcome of the call is unknown. */
 export class CallError extends Error {
@@ -40,7 +41,7 @@ export interface RpcTransport {
 export interface RpcOptions {
   readonly timers: Timers
   readonly log?: Pick<Logger, 'error'> | undefined
-  readonly send: (to: NodeId, frame: readonly Uint8Array[]) => boolean
+  readonly send: (to: NodeId, frame: readonly Uint8Array[], lane: Lane) => boolean
 }
 
 interface Pending {
@@ -55,6 +56,11 @@ const CLOSING = 'this node is closing'
 const IN_FLIGHT_MAX = 256
 
 export class Rpc implements RpcTransport {
+  /** Sends its requests behind the log entries that are queued for the peer. The responses still use the control lane. */
+  readonly onDataLane: RpcTransport = {
+    call: (to, method, body, timeoutMs) => this.#call(to, method, body, { timeoutMs, lane: 'data' }),
+    handle: (method, handler, kind) => this.handle(method, handler, kind),
+  }
   readonly #timers: Timers
   readonly #log: RpcOptions['log']
   readonly #send: RpcOptions['send']
@@ -90,6 +96,15 @@ export class Rpc implements RpcTransport {
   }
 
   call(to: NodeId, method: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
+    return this.#call(to, method, body, { timeoutMs, lane: 'control' })
+  }
+
+  #call(
+    to: NodeId,
+    method: number,
+    body: Uint8Array,
+    { timeoutMs, lane }: { readonly timeoutMs: number; readonly lane: Lane },
+  ): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const id = this.#next++ % 0xffff_ffff
       const writer = new Writer(16)
@@ -97,7 +112,7 @@ export class Rpc implements RpcTransport {
       writer.uint32(id)
       writer.uint16(method)
       writer.bytes(body)
-      if (!this.#send(to, writer.finish())) {
+      if (!this.#send(to, writer.finish(), lane)) {
         reject(new CallError(`node ${to} can't be reached`))
         return
       }
@@ -187,7 +202,7 @@ export class Rpc implements RpcTransport {
     writer.uint32(id)
     writer.int8(status)
     writer.bytes(body)
-    this.#send(to, writer.finish())
+    this.#send(to, writer.finish(), 'control')
   }
 }
 

@@ -111,13 +111,18 @@ export class ElectionTimer {
 
   /** This voter's election delay: `rankStepMs` for each voter that precedes it in preferred order. */
   get #rankMs(): number {
-    return this.#precedingVoters().length * this.#options.timing.rankStepMs
+    return this.#precedingVoters().length * this.#options.timing.rankStepMs + this.#handicapMs
+  }
+
+  get #handicapMs(): number {
+    const { timing, voters } = this.#options
+    return voters().length > 1 ? (timing.handicapMs ?? 0) : 0
   }
 
   /** The election delay in a new group. Each preceding voter that is up and eligible to lead adds the longer `firstStepMs`. */
   get #newRankMs(): number {
     const { timing, isExpected } = this.#options
-    let ms = 0
+    let ms = this.#handicapMs
     for (const voter of this.#precedingVoters()) {
       ms += isExpected(voter) ? timing.firstStepMs : timing.rankStepMs
     }

@@ -35,9 +35,16 @@ export type RaftEvent<B extends BatchOffsetRange> =
   | { readonly kind: 'fitness'; readonly fit: boolean }
   /**
    * Transfer leadership (thesis 3.10). An `urgent` transfer does not wait for uncommitted entries to commit, because a leader with a
-   * damaged segment may be unable to replicate them.
+   * damaged segment may be unable to replicate them. A `forced` one does not wait for the target to catch up either: the target starts
+   * an election, and the uncommitted entries that the winner lacks are discarded.
    */
-  | { readonly kind: 'transfer'; readonly to: NodeId; readonly urgent?: boolean; readonly nowMs: number }
+  | {
+      readonly kind: 'transfer'
+      readonly to: NodeId
+      readonly urgent?: boolean
+      readonly forced?: boolean
+      readonly nowMs: number
+    }
   /**
    * The local log is unreliable: discard it and mark the replica as possibly missing acknowledged data (law R5). Never sent to a
    * leader.

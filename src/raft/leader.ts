@@ -183,12 +183,13 @@ export class RaftLeader<B extends BatchOffsetRange> {
   }
 
   /** Starts a leadership transfer and cancels any change of voters. Does nothing unless the target is a reachable, undamaged voter. */
-  transfer({ to, urgent = false, nowMs }: Extract<RaftEvent<B>, { kind: 'transfer' }>): void {
+  transfer({ to, urgent = false, forced = false, nowMs }: Extract<RaftEvent<B>, { kind: 'transfer' }>): void {
     const follower = this.tracker.follower(to)
     if (follower?.isVoter !== true || follower.state === 'down' || follower.suspect) return
     this.#change.cancel(nowMs)
-    this.#transfer = { to, urgent, untilMs: nowMs + this.#timing.transferMs, told: false }
-    this.#continueTransfer()
+    this.#transfer = { to, urgent, untilMs: nowMs + this.#timing.transferMs, told: forced }
+    if (forced) this.#replica.out.send(to, { kind: 'timeout-now', term: this.#replica.term })
+    else this.#continueTransfer()
   }
 
   #continueTransfer(): void {

@@ -18,4 +18,6 @@ export interface RaftTiming {
   readonly deferMs: number
   /** The timeout after which a leadership transfer is aborted. */
   readonly transferMs: number
+  /** Added to this replica's election timeouts, so that it is elected only if no other voter can be (law R8). Default 0. */
+  readonly handicapMs?: number
 }

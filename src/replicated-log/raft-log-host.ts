@@ -69,6 +69,10 @@ export class RaftLogHost implements ReplicatedLogHost {
     return this.#node.cluster.isLeaderEligible(node)
   }
 
+  isDemoted(node: NodeId): boolean {
+    return this.#node.cluster.isDemoted(node)
+  }
+
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome> {
     return this.#node.transfers.transfer(id, to)
   }

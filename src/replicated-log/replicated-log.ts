@@ -206,6 +206,8 @@ export interface ReplicatedLogHost {
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[]
   /** True if the node can take over a leadership: it is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean
+  /** True if the node is unhealthy, and should lead only where no other node can (law R8). */
+  isDemoted(node: NodeId): boolean
   /** Transfers the log's leadership, whichever node has it. Resolves on success or failure, within a few seconds. */
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome>
   /** The voters' replication progress, as the leader sees it. Undefined if no leader is known or it does not respond. */

@@ -4,12 +4,17 @@
 
 import type { RaftTiming } from '../raft/raft.ts'
 
+/** Longer than the healthy voters need to elect one of them, even in a new group or after a split vote. */
+const DEMOTED_HANDICAP_MS = 2_000
+
 export class AdaptiveRaftTiming implements RaftTiming {
   readonly #least: RaftTiming
   readonly #syncMs: () => number
+  readonly #isDemoted: () => boolean
 
   /** `least` has the minimum timeouts. `syncMs` returns the current sync latency, including any wait for the CPU. */
-  constructor(least: RaftTiming, syncMs: () => number) {
+  constructor(least: RaftTiming, syncMs: () => number, isDemoted: () => boolean = () => false) {
+    this.#isDemoted = isDemoted
     this.#least = least
     this.#syncMs = syncMs
   }
@@ -33,6 +38,10 @@ export class AdaptiveRaftTiming implements RaftTiming {
 
   get transferMs(): number {
     return Math.max(this.#least.transferMs, 5 * this.#syncMs())
+  }
+
+  get handicapMs(): number {
+    return this.#isDemoted() ? DEMOTED_HANDICAP_MS : 0
   }
 
   get quorumMs(): number {

@@ -82,6 +82,7 @@ export class MultiRaft {
       groups: () => this.#groups.values(),
       leaderOf: (id: LogId) => this.leaderOf(id),
       isLeaderEligible: (peer: NodeId) => cluster.isLeaderEligible(peer),
+      isDemoted: (peer: NodeId) => cluster.isDemoted(peer),
     }
     this.transfers = new LeaderTransfers(leaders)
     this.quorums = new QuorumDescriber(leaders)
@@ -235,8 +236,10 @@ export class MultiRaft {
   /** Controlled shutdown: transfers this node's leaderships to other nodes, as far as possible within the time limit. */
   async leave(withinMs: number): Promise<void> {
     this.cluster.leave()
-    // Skip the transfers if all live peers are stopping too, because none would accept a leadership.
     const { peers, stopOrder } = this.cluster
+    // Announce the shutdown, so that the peers do not count it as an outage.
+    void stopOrder.exchange()
+    // Skip the transfers if all live peers are stopping too, because none would accept a leadership.
     if (peers.every((peer) => !this.cluster.isUp(peer) || stopOrder.isStopRequested(peer))) return
     await this.transfers.handOver({ withinMs })
   }

@@ -61,7 +61,11 @@ export class ReplicaServices implements RaftGroupServices {
     this.store = store
     this.clock = env.clock
     this.random = env.random
-    this.timing = new AdaptiveRaftTiming(timing, () => cluster.syncMs)
+    this.timing = new AdaptiveRaftTiming(
+      timing,
+      () => cluster.syncMs,
+      () => cluster.isDemoted(nodeId),
+    )
     this.observer = observer
     this.#host = env.host
     this.cluster = cluster

@@ -27,6 +27,7 @@ import type { Env, Timers } from '../env/env.ts'
 import type { AnswerHttp, LargeBodies } from '../env/http.ts'
 import type { NetAddress, NetListener } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
+import type { NodeHealthView } from '../health/verdict.ts'
 import { failedLoginFields } from '../security/audit.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { LazyAdminKafkaClientOptions, LazyAdminKafkaClient } from './kafka-access.ts'
@@ -84,6 +85,7 @@ export class AdminHttp {
     const api: HttpApiOptions = {
       readiness: (when) => machineReadiness(state.readiness(when), options, when),
       here: () => state.here?.(),
+      staleness: () => state.health?.staleness(),
       registry: () => state.registry,
       catalog: () => state.catalog,
       guard: {
@@ -159,6 +161,7 @@ export class AdminHttp {
   ): void {
     this.#state.readiness = readiness
     const { broker, controller } = options
+    this.#state.health = options.health
     this.#state.registry = broker.registry
     this.#state.catalog = lazyIcebergCatalog(options.env, controller)
     this.#state.quotas = { env: options.env, quotas: broker.quotas }
@@ -221,6 +224,7 @@ interface State {
   here?: (() => Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
   catalog?: ServeCatalog | undefined
+  health?: NodeHealthView
   accounts?: UserAccounts
   quotas?: NodeQuotas
   nodes?: () => readonly string[]
@@ -236,6 +240,7 @@ interface HttpParts {
 }
 
 interface ServedBy {
+  readonly health: NodeHealthView
   readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry'>
   readonly controller: MetadataView
 }

@@ -10,6 +10,8 @@ import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import { GroupCoordinator } from '../groups/group-coordinator.ts'
+import type { HealthMonitor } from '../health/health-monitor.ts'
+import { DiskWatch } from '../health/watched-disk.ts'
 import { PlaceTaken } from '../peers/formation.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
@@ -31,6 +33,7 @@ import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/abort-on-removal.ts'
 import { checkNoClusterPeerConnects } from './members/standalone-check.ts'
 import { createClusterAdmin } from './open-admin.ts'
+import { openHealth } from './open-health.ts'
 import { openReassignmentServices } from './open-scaling.ts'
 import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
@@ -218,7 +221,15 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const config = resolveBrokerConfigs({ staticBroker: staticConfigs })
 
   declareDiskMetrics(metrics, env, dataDir)
-  const store = await openStorage(options, { env, dataDir, config, metrics, levels, file })
+  const diskWatch = new DiskWatch(env)
+  const store = await openStorage(options, {
+    env: { ...env, disk: diskWatch.disk },
+    dataDir,
+    config,
+    metrics,
+    levels,
+    file,
+  })
   closing.add('storage', () => store.close())
   const encryption = resolveInterNodeEncryption(config['chronik.cluster.encryption'], listeners)
   if (isJoining && asked.cluster !== undefined) {
@@ -266,6 +277,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
     staticConfigs,
     config,
     store,
+    diskWatch,
     replication,
   }
 }
@@ -282,6 +294,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   )
 
   options.observer?.follows?.(controller)
+  const health = openHealth({ ...member, dataDir, node, controller, log, closing })
 
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
@@ -300,7 +313,13 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
   const { calls } = node.cluster
   const runsOnCopy = openWarehouseCopyMark(env, { dataDir, controller, closing })
-  const broker = newBroker(options, certificates.listeners, { ...shared, calls, runsOnCopy, memory: member.memory })
+  const broker = newBroker(options, certificates.listeners, {
+    ...shared,
+    calls,
+    runsOnCopy,
+    health,
+    memory: member.memory,
+  })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
     nodeId,
@@ -331,15 +350,16 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
   broker.serve()
+  health.start()
   const moves = isCluster ? new ClusterLeaderMover({ env, host, controller }) : SINGLE_NODE_LEADER_MOVER
-  const admin = createClusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
+  const admin = createClusterAdmin({ env, nodeId, node, health, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
-  const served = { ...parts, calls, listeners: bound, own, cleaner }
+  const served = { ...parts, calls, listeners: bound, own, cleaner, health }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)
-  http.serve(served, (when) => readiness(controller, when?.inSync === true ? once : undefined))
+  http.serve(served, (when) => readiness(controller, health, when?.inSync === true ? once : undefined))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
   const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())
@@ -390,10 +410,17 @@ function newBroker(
   })
 }
 
-/** Reports not ready while no controller is known, because the node is then cut off from the majority and its metadata may be stale. */
-function readiness({ controllerId }: MetadataView, once: StartupCatchUpTracker | undefined): Readiness {
-  if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
-  return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
+/** Not ready while the node is sick, or knows no controller: it is then cut off from the majority, and its metadata may be stale. */
+function readiness(
+  { controllerId }: MetadataView,
+  health: HealthMonitor,
+  once: StartupCatchUpTracker | undefined,
+): Readiness {
+  const reason =
+    controllerId === undefined
+      ? 'no controller is known: a majority of the nodes is down or unreachable'
+      : health.whyNotReady()
+  return reason === undefined ? (once?.readiness() ?? { ready: true }) : { ready: false, reason }
 }
 
 const auditTrail = (

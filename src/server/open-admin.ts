@@ -7,6 +7,7 @@ import type { Broker } from '../broker/broker.ts'
 import type { SuspectReplicaMonitor } from '../broker/suspects.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
+import type { HealthMonitor } from '../health/health-monitor.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 
@@ -14,6 +15,7 @@ export function createClusterAdmin(parts: {
   readonly env: Env
   readonly nodeId: NodeId
   readonly node: MultiRaft
+  readonly health: HealthMonitor
   readonly suspects: SuspectReplicaMonitor
   readonly controller: MetadataView
   readonly broker: Broker
@@ -29,7 +31,7 @@ export function createClusterAdmin(parts: {
     cluster: broker.cluster,
     partitions: broker.partitions,
     controllerEpoch: () => log.role.epoch,
-    facts: (of) => factsOf(of, { nodeId, node, controller }),
+    facts: (of) => factsOf(of, { nodeId, node, controller, health: parts.health }),
     moves,
     scaling,
     metadataVoters: () => log.voters,
@@ -40,7 +42,12 @@ export function createClusterAdmin(parts: {
 
 function factsOf(
   of: NodeId,
-  here: { readonly nodeId: NodeId; readonly node: MultiRaft; readonly controller: MetadataView },
+  here: {
+    readonly nodeId: NodeId
+    readonly node: MultiRaft
+    readonly controller: MetadataView
+    readonly health: HealthMonitor
+  },
 ): PeerNodeStatus {
   const { nodeId, node, controller } = here
   const { brokers, draining } = controller.image
@@ -48,6 +55,7 @@ function factsOf(
   const registered = brokers.get(String(of))
   const encrypted = node.cluster.encryptsWith(of)
   const trouble = node.cluster.connectionProblemOf(of)
+  const health = here.health.verdictOf(of)
   return {
     up: isSelf || node.cluster.isUp(of),
     bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
@@ -55,6 +63,7 @@ function factsOf(
     draining: draining.has(of),
     ...(encrypted === undefined ? {} : { encrypted }),
     ...(trouble === undefined ? {} : { trouble }),
+    ...(health === undefined ? {} : { health }),
     raft: registered?.raft ?? null,
     http: registered?.http ?? null,
   }

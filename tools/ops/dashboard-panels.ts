@@ -80,6 +80,10 @@ const cluster: Row = {
       'They are being repaired from their leaders.',
       1,
     ),
+    chart('Unhealthy nodes', 'none', "The causes in each node's health verdict. Empty while all nodes are healthy.", {
+      expr: `chronik_unhealthy{${at}} > 0`,
+      legend: '{{instance}} {{cause}}',
+    }),
   ],
 }
 

@@ -17,6 +17,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/backup/restore-transactions.test.ts',
   'test/integration/backup/restore.test.ts',
   'test/integration/cluster/controlled-shutdown.test.ts',
+  'test/integration/cluster/health.test.ts',
   'test/integration/cluster/leader-moves.test.ts',
   'test/integration/cluster/levels.test.ts',
   'test/integration/cluster/moving-replicas.test.ts',

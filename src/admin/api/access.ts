@@ -11,6 +11,8 @@ import type { NodeQuotas } from './quota-meter.ts'
 
 /** The identity of an HTTP caller, with the authorizer and quotas that apply to its request. */
 export interface Caller {
+  /** True once this node's metadata has become too stale to authorize the request. */
+  readonly isStale?: () => boolean
   readonly requester: Requester
   readonly authorizer: Authorizer
   readonly visit: RequestIdentity
@@ -89,11 +91,11 @@ export async function* streamWhileAuthorized(
   pieces: AsyncIterable<string>,
   operation: Operation,
   params: Readonly<Record<string, string>>,
-  { requester, authorizer, visit }: Caller,
+  { requester, authorizer, visit, isStale }: Caller,
 ): AsyncIterable<string> {
   const quiet = withoutDenialLogging(authorizer)
   for await (const piece of pieces) {
-    if (!visit.holds) return
+    if (!visit.holds || isStale?.() === true) return
     try {
       authorizeOperation(operation, params, { requester, authorizer: quiet })
     } catch (error) {

@@ -372,6 +372,19 @@ export const brokerConfigs = {
       'Until the feature level is raised, nodes can be downgraded to the previous version. With -1, only `chronik cluster ' +
       'upgrade` raises the feature level.',
   }),
+  'chronik.health.demotion.enable': booleanConfig({
+    default: true,
+    documentation:
+      'Whether a node that is much slower than its peers, or keeps failing, gives up its leaderships and reports itself as not ' +
+      'ready. With false, the cause is still reported, and a node with stale metadata still refuses clients.',
+  }),
+  'chronik.health.link.latency.ms': intConfig({
+    default: 100,
+    min: 1,
+    documentation:
+      "The round-trip time to most other nodes from which a node is demoted, if it is also five times its peers'. Raise it on a " +
+      'node that is meant to be far from the others.',
+  }),
   'chronik.stall.threshold.ms': intConfig({
     default: 100,
     min: 1,

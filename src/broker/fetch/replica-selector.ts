@@ -14,7 +14,7 @@ import type { Services } from '../services.ts'
 /** Selects the read replica for each partition of one fetch request. */
 export class ReplicaSelector {
   readonly #cluster: ClusterView
-  /** The live nodes in the consumer's rack that have its listener and a healthy disk. */
+  /** The live nodes in the consumer's rack that have its listener and are healthy. */
   readonly #nearby: readonly NodeId[]
   readonly #isNearby: boolean
 
@@ -38,7 +38,7 @@ export class ReplicaSelector {
       .nodes(consumer.listener)
       .filter(({ rack }) => rack === consumer.rack)
       .map(({ nodeId }) => nodeId as NodeId)
-      .filter((nodeId) => cluster.isLeaderEligible(nodeId))
+      .filter((nodeId) => cluster.isHealthy(nodeId))
     return nearby.length === 0 ? undefined : new ReplicaSelector(cluster, nearby)
   }
 

@@ -30,7 +30,7 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
       )
     }
     const { cluster, controller } = this.services
-    const nodes = cluster.nodes(context.listener)
+    const nodes = cluster.advertised(context.listener)
     const shown = request.includeFencedBrokers ? cluster.registered(context.listener) : nodes
     const { controllerId } = cluster
     return {

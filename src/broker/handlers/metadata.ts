@@ -9,7 +9,7 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations, AUTHORIZED_OPERATIONS_OMITTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, withoutDenialLogging } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
-import { AcceptedRequest, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
+import { AcceptedRequest, CLOSE_CONNECTION, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { auditRequestItems } from './log-change.ts'
@@ -27,11 +27,12 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
-    'those that the client is not authorized to describe.'
+    'those that the client is not authorized to describe. The brokers do not include a sick node that leads nothing.'
 
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { topics } = request
     const all = topics === null || (context.version === 0 && topics.length === 0)
+    if (this.services.cluster.isStale) return all ? CLOSE_CONNECTION : this.#redirect(context, topics)
     if (all) {
       return this.#respondAfterElections(() => this.#respond(context, request, this.#allTopics(context, request)))
     }
@@ -49,6 +50,24 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     return this.#create(context, creatable, refusalsOf(missing, creatable)).then((errors) =>
       this.#awaitElections(() => this.#named(context, request, topics, errors)),
     )
+  }
+
+  /**
+   * The response of a node whose metadata is stale: the brokers to ask instead, and a retriable error for each topic. A request for
+   * all topics has no such response, because clients would take an empty list for the truth.
+   */
+  #redirect(context: RequestContext, asked: readonly TopicAsked[]): Response {
+    const { cluster, controller } = this.services
+    const unnamed = context.version < 12 ? '' : null
+    return {
+      throttleTimeMs: 0,
+      brokers: cluster.advertised(context.listener),
+      clusterId: controller.image.clusterId,
+      controllerId: cluster.controllerId,
+      topics: asked.map(({ name, topicId }) => refused(name ?? unnamed, topicId, ErrorCode.LEADER_NOT_AVAILABLE)),
+      clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+      errorCode: ErrorCode.NONE,
+    }
   }
 
   /** Waits briefly for leader elections before responding, without blocking the connection's next requests. */
@@ -176,7 +195,7 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
     const { includeClusterAuthorizedOperations: operations } = request
     return {
       throttleTimeMs: 0,
-      brokers: cluster.nodes(context.listener),
+      brokers: cluster.advertised(context.listener),
       clusterId: controller.image.clusterId,
       controllerId: cluster.controllerId,
       topics,

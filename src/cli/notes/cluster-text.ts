@@ -15,6 +15,7 @@ export function clusterText(status: ClusterStatus): string {
     ...changeRows(status),
     ...encryptionRow(status.nodes),
     ...troubleRows(status.nodes),
+    ...healthRows(status.nodes),
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]
@@ -80,6 +81,15 @@ const troubleRows = (nodes: readonly NodeStatus[]): [string, string][] =>
     up || trouble === undefined ? [] : [['missing', `node ${nodeId}: ${trouble}`]],
   )
 
+/** One row for each cause in a node's health verdict. */
+const healthRows = (nodes: readonly NodeStatus[]): [string, string][] =>
+  nodes.flatMap(({ nodeId, health }) =>
+    (health?.causes ?? []).map(({ cause, detail }): [string, string] => [
+      health?.isDemoted === true ? 'demoted' : 'degraded',
+      `node ${nodeId}, ${cause}: ${detail}`,
+    ]),
+  )
+
 function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']>): string {
   const waiting = `${plural(replicas, 'replica')} of this node excluded from quorums until recovered`
   if (stuck === 0) return waiting
@@ -98,10 +108,10 @@ function nodeTable(nodes: readonly NodeStatus[]): string {
   return textTable(['machine', ...NODE_HEAD, 'metadata'].slice(from, to), rows)
 }
 
-function stateOf({ up, leaving, draining, leaders }: NodeStatus): string {
+function stateOf({ up, leaving, draining, leaders, health }: NodeStatus): string {
   if (leaving === true) return up ? 'leaving' : 'down, leaving'
   if (!up) return 'down'
-  if (!draining) return 'up'
+  if (!draining) return health?.isDemoted === true ? 'demoted' : 'up'
   return leaders === 0 ? 'drained' : 'draining'
 }
 

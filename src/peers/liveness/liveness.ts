@@ -96,6 +96,11 @@ export class Liveness {
     return this.#peers.get(node)?.pairing.claims ?? NO_CLAIMS
   }
 
+  /** How many groups the node claims to lead. For this node, a withdrawn claim counts until the peers have acknowledged that. */
+  claimCountOf(node: NodeId): number {
+    return node === this.#options.self.nodeId ? this.#claims.size : this.claimsOf(node).size
+  }
+
   // ── Calls from the Raft driver ────────────────────────────────────────────────────────────────────────────────────
 
   /** Replaces the set of peers. A removed peer is reported down first. */

@@ -100,6 +100,10 @@ export class OutgoingLink {
     return this.#queue?.pendingBytes ?? 0
   }
 
+  get sentBytes(): number {
+    return this.#queue?.sentBytes ?? 0
+  }
+
   get queue(): FrameEntryQueue | undefined {
     return this.#queue
   }

@@ -135,6 +135,10 @@ export class PeerLinks implements OutgoingLinkOwner, IncomingLinkOwner {
     return this.#session?.outgoing.get(lane)?.pendingBytes ?? 0
   }
 
+  sentBytes(lane: Lane): number {
+    return this.#session?.outgoing.get(lane)?.sentBytes ?? 0
+  }
+
   /** Called once per interval. Silence is counted in ticks, so that a pause of this process is not blamed on the peer. */
   tick(): void {
     const session = this.#session

@@ -48,6 +48,11 @@ export class SendQueue {
     return this.#bytes + this.#builder.openBytes + this.#options.connection.pendingBytes
   }
 
+  /** The total number of bytes that the OS has taken. */
+  get sentBytes(): number {
+    return this.#handedBytes - this.#options.connection.pendingBytes
+  }
+
   /** Queues a frame, or returns false if the queue is above its high mark. The chunks must not change until `onTaken` is called. */
   push(payload: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     if (!this.#admit()) return false

@@ -271,6 +271,11 @@ export class Transport {
     return this.#peers.get(to)?.pendingBytes(lane) ?? 0
   }
 
+  /** The bytes that the lane's current connection has passed to the OS. */
+  sentBytes(to: NodeId, lane: Lane): number {
+    return this.#peers.get(to)?.sentBytes(lane) ?? 0
+  }
+
   /** Waits briefly for queued frames to be sent, then closes all connections. */
   async close(): Promise<void> {
     if (this.#closed) return

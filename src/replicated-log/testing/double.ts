@@ -334,6 +334,10 @@ export class LogHostDouble implements ReplicatedLogHost {
     return nodeId === undefined ? undefined : { nodeId, epoch: role.epoch }
   }
 
+  isDemoted(): boolean {
+    return false
+  }
+
   isLeaderEligible(): boolean {
     return true
   }

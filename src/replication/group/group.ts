@@ -239,8 +239,8 @@ export class RaftGroup {
     return events.length > 0 && !this.#raft.suspect
   }
 
-  transfer(to: NodeId): void {
-    this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, nowMs: this.#now() })
+  transfer(to: NodeId, forced = false): void {
+    this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, forced, nowMs: this.#now() })
   }
 
   /** Handles a Raft message. The caller has already checked the sender with `peers.admits`. */

@@ -54,6 +54,7 @@ class Node {
         return this.leader
       },
       isLeaderEligible: (node) => !this.unfit.has(node),
+      isDemoted: () => false,
     })
   }
 

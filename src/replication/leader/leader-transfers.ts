@@ -3,6 +3,7 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import { asNodeId } from '../../base/brand.ts'
+import { comparePositions } from '../../base/position.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
@@ -17,7 +18,7 @@ import { readGroupId } from '../group/group-id.ts'
  * The result of a leadership transfer.
  * - `done`: the target leads.
  * - `not-leader`: no leader is known, or another node took over meanwhile.
- * - `target-unfit`: the target is not a voter, or is down, suspect or behind, or its disk is stalled or full. Nothing was attempted.
+ * - `target-unfit`: the target is not a voter, or is down, demoted, suspect or behind, or its disk is stalled or full.
  * - `timed-out`: the target has not taken over, but it still might.
  */
 export type TransferOutcome = 'done' | 'not-leader' | 'target-unfit' | 'timed-out'
@@ -54,12 +55,16 @@ export interface LeaderTransferContext {
   leaderOf(id: LogId): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
   /** True if the node is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean
+  /** True if the node should lead only where no other node can (law R8). */
+  isDemoted(node: NodeId): boolean
 }
 
 const WATCH_MS = 10
 /** A transfer target must have been fully caught up within this time, so that it can catch up again almost at once. */
 const BEHIND_MS_MAX = 1_000
 const CONCURRENT_TRANSFERS_MAX = 64
+/** A forced transfer interrupts the group even if it fails, so it is not repeated sooner than this. */
+const FORCE_INTERVAL_MS = 30_000
 
 interface PendingTransfer {
   readonly group: RaftGroup
@@ -75,19 +80,20 @@ export class LeaderTransfers {
   readonly #pending = new Map<LogId, PendingTransfer>()
   /** Targets to which a transfer has timed out. They are tried last, since they may have a problem that this node cannot see. */
   readonly #declined = new WeakMap<RaftGroup, Set<NodeId>>()
+  readonly #forcedMs = new WeakMap<RaftGroup, number>()
   #watching: Timer | undefined
   #closed = false
 
   constructor(node: LeaderTransferContext) {
     this.#node = node
-    TRANSFER_LEADERSHIP_RPC.serve(node.calls, ({ id, to }) => this.#transferLocal(id, to))
+    TRANSFER_LEADERSHIP_RPC.serve(node.calls, ({ id, to }) => this.#transferAsAsked(id, to))
   }
 
   /** Transfers the group's leadership, whichever node has it. Resolves within a few seconds, when the target leads or clearly will not. */
   async transfer(id: LogId, to: NodeId): Promise<TransferOutcome> {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return 'not-leader'
-    if (leader === this.#node.nodeId) return this.#transferLocal(id, to)
+    if (leader === this.#node.nodeId) return this.#transferAsAsked(id, to)
     if (leader === to) return 'done'
     const waitMs = 2 * this.#node.timing.transferMs
     return (await TRANSFER_LEADERSHIP_RPC.tryCall(this.#node.calls, leader, { id, to }, waitMs)) ?? 'timed-out'
@@ -111,6 +117,31 @@ export class LeaderTransfers {
     await raceTimeout(this.#node.timers, Promise.all(moves), withinMs)
   }
 
+  /**
+   * Starts moving the leaderships of this demoted node to nodes that are not demoted. With `isForced`, a group whose followers do not
+   * catch up, as behind a narrow link, is made to elect one of them anyway.
+   */
+  evacuate({ isForced }: { readonly isForced: boolean }): void {
+    const allowed = (node: NodeId): boolean => !this.#node.isDemoted(node)
+    if (isForced) for (const group of [...this.#node.groups()]) this.#forceIfStuck(group, allowed)
+    void this.handOver({ withinMs: this.#node.timing.transferMs, allowed })
+  }
+
+  #forceIfStuck(group: RaftGroup, allowed: (node: NodeId) => boolean): void {
+    const { role, followers, voters } = group.raft
+    if (role !== 'leader' || this.#nowMs - (this.#forcedMs.get(group) ?? -Infinity) < FORCE_INTERVAL_MS) return
+    if (!this.#declined.has(group) && this.targetOf(group, allowed) !== undefined) return
+    const able = [...followers].filter(
+      ([node, { answered, suspect }]) =>
+        voters.has(node) && answered && !suspect && allowed(node) && this.#node.isLeaderEligible(node),
+    )
+    // This replica's log is the longest, so it refuses its vote. The others must be a majority without it.
+    if (!voters.hasQuorum((voter) => able.some(([node]) => node === voter))) return
+    const [to] = able.reduce((best, one) => (comparePositions(one[1].match, best[1].match) > 0 ? one : best))
+    this.#forcedMs.set(group, this.#nowMs)
+    group.transfer(to, true)
+  }
+
   /** Starts a transfer of one group's leadership if there is a target, without waiting for the outcome. */
   moveAway(group: RaftGroup): void {
     const to = this.targetOf(group, () => true)
@@ -119,10 +150,11 @@ export class LeaderTransfers {
 
   /**
    * Picks the transfer target: the first voter in preferred order that can take over and to which no transfer has timed out. If all
-   * have timed out, starts again with the first. Undefined if no voter can take over, or this node does not lead.
+   * have timed out, starts again with the first. Demoted nodes come last. Undefined if no voter can take over, or this node does not lead.
    */
   targetOf(group: RaftGroup, allowed: (node: NodeId) => boolean): NodeId | undefined {
     const able = group.voters.map(({ nodeId }) => nodeId).filter((node) => allowed(node) && this.#canTake(group, node))
+    able.sort((a, b) => Number(this.#node.isDemoted(a)) - Number(this.#node.isDemoted(b)))
     const next = able.find((node) => this.#declined.get(group)?.has(node) !== true)
     if (next === undefined) this.#declined.delete(group)
     return next ?? able[0]
@@ -148,6 +180,12 @@ export class LeaderTransfers {
   #canTake(group: RaftGroup, node: NodeId): boolean {
     const isVoter = group.voters.some(({ nodeId }) => nodeId === node)
     return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
+  }
+
+  /** A transfer that an operator or the balancer wants. A demoted target would hand the leadership straight back. */
+  #transferAsAsked(id: LogId, to: NodeId): Promise<TransferOutcome> {
+    const isRefused = to !== this.#node.nodeId && this.#node.get(id)?.raft.role === 'leader' && this.#node.isDemoted(to)
+    return isRefused ? Promise.resolve('target-unfit') : this.#transferLocal(id, to)
   }
 
   async #transferLocal(id: LogId, to: NodeId): Promise<TransferOutcome> {

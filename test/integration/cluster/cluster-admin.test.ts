@@ -49,6 +49,7 @@ test('the status shows the node, its topics and its partitions', async () => {
       bootId,
       version,
       draining: false,
+      health: { isDemoted: false, isBackingOff: false, causes: [] },
       raft: null,
       http: `127.0.0.1:${node.http?.port}`,
       leaders: 2,

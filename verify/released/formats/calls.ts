@@ -57,6 +57,7 @@ const follower = (): Omit<LeaderTransferContext, 'calls'> & { isFit: LeaderTrans
   get: () => undefined,
   groups: () => [],
   isLeaderEligible: (node) => node === four,
+  isDemoted: () => false,
   // Released builds call `isLeaderEligible` by this older name.
   isFit: (node) => node === four,
 })

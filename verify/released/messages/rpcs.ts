@@ -11,6 +11,7 @@ import type { RawRpcHandler, RpcTransport } from '../../../src/peers/rpc.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
+import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC } from '../../../src/health/health-rpc.ts'
 import { BUILD_INFO_RPC } from '../../../src/peers/peer-build-tracker.ts'
 import { SHUTDOWN_ORDER_RPC } from '../../../src/peers/stop-order.ts'
 import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
@@ -171,6 +172,18 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
   exchange(BUILD_INFO_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
+  exchange(HEALTH_REPORT_RPC, null, {
+    signals: { 'disk-reads': 4000, flapping: 1 },
+    urgency: 4,
+    verdict: { isDemoted: true, isBackingOff: false, causes: [{ cause: 'disk-reads', detail: 'reads hang' }] },
+    isStale: false,
+    metadataOffset: 9,
+    isController: false,
+    loopLagMs: 2,
+    peakBytesPerSecond: 1000,
+    caller: { backlogMs: 300, outages: 2, backOffMs: 30_000 },
+  }),
+  exchange(DATA_LANE_PING_RPC, null, null),
   exchange(SHUTDOWN_ORDER_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),
   exchange(
     ADD_PARTITION_TO_TXN_RPC.rpc,

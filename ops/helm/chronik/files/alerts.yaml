@@ -174,6 +174,15 @@ groups:
           description: A journal write has been waiting for the disk for {{ $value | humanizeDuration }}.
           runbook: docs/operations/alerts.md#chronikslowsync
 
+      - alert: ChronikNodeUnhealthy
+        expr: max without (shard) (chronik_unhealthy) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is unhealthy: {{ $labels.cause }}"
+          description: The node's health verdict names {{ $labels.cause }}. "chronik cluster status" shows the measurement, and whether the node is demoted.
+          runbook: docs/operations/alerts.md#chroniknodeunhealthy
+
       - alert: ChronikDamagedLogs
         expr: sum without (shard) (chronik_damaged_logs) > 0
         labels: { severity: warning }

@@ -1,6 +1,7 @@
 // Cluster-wide operations: status and partition leadership.
 
 import * as z from 'zod/mini'
+import { HEALTH_CAUSES } from '../../../health/verdict.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
   withDescription,
@@ -55,6 +56,23 @@ export const partitionViewSchema = z.strictObject({
   ),
 })
 
+const health = z.strictObject({
+  isDemoted: withDescription('Whether the node transfers its leaderships and receives none.', z.boolean()),
+  isBackingOff: withDescription(
+    'Whether the node is demoted only until its back-off ends. Such a node is ready, and serves clients.',
+    z.boolean(),
+  ),
+  causes: withDescription(
+    'Empty on a healthy node. A node can have causes without being demoted, for example if all nodes have them.',
+    z.array(
+      z.strictObject({
+        cause: withDescription(`One of ${HEALTH_CAUSES.map((cause) => `\`${cause}\``).join(', ')}.`, z.string()),
+        detail: withDescription('The measurement, for a person to read.', z.string()),
+      }),
+    ),
+  ),
+})
+
 const node = namedSchema(
   'Node',
   z.strictObject({
@@ -90,6 +108,10 @@ const node = namedSchema(
     trouble: withDescription(
       'A human-readable reason why the responding node cannot reach this node; absent if this node is reachable or is the responding node.',
       z.optional(z.string()),
+    ),
+    health: withDescription(
+      "The node's health verdict; absent if the node is down, or runs a version that does not report one.",
+      z.optional(health),
     ),
     kafka: withDescription('Addresses for Kafka clients, by listener name.', z.record(z.string(), z.string())),
     raft: z.nullable(z.string()),

@@ -1,0 +1,78 @@
+// Turns a node's symptoms into its verdict, once a second. A demotion needs a symptom that persists, and outlasts it by a back-off,
+// because many symptoms vanish as soon as the node leads nothing.
+
+import type { NodeId } from '../base/brand.ts'
+import { Incidents } from './incidents.ts'
+import { type DemotionRequest, mayBeDemoted, type Symptom, Urgency, urgencyOf } from './judge.ts'
+import { type HealthCause, type HealthFinding, HEALTHY, type HealthVerdict } from './verdict.ts'
+
+/**
+ * For how many checks a node must have asked before it is demoted. By then it has the reports that its peers made after the same
+ * onset, and they have its request.
+ */
+const CONFIRMING_CHECKS = 3
+
+export interface DemotionInput {
+  readonly symptoms: readonly Symptom[]
+  /** Whether the newest samples still show the symptom. */
+  readonly isCurrent: (cause: HealthCause) => boolean
+  readonly describe: (symptom: Symptom) => string
+  /** The peers that have reported. Empty if no node may be demoted. */
+  readonly peers: readonly DemotionRequest[]
+  readonly nodes: number
+  readonly nowMs: number
+}
+
+export class Demotion {
+  readonly #nodeId: NodeId
+  readonly #demotions = new Incidents(0)
+  #verdict = HEALTHY
+  #urgency: number = Urgency.NONE
+  #checks = 0
+  /** The causes of the current or latest demotion for a symptom. */
+  #lastCauses: readonly string[] = []
+
+  constructor(nodeId: NodeId) {
+    this.#nodeId = nodeId
+  }
+
+  get verdict(): HealthVerdict {
+    return this.#verdict
+  }
+
+  get urgency(): number {
+    return this.#urgency
+  }
+
+  check({ symptoms, isCurrent, describe, peers, nodes, nowMs }: DemotionInput): void {
+    const { isDemoted: wasDemoted, isBackingOff: wasBackingOff } = this.#verdict
+    const wasSick = wasDemoted && !wasBackingOff
+    const backOffMs = this.#demotions.backOffMs(nowMs)
+    const acute = symptoms.filter((symptom) => urgencyOf(symptom) >= Urgency.SLOW)
+    // A symptom that is already fading does not begin a demotion. The peers' may have faded a little earlier.
+    const counted = symptoms.filter(({ cause }) => wasSick || cause === 'flapping' || isCurrent(cause))
+    const urgency = Math.max(backOffMs > 0 ? Urgency.RECOVERED : Urgency.NONE, ...counted.map(urgencyOf))
+    this.#checks = urgency === Urgency.NONE || isAcute(urgency) !== isAcute(this.#urgency) ? 0 : this.#checks + 1
+    this.#urgency = urgency
+    const isConfirmed = this.#checks >= CONFIRMING_CHECKS
+    const request = { nodeId: this.#nodeId, urgency, isDemoted: wasDemoted }
+    const isDemoted = (wasDemoted || isConfirmed) && peers.length > 0 && mayBeDemoted(request, peers, nodes)
+    const isSick = isDemoted && isAcute(urgency) && (wasSick || isConfirmed)
+    if (isSick) {
+      if (wasSick) this.#demotions.prolong(nowMs)
+      else this.#demotions.add(nowMs)
+      this.#lastCauses = acute.map(({ cause }) => cause)
+    }
+    // An outlier is named only once it is confirmed. Until then, the peers may turn out to have the same symptom.
+    const shown = symptoms.filter(({ isSevere }) => isSevere || isDemoted || isConfirmed)
+    const causes: HealthFinding[] = shown.map((symptom) => ({ cause: symptom.cause, detail: describe(symptom) }))
+    if (isDemoted && !isSick && backOffMs > 0) {
+      const detail = `recovered; it may lead again in ${Math.ceil(backOffMs / 1000)} s`
+      const over = this.#lastCauses.filter((cause) => !shown.some((symptom) => symptom.cause === cause))
+      causes.push(...over.map((cause) => ({ cause, detail })))
+    }
+    this.#verdict = { isDemoted, isBackingOff: isDemoted && !isSick, causes }
+  }
+}
+
+const isAcute = (urgency: number): boolean => urgency >= Urgency.SLOW

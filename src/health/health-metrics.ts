@@ -1,0 +1,33 @@
+// The metrics of this node's health verdict.
+
+import type { NodeId } from '../base/brand.ts'
+import type { Metrics } from '../base/metrics/registry.ts'
+import type { HealthMonitor } from './health-monitor.ts'
+import { HEALTH_CAUSES, HEALTHY } from './verdict.ts'
+
+export function declareHealthMetrics(metrics: Metrics, health: HealthMonitor, nodeId: NodeId): void {
+  const verdict = () => health.verdictOf(nodeId) ?? HEALTHY
+  metrics.read(
+    'gauge',
+    { name: 'chronik_demoted', help: 'Whether the node is demoted, so that it receives no leaderships: 1 or 0' },
+    () => Number(verdict().isDemoted),
+  )
+  metrics.read(
+    'gauge',
+    { name: 'chronik_metadata_stale', help: 'Whether the node refuses clients because its metadata is stale: 1 or 0' },
+    () => Number(health.staleness() !== undefined),
+  )
+  metrics.readEach(
+    'gauge',
+    {
+      name: 'chronik_unhealthy',
+      help: "Whether the node's health verdict names this cause: 1 or 0",
+      labels: ['cause'],
+    },
+    () =>
+      HEALTH_CAUSES.map((cause) => ({
+        labels: [cause],
+        value: Number(verdict().causes.some((one) => one.cause === cause)),
+      })),
+  )
+}

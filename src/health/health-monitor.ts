@@ -1,0 +1,257 @@
+// The health of this node and of its peers (law R8, decision 0090). Once a second each node measures itself, fetches its peers'
+// reports, and decides its own verdict. No node decides for another, so a sick controller cannot prevent its own demotion.
+
+import type { NodeId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
+import type { Env } from '../env/env.ts'
+import type { ClusterNode } from '../peers/cluster-node.ts'
+import { Demotion } from './demotion.ts'
+import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport } from './health-rpc.ts'
+import { type SignalLimits, signalLimits, symptomsOf } from './judge.ts'
+import { type LoopSample, LoopWatch } from './loop-watch.ts'
+import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.ts'
+import { PeerLink } from './peer-link.ts'
+import { PeerOutages } from './peer-outages.ts'
+import { ReadProbe } from './read-probe.ts'
+import { SignalMeter } from './signal-meter.ts'
+import { describeCauses, type HealthVerdict, isSick, type NodeHealthView, type Staleness } from './verdict.ts'
+import type { DiskWatch } from './watched-disk.ts'
+
+/** An older report no longer describes its node. */
+const REPORT_AGE_MS_MAX = 15_000
+/** A pause of this length makes the peers time out. */
+const OWN_PAUSE_MS = 500
+/** How long a flapping peer needs after it comes up to learn of its outages, and to report its demotion. */
+const VERDICT_DELAY_MS = 10_000
+/** After this many checks, a demoted node forces the transfers for which no follower has caught up. */
+const GRACEFUL_CHECKS = 3
+/** After this many checks, a sick node closes its client connections even if it still leads. */
+const HANDING_OVER_CHECKS = 6
+
+export interface HealthMonitorOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly cluster: ClusterNode
+  readonly disk: DiskWatch
+  /** A file in the data directory that always exists. */
+  readonly probePath: string
+  readonly metadata: { readonly appliedOffset: () => number; readonly progress: () => MetadataProgress }
+  readonly enforcesAcls: boolean
+  /** `chronik.health.demotion.enable`. */
+  readonly mayDemote: boolean
+  /** `chronik.health.link.latency.ms`. */
+  readonly linkLatencyMs: number
+  /** Starts transferring this node's leaderships to healthy nodes. See `LeaderTransfers.evacuate`. */
+  readonly evacuate: (options: { readonly isForced: boolean }) => void
+}
+
+export class HealthMonitor implements NodeHealthView {
+  readonly #options: HealthMonitorOptions
+  readonly #limits: SignalLimits
+  readonly #meter = new SignalMeter()
+  readonly #outages = new PeerOutages()
+  readonly #demotion: Demotion
+  readonly #freshness: MetadataFreshness
+  readonly #probe: ReadProbe
+  readonly #links = new Map<NodeId, PeerLink>()
+  readonly #shedListeners: (() => void)[] = []
+  #loop: LoopWatch | undefined
+  #wasStale = false
+  /** For how many checks this node has been demoted or stale. */
+  #evacuatingChecks = 0
+  /** For how many checks it has been sick or stale. Infinity once it has shed its clients. */
+  #sickChecks = 0
+
+  constructor(options: HealthMonitorOptions) {
+    const { env, cluster, disk, metadata } = options
+    this.#options = options
+    this.#limits = signalLimits(options.linkLatencyMs)
+    this.#demotion = new Demotion(cluster.nodeId)
+    this.#probe = new ReadProbe(disk.disk, options.probePath)
+    this.#freshness = new MetadataFreshness({
+      clock: env.clock,
+      appliedOffset: metadata.appliedOffset,
+      needsConfirmation: () => options.enforcesAcls && cluster.peers.length > 0,
+    })
+    HEALTH_REPORT_RPC.serve(cluster.calls, (_, from) => this.#reportFor(from))
+    DATA_LANE_PING_RPC.serve(cluster.calls, () => null)
+    cluster.setHealthPolicy({ isDemoted: (node) => this.#isAvoided(node), onPeerDown: (peer) => this.#peerDown(peer) })
+  }
+
+  /** Starts measuring. Call it when startup is over, because recovery keeps the disk and the event loop busy. */
+  start(): void {
+    this.#options.disk.sample()
+    this.#loop = new LoopWatch(this.#options.env, (sample) => this.#check(sample))
+  }
+
+  async close(): Promise<void> {
+    this.#loop?.close()
+    await this.#probe.close()
+  }
+
+  /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
+  verdictOf(node: NodeId): HealthVerdict | undefined {
+    return node === this.#options.cluster.nodeId ? this.#demotion.verdict : this.#reportOf(node)?.verdict
+  }
+
+  staleness(): Staleness | undefined {
+    return this.#freshness.staleness()
+  }
+
+  /** Why clients should not use this node, or undefined if they may. */
+  whyNotReady(): string | undefined {
+    const { verdict } = this.#demotion
+    if (isSick(verdict)) return `it is demoted (${describeCauses(verdict.causes)})`
+    return this.staleness()?.reason
+  }
+
+  isHidden(node: NodeId): boolean {
+    const { cluster } = this.#options
+    if (node === cluster.nodeId) {
+      // An unconfirmed node may be the only one that is left, so clients must keep its address.
+      if (this.staleness()?.kind === 'behind') return true
+      return isSick(this.#demotion.verdict) && cluster.leadershipsOf(node) === 0
+    }
+    const report = this.#reportOf(node)
+    return report !== undefined && (report.isStale || isSick(report.verdict)) && cluster.leadershipsOf(node) === 0
+  }
+
+  onShedClients(listener: () => void): void {
+    this.#shedListeners.push(listener)
+  }
+
+  get #nowMs(): number {
+    return this.#options.env.clock.monotonicMs()
+  }
+
+  #reportOf(peer: NodeId): HealthReport | undefined {
+    const link = this.#links.get(peer)
+    const isFresh = link !== undefined && this.#nowMs - link.reportedMs <= REPORT_AGE_MS_MAX
+    return isFresh && this.#options.cluster.isUp(peer) ? link.report : undefined
+  }
+
+  /** Whether the node should not lead, because it is demoted or refuses clients. */
+  #isAvoided(node: NodeId): boolean {
+    const { cluster, mayDemote } = this.#options
+    if (node === cluster.nodeId) return this.#demotion.verdict.isDemoted || this.staleness()?.kind === 'behind'
+    const report = this.#reportOf(node)
+    if (report?.verdict.isDemoted === true || report?.isStale === true) return true
+    const nowMs = this.#nowMs
+    const isJustBack = nowMs - (cluster.upSinceMs(node) ?? -Infinity) < VERDICT_DELAY_MS
+    return mayDemote && isJustBack && this.#outages.isSuspected(node, nowMs)
+  }
+
+  #peerDown(peer: NodeId): void {
+    const { cluster } = this.#options
+    if (cluster.stopOrder.isStopRequested(peer)) return
+    const nowMs = this.#nowMs
+    this.#outages.wentDown(peer, { nowMs, upForMs: nowMs - (cluster.upSinceMs(peer) ?? nowMs) })
+  }
+
+  #reportFor(caller: NodeId): HealthReport {
+    const { applied, committed, isController } = this.#options.metadata.progress()
+    const { count: outages, backOffMs } = this.#outages.of(caller, this.#nowMs)
+    return {
+      signals: this.#meter.signals,
+      urgency: this.#demotion.urgency,
+      verdict: this.#demotion.verdict,
+      isStale: this.staleness()?.kind === 'behind',
+      metadataOffset: Math.min(applied, committed),
+      isController: isController && applied >= committed,
+      loopLagMs: this.#meter.loopLagMs,
+      peakBytesPerSecond: this.#meter.peakBytesPerSecond,
+      caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs },
+    }
+  }
+
+  #check(loop: LoopSample): void {
+    const { env, cluster, disk, metadata, mayDemote } = this.#options
+    const nowMs = this.#nowMs
+    const nodes = cluster.peers.length + 1
+    if (loop.lagMs >= OWN_PAUSE_MS) this.#outages.paused(nowMs)
+    this.#outages.settle(nowMs, nodes)
+    this.#freshness.check(metadata.progress())
+    const links = this.#probedLinks()
+    const peers = [...links.keys()].flatMap((nodeId) => {
+      const report = this.#reportOf(nodeId)
+      return report === undefined ? [] : [{ nodeId, ...report, isDemoted: report.verdict.isDemoted }]
+    })
+    const meter = this.#meter
+    const { stalls } = cluster
+    const metadataLagMs = this.#freshness.lagMs
+    meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, reports: peers, nowMs })
+    if (nodes > 1) this.#probe.read().catch((error: unknown) => env.host.fatal('the disk could not be probed', error))
+
+    const others = peers.map(({ signals }) => signals)
+    const symptoms = symptomsOf(meter.signals, others, this.#limits)
+    // A node of an older version would hand the leaderships straight back.
+    const hasOlderPeer = cluster.peers.some((peer) => cluster.buildOf(peer) !== undefined && !this.#reports(peer))
+    const before = this.#demotion.verdict
+    this.#demotion.check({
+      symptoms: symptoms.filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0),
+      isCurrent: (cause) => (meter.current[cause] ?? 0) >= this.#limits[cause].floor,
+      describe: (symptom) => meter.describe(symptom),
+      peers: mayDemote && !hasOlderPeer ? peers : [],
+      nodes,
+      nowMs,
+    })
+    this.#logVerdict(before)
+    this.#act()
+  }
+
+  #reports(peer: NodeId): boolean {
+    return HEALTH_REPORT_RPC.isSupportedBy(this.#options.cluster.buildOf(peer))
+  }
+
+  /** The links to probe now. The others record an empty sample. */
+  #probedLinks(): ReadonlyMap<NodeId, PeerLink> {
+    const { env, cluster } = this.#options
+    const onReport = (report: HealthReport, askedMs: number): void => this.#freshness.reported(report, askedMs)
+    const probed = new Map<NodeId, PeerLink>()
+    for (const peer of this.#links.keys()) if (!cluster.peers.includes(peer)) this.#links.delete(peer)
+    for (const peer of cluster.peers) {
+      const link = getOrInsert(this.#links, peer, () => new PeerLink({ peer, clock: env.clock, cluster, onReport }))
+      if (!cluster.isUp(peer)) this.#outages.stillDown(peer, this.#nowMs)
+      if (cluster.isUp(peer) && this.#reports(peer)) probed.set(peer, link)
+      else link.skip()
+    }
+    return probed
+  }
+
+  #act(): void {
+    const { env, cluster, evacuate } = this.#options
+    const staleness = this.staleness()
+    if (staleness !== undefined && !this.#wasStale) {
+      env.log.warn('this node refuses clients until its metadata is current', {
+        event: 'node',
+        reason: staleness.reason,
+      })
+    } else if (staleness === undefined && this.#wasStale) {
+      env.log.info('the metadata of this node is current again', { event: 'node' })
+    }
+    this.#wasStale = staleness !== undefined
+
+    const leads = cluster.leadershipsOf(cluster.nodeId) > 0
+    this.#evacuatingChecks = this.#isAvoided(cluster.nodeId) ? this.#evacuatingChecks + 1 : 0
+    if (leads && this.#evacuatingChecks > 0) evacuate({ isForced: this.#evacuatingChecks > GRACEFUL_CHECKS })
+
+    // A request that waits for a hung disk is never answered, and its client would wait for its own timeout.
+    this.#sickChecks = isSick(this.#demotion.verdict) || staleness !== undefined ? this.#sickChecks + 1 : 0
+    const isDue = staleness !== undefined || (this.#sickChecks > 0 && !leads) || this.#sickChecks > HANDING_OVER_CHECKS
+    if (!isDue || this.#sickChecks === Infinity) return
+    this.#sickChecks = Infinity
+    for (const listener of this.#shedListeners) listener()
+  }
+
+  #logVerdict(before: HealthVerdict): void {
+    const { log } = this.#options.env
+    const { verdict } = this.#demotion
+    const keyOf = (one: HealthVerdict): string =>
+      [one.isDemoted, isSick(one), ...one.causes.map(({ cause }) => cause)].join()
+    if (keyOf(verdict) === keyOf(before)) return
+    const fields = { event: 'node', causes: describeCauses(verdict.causes) }
+    if (verdict.causes.length === 0) log.info('this node is healthy again', { event: 'node' })
+    else if (!verdict.isDemoted) log.warn('this node is degraded, but keeps its leaderships', fields)
+    else if (verdict.isBackingOff && isSick(before)) log.info('this node has recovered, and is backing off', fields)
+    else log.warn('this node is demoted: its leaderships are moving to other nodes', fields)
+  }
+}

@@ -1,0 +1,65 @@
+// The RPCs by which nodes exchange their health reports and measure their links.
+
+import { FeatureLevel } from '../base/format-level.ts'
+import { defineRpc } from '../peers/define-rpc.ts'
+import { emptyBody, jsonBody } from '../peers/rpc-bodies.ts'
+import { json } from '../protocol/json.ts'
+import type { HealthSignals } from './judge.ts'
+import type { HealthVerdict } from './verdict.ts'
+
+export interface HealthReport {
+  readonly signals: HealthSignals
+  /** See `Urgency`. */
+  readonly urgency: number
+  readonly verdict: HealthVerdict
+  /** True if the node refuses clients, because its metadata is stale. */
+  readonly isStale: boolean
+  /** The node has applied the committed metadata below this offset. */
+  readonly metadataOffset: number
+  /** True if the node is the active controller, so that `metadataOffset` is the latest. */
+  readonly isController: boolean
+  /** The node's event loop lag, which is part of every round trip. */
+  readonly loopLagMs: number
+  /** The highest rate at which the node has recently sent to one peer. */
+  readonly peakBytesPerSecond: number
+  /** What the node has observed of the caller. */
+  readonly caller: {
+    /** The queueing delay on the link to the caller, or 0 if the node's other links have one too. */
+    readonly backlogMs: number
+    readonly outages: number
+    readonly backOffMs: number
+  }
+}
+
+export const HEALTH_REPORT_RPC = defineRpc({
+  name: 'HEALTH',
+  kind: 0,
+  since: FeatureLevel.FIRST,
+  request: emptyBody,
+  response: jsonBody<HealthReport>(
+    json.object({
+      signals: json.record(json.number),
+      urgency: json.integer,
+      verdict: json.object({
+        isDemoted: json.boolean,
+        isBackingOff: json.boolean,
+        causes: json.array(json.object({ cause: json.string, detail: json.string })),
+      }),
+      isStale: json.boolean,
+      metadataOffset: json.integer,
+      isController: json.boolean,
+      loopLagMs: json.number,
+      peakBytesPerSecond: json.number,
+      caller: json.object({ backlogMs: json.number, outages: json.integer, backOffMs: json.number }),
+    }),
+  ),
+})
+
+/** Sent on the data lane, behind the log entries that are queued there, even in the buffers of the OS and the network. */
+export const DATA_LANE_PING_RPC = defineRpc({
+  name: 'HEALTH',
+  kind: 1,
+  since: FeatureLevel.FIRST,
+  request: emptyBody,
+  response: emptyBody,
+})

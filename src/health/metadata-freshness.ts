@@ -1,0 +1,92 @@
+// Tracks whether this node's metadata may be used to authorize and answer requests (law R8). A node whose disk hangs keeps its
+// connections, and would otherwise enforce revoked ACLs for as long as it runs.
+
+import type { Clock } from '../env/env.ts'
+import { STALE_MS } from './judge.ts'
+import type { Staleness } from './verdict.ts'
+
+/** Bounds the list of missing offsets. An offset that is left out is reported again a second later. */
+const MISSING_MAX = 32
+/** After a long pause, how long to wait for a peer's report. Peers of older versions send none. */
+const CONFIRM_MS_MAX = 3_000
+
+export interface MetadataProgress {
+  /** This node has applied the metadata below this offset. */
+  readonly applied: number
+  /** This node knows that the metadata below this offset is committed. */
+  readonly committed: number
+  readonly isController: boolean
+  /** True if no controller is known, and the nodes that this one cannot reach could have elected one. */
+  readonly isCutOff: boolean
+}
+
+export interface MetadataFreshnessOptions {
+  readonly clock: Clock
+  readonly appliedOffset: () => number
+  /** True if ACLs are enforced and other nodes can change them. Doubt about the metadata is then enough to refuse clients. */
+  readonly needsConfirmation: () => boolean
+}
+
+export class MetadataFreshness {
+  readonly #options: MetadataFreshnessOptions
+  /** Committed offsets that are not applied yet, in ascending order, and since when each is known. */
+  #missing: { readonly offset: number; readonly sinceMs: number }[] = []
+  #checkedMs: number | undefined
+  #cutOffSinceMs: number | undefined
+  /** Set after a long pause of the process, until a peer has reported. */
+  #pause: { readonly fromMs: number; readonly untilMs: number } | undefined
+
+  constructor(options: MetadataFreshnessOptions) {
+    this.#options = options
+  }
+
+  /** Must be called about once a second. */
+  check({ committed, isController, isCutOff, applied }: MetadataProgress): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    const fromMs = this.#checkedMs ?? nowMs
+    if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs }
+    else if (nowMs - (this.#pause?.untilMs ?? nowMs) >= CONFIRM_MS_MAX) this.#pause = undefined
+    this.#checkedMs = nowMs
+    this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs) : undefined
+    if (isController && applied >= committed && this.#pause === undefined) this.#missing = []
+    this.#learn(committed, nowMs)
+  }
+
+  /** Records what a peer had applied at some time after `askedMs`. */
+  reported({ metadataOffset, isController }: { metadataOffset: number; isController: boolean }, askedMs: number): void {
+    // The controller's offset overrules the others, which may belong to a history whose loss an operator has accepted.
+    if (isController) this.#missing = this.#missing.filter(({ offset }) => offset <= metadataOffset)
+    const pause = this.#pause
+    this.#learn(metadataOffset, pause?.fromMs ?? this.#options.clock.monotonicMs())
+    if (pause !== undefined && askedMs >= pause.untilMs) this.#pause = undefined
+  }
+
+  /** For how long this node has lacked a change that it knows to be committed. */
+  get lagMs(): number {
+    if (this.#missing.length === 0) return 0
+    const applied = this.#options.appliedOffset()
+    while ((this.#missing[0]?.offset ?? Infinity) <= applied) this.#missing.shift()
+    const [oldest] = this.#missing
+    return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs
+  }
+
+  /** Evaluated for each request, because after a pause the requests in the sockets are read before any timer fires. */
+  staleness(): Staleness | undefined {
+    const { lagMs } = this
+    if (lagMs >= STALE_MS) {
+      return { kind: 'behind', reason: `its metadata is ${Math.round(lagMs / 1000)} s behind the controller's` }
+    }
+    if (this.#checkedMs === undefined || !this.#options.needsConfirmation()) return undefined
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - (this.#cutOffSinceMs ?? nowMs) >= STALE_MS) {
+      return { kind: 'unconfirmed', reason: 'it cannot reach a majority of the nodes, so its ACLs may be out of date' }
+    }
+    if (this.#pause === undefined && nowMs - this.#checkedMs < STALE_MS) return undefined
+    return { kind: 'unconfirmed', reason: 'its process was paused, so its ACLs may be out of date' }
+  }
+
+  #learn(offset: number, sinceMs: number): void {
+    const known = Math.max(this.#missing.at(-1)?.offset ?? 0, this.#options.appliedOffset())
+    if (offset > known && this.#missing.length < MISSING_MAX) this.#missing.push({ offset, sinceMs })
+  }
+}

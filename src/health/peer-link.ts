@@ -1,0 +1,128 @@
+// Probes one peer once a second: fetches its health report on the control lane, and measures the queue on the data lane.
+
+import type { NodeId } from '../base/brand.ts'
+import type { Clock } from '../env/env.ts'
+import type { ClusterNode } from '../peers/cluster-node.ts'
+import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport } from './health-rpc.ts'
+import { RecentSamples } from './recent-samples.ts'
+
+const PROBE_MS_MAX = 60_000
+/** A data lane that carried less than this since the last sample is not probed. */
+const IDLE_BYTES_MAX = 1 << 10
+/** A round trip takes up to two event loop turns on each node. */
+const TURNS_PER_ROUND_TRIP = 2
+
+/** One probe at a time. A probe that is still pending shows that the round trip takes at least its age. */
+class RoundTrips {
+  readonly #clock: Clock
+  #isPending = false
+  #sinceMs: number | undefined
+  #completedMs: number | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** `probe` resolves with `refused` if the lane is too full to take it. The wait then goes on until a later probe is answered. */
+  async measure(probe: () => Promise<'answered' | 'refused' | 'failed'>): Promise<void> {
+    if (this.#isPending) return
+    this.#isPending = true
+    const sinceMs = (this.#sinceMs ??= this.#clock.monotonicMs())
+    const outcome = await probe()
+    this.#isPending = false
+    if (outcome === 'answered') this.#completedMs = this.#clock.monotonicMs() - sinceMs
+    if (outcome !== 'refused') this.#sinceMs = undefined
+  }
+
+  get isWaiting(): boolean {
+    return this.#sinceMs !== undefined
+  }
+
+  /** The round-trip time since the last call, or undefined if there was no probe. */
+  take(): number | undefined {
+    const ms = this.#sinceMs === undefined ? this.#completedMs : this.#clock.monotonicMs() - this.#sinceMs
+    this.#completedMs = undefined
+    return ms
+  }
+}
+
+export interface PeerLinkOptions {
+  readonly peer: NodeId
+  readonly clock: Clock
+  readonly cluster: Pick<ClusterNode, 'calls' | 'dataLaneOf'>
+  /** `askedMs` is when the report was requested. */
+  readonly onReport: (report: HealthReport, askedMs: number) => void
+}
+
+export class PeerLink {
+  /** The round-trip time of the control lane. */
+  readonly latency = new RecentSamples()
+  /** How much longer a round trip takes through the data lane, while that lane is slow. */
+  readonly backlog = new RecentSamples()
+  /** The latest report, which is kept while the peer is down. */
+  report: HealthReport | undefined
+  reportedMs = -Infinity
+  bytesPerSecond = 0
+  readonly #options: PeerLinkOptions
+  readonly #control: RoundTrips
+  readonly #data: RoundTrips
+  #sent = { bytes: 0, atMs: -Infinity }
+
+  constructor(options: PeerLinkOptions) {
+    this.#options = options
+    this.#control = new RoundTrips(options.clock)
+    this.#data = new RoundTrips(options.clock)
+  }
+
+  /**
+   * Records the last second, and sends the next probes. A queue in front of a link that carries `narrowBytesPerSecond` or more is
+   * no fault: the link is saturated, and any other node's would be too.
+   */
+  sample({ loopLagMs, narrowBytesPerSecond }: { loopLagMs: number; narrowBytesPerSecond: number }): void {
+    const { peer, clock, cluster } = this.#options
+    const nowMs = clock.monotonicMs()
+    const { sentBytes, pendingBytes } = cluster.dataLaneOf(peer)
+    const bytes = Math.max(0, sentBytes - this.#sent.bytes)
+    this.bytesPerSecond = (1000 * bytes) / (nowMs - this.#sent.atMs)
+    this.#sent = { bytes: sentBytes, atMs: nowMs }
+
+    const turnsMs = TURNS_PER_ROUND_TRIP * (loopLagMs + (this.report?.loopLagMs ?? 0))
+    const controlMs = this.#control.take()
+    const dataMs = this.#data.take() ?? 0
+    const queuedMs = Math.max(0, dataMs - (controlMs ?? 0) - turnsMs)
+    this.latency.add(controlMs === undefined ? undefined : Math.max(0, controlMs - turnsMs))
+    this.backlog.add(this.bytesPerSecond < narrowBytesPerSecond ? queuedMs : 0)
+
+    void this.#control.measure(() => this.#fetchReport())
+    // The OS may hold seconds of data, so a lane that was slow is probed again even if it has taken no bytes since.
+    const isUsed = bytes > IDLE_BYTES_MAX || pendingBytes > 0 || this.#data.isWaiting || queuedMs > turnsMs + 1
+    if (isUsed) void this.#data.measure(() => this.#ping())
+  }
+
+  /** Records a second in which the peer was down. */
+  skip(): void {
+    this.#control.take()
+    this.#data.take()
+    this.latency.add(undefined)
+    this.backlog.add(undefined)
+    this.bytesPerSecond = 0
+  }
+
+  async #fetchReport(): Promise<'answered' | 'failed'> {
+    const { peer, clock, cluster, onReport } = this.#options
+    const askedMs = clock.monotonicMs()
+    const report = await HEALTH_REPORT_RPC.tryCall(cluster.calls, peer, null, PROBE_MS_MAX)
+    if (report === undefined) return 'failed'
+    this.report = report
+    this.reportedMs = clock.monotonicMs()
+    onReport(report, askedMs)
+    return 'answered'
+  }
+
+  async #ping(): Promise<'answered' | 'refused' | 'failed'> {
+    const { peer, cluster } = this.#options
+    const response = await DATA_LANE_PING_RPC.tryCall(cluster.calls.onDataLane, peer, null, PROBE_MS_MAX)
+    if (response !== undefined) return 'answered'
+    return cluster.dataLaneOf(peer).pendingBytes > 0 ? 'refused' : 'failed'
+  }
+}

@@ -1,0 +1,25 @@
+// The last ten samples of a signal, which is sampled once a second.
+
+const WINDOW = 10
+/** A value counts once this many samples in the window have reached it, so that one stall of a few seconds does not. */
+const SUSTAINED = 4
+/** How many of the newest samples describe the present. */
+const CURRENT = 2
+
+export class RecentSamples {
+  readonly #samples: (number | undefined)[] = []
+
+  /** `undefined` records a second in which there was nothing to measure. */
+  add(sample: number | undefined): void {
+    if (this.#samples.push(sample) > WINDOW) this.#samples.shift()
+  }
+
+  /** The highest value that was sustained or kept recurring. Undefined if there are too few samples. */
+  get sustained(): number | undefined {
+    return this.#samples.filter((sample) => sample !== undefined).sort((a, b) => b - a)[SUSTAINED - 1]
+  }
+
+  get current(): number {
+    return Math.max(0, ...this.#samples.slice(-CURRENT).map((sample) => sample ?? 0))
+  }
+}

@@ -1,0 +1,157 @@
+// Collects one node's health signals from its disk, its event loop, its links and the reports of its peers.
+
+import type { NodeId } from '../base/brand.ts'
+import type { DiskStalls } from '../peers/disk-health.ts'
+import type { HealthReport } from './health-rpc.ts'
+import { Incidents } from './incidents.ts'
+import { BACKLOG_FLOOR_MS, type HealthSignals, lowerMedian, type Symptom } from './judge.ts'
+import type { LoopSample } from './loop-watch.ts'
+import type { PeerLink } from './peer-link.ts'
+import { RecentSamples } from './recent-samples.ts'
+import type { HealthCause } from './verdict.ts'
+import type { DiskSample } from './watched-disk.ts'
+
+/** A link that carries this much is not narrow, unless a peer's link has recently carried `NARROW_FACTOR` times as much. */
+const WIDE_BYTES_PER_SECOND = 8 << 20
+const NARROW_FACTOR = 4
+/** Per sample. The peak rate halves in about ten minutes. */
+const PEAK_DECAY = 0.999
+/** A queue on one link is blamed on its receiver if it is this many times as long as those on the sender's other links. */
+const BLAME_FACTOR = 5
+/** How many samples a read error stays in the description. */
+const READ_ERROR_SAMPLES = 10
+
+export interface SignalSources {
+  readonly loop: LoopSample
+  readonly disk: DiskSample
+  readonly stalls: DiskStalls
+  readonly metadataLagMs: number
+  /** The links to the peers that are up and support health reports. */
+  readonly links: ReadonlyMap<NodeId, PeerLink>
+  readonly reports: readonly HealthReport[]
+  readonly nowMs: number
+}
+
+export class SignalMeter {
+  readonly #writes = new RecentSamples()
+  readonly #reads = new RecentSamples()
+  readonly #pauses = new RecentSamples()
+  readonly #loopLag = new RecentSamples()
+  /** A busy disk stalls now and then, so it takes one stall more than outages to be flapping. */
+  readonly #stalls = new Incidents(2)
+  #stallsSeen = 0
+  #samplesSinceReadError = Infinity
+  #signals: HealthSignals = {}
+  #current: HealthSignals = {}
+  #flapping = { detail: '', backOffMs: 0 }
+  #peakBytesPerSecond = 0
+
+  get signals(): HealthSignals {
+    return this.#signals
+  }
+
+  /** The signals of the last two seconds alone. */
+  get current(): HealthSignals {
+    return this.#current
+  }
+
+  get loopLagMs(): number {
+    return Math.round(this.#loopLag.sustained ?? 0)
+  }
+
+  get peakBytesPerSecond(): number {
+    return Math.round(this.#peakBytesPerSecond)
+  }
+
+  /** What remains of the back-off after the node's last outage or stall. */
+  get flappingBackOffMs(): number {
+    return this.#flapping.backOffMs
+  }
+
+  sample({ loop, disk, stalls, metadataLagMs, links, reports, nowMs }: SignalSources): void {
+    // The result of a disk operation waits for the event loop too.
+    const ofDisk = (ms: number | undefined) => (ms === undefined ? undefined : Math.max(0, ms - loop.lagMs))
+    this.#writes.add(stalls.currentMs > 0 ? stalls.currentMs : ofDisk(disk.writesMs))
+    this.#reads.add(disk.haveReadsFailed ? disk.readsMs : ofDisk(disk.readsMs))
+    this.#samplesSinceReadError = disk.haveReadsFailed ? 0 : this.#samplesSinceReadError + 1
+    this.#pauses.add(loop.pausedMs)
+    this.#loopLag.add(loop.lagMs)
+    if (stalls.count > this.#stallsSeen) this.#stalls.add(nowMs)
+    this.#stallsSeen = stalls.count
+
+    const peersPeak = Math.max(0, ...reports.map((report) => report.peakBytesPerSecond))
+    const narrowBytesPerSecond = Math.max(WIDE_BYTES_PER_SECOND, peersPeak / NARROW_FACTOR)
+    const all = [...links.values()]
+    for (const link of all) link.sample({ loopLagMs: loop.lagMs, narrowBytesPerSecond })
+    this.#peakBytesPerSecond = Math.max(this.#peakBytesPerSecond * PEAK_DECAY, ...all.map((one) => one.bytesPerSecond))
+
+    const inboundMs = Math.max(0, ...reports.map(({ caller }) => caller.backlogMs))
+    const flapping = this.#countIncidents(reports, nowMs)
+    const signalsBy = (read: (samples: RecentSamples) => number | undefined): HealthSignals => {
+      // One slow link may be the peer's fault, so a node's own value is the one that most of its links reach.
+      const ofLinks = (kind: 'latency' | 'backlog') => lowerMedian(all.flatMap((link) => read(link[kind]) ?? []))
+      return measured({
+        'disk-writes': read(this.#writes),
+        'disk-reads': read(this.#reads),
+        'metadata-lag': metadataLagMs,
+        pauses: read(this.#pauses),
+        'link-latency': ofLinks('latency'),
+        'link-backlog': Math.max(ofLinks('backlog') ?? 0, inboundMs),
+        flapping,
+      })
+    }
+    this.#signals = signalsBy((samples) => samples.sustained)
+    this.#current = signalsBy((samples) => samples.current)
+  }
+
+  /** The queueing delay on the link to the peer, if this node's other links show that the fault is the peer's. Otherwise 0. */
+  backlogBlamedOn(peer: NodeId, links: ReadonlyMap<NodeId, PeerLink>): number {
+    const ms = links.get(peer)?.backlog.sustained ?? 0
+    if (ms < BACKLOG_FLOOR_MS) return 0
+    const others = lowerMedian(
+      [...links].flatMap(([node, link]) => (node === peer ? [] : (link.backlog.sustained ?? []))),
+    )
+    return others !== undefined && others < BACKLOG_FLOOR_MS && ms >= BLAME_FACTOR * others ? Math.round(ms) : 0
+  }
+
+  describe({ cause, value, typical }: Symptom): string {
+    if (cause === 'flapping') {
+      return `${this.#flapping.detail}; it may lead again in ${Math.ceil(this.#flapping.backOffMs / 1000)} s`
+    }
+    if (cause === 'disk-reads' && this.#samplesSinceReadError < READ_ERROR_SAMPLES) {
+      return 'reads from the disk fail with I/O errors'
+    }
+    const peers = typical === undefined ? '' : `, against ${duration(typical)} on other nodes`
+    return `${DESCRIPTIONS[cause](duration(value))}${peers}`
+  }
+
+  #countIncidents(reports: readonly HealthReport[], nowMs: number): number {
+    // Most peers must have seen an outage. Otherwise the fault may be in one link, or in the peer that reports it.
+    const outages = lowerMedian(reports.map(({ caller }) => caller.outages)) ?? 0
+    const afterOutageMs = lowerMedian(reports.map(({ caller }) => caller.backOffMs)) ?? 0
+    const stalls = this.#stalls.count(nowMs)
+    const afterStallMs = this.#stalls.backOffMs(nowMs)
+    this.#flapping =
+      afterOutageMs >= afterStallMs
+        ? { detail: `it froze, crashed or was cut off ${outages} times`, backOffMs: afterOutageMs }
+        : { detail: `its disk stalled ${stalls} times`, backOffMs: afterStallMs }
+    return Math.max(outages, stalls - 1)
+  }
+}
+
+const DESCRIPTIONS: Readonly<Record<Exclude<HealthCause, 'flapping'>, (time: string) => string>> = {
+  'disk-writes': (time) => `writes to the disk are slow or hang: none completes for ${time}`,
+  'disk-reads': (time) => `reads from the disk are slow or hang: none completes for ${time}`,
+  'metadata-lag': (time) => `its metadata is ${time} behind the controller's`,
+  pauses: (time) => `its process is paused or short of CPU: work waits ${time}`,
+  'link-latency': (time) => `its links to the other nodes are slow: a round trip takes ${time}`,
+  'link-backlog': (time) => `its links to the other nodes are too slow for the load: data is queued for ${time}`,
+}
+
+const duration = (ms: number): string => (ms < 2_000 ? `${Math.round(ms)} ms` : `${Math.round(ms / 1000)} s`)
+
+function measured(signals: Readonly<Record<HealthCause, number | undefined>>): HealthSignals {
+  return Object.fromEntries(
+    Object.entries(signals).flatMap(([cause, value]) => (value === undefined ? [] : [[cause, Math.round(value)]])),
+  )
+}

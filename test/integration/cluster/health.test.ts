@@ -1,0 +1,232 @@
+// Tests the health verdict in a simulated cluster: who is demoted and why, what clients then see, and what a node with stale metadata
+// refuses.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
+import { batchOf, fetchRequest, produce } from '../../../src/broker/testing/requests.ts'
+import type { Sickness } from '../../../src/env/sickness.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
+import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+
+const ACLS = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'allow.everyone.if.no.acl.found': 'true',
+}
+
+async function start(options: SimClusterOptions = {}): Promise<SimCluster> {
+  const cluster = await SimCluster.start(options)
+  await cluster.create('t', { assignments: [cluster.ids] })
+  await cluster.pass(2_000)
+  assert.equal(cluster.leaderOf('t'), 1)
+  return cluster
+}
+
+/** The verdict on node `of`, as node `by` shows it in the cluster status. */
+const verdictOf = (cluster: SimCluster, of: number, by = of) =>
+  cluster
+    .node(by)
+    .admin.view()
+    .nodes.find(({ nodeId }) => nodeId === of)?.health
+
+const causesOf = (cluster: SimCluster, of: number, by = of) =>
+  verdictOf(cluster, of, by)?.causes.map(({ cause }) => cause)
+const demoted = (cluster: SimCluster) => cluster.up.filter((id) => verdictOf(cluster, id)?.isDemoted)
+
+async function metadataFrom(cluster: SimCluster, id: number, names: readonly string[] | null = []) {
+  const client = await cluster.connect(id)
+  const topics = names && names.map((name) => ({ name }))
+  const response = await cluster.settle(client.send(metadata, 12, { topics }))
+  client.close()
+  return {
+    brokers: response.brokers.map(({ nodeId }) => nodeId),
+    errors: response.topics.map(({ errorCode }) => errorCode),
+  }
+}
+
+/** Writes to the leader ten times a second without waiting for the responses, which a sick leader may never send. */
+async function load(cluster: SimCluster, { ms, bytes = 10 }: { ms: number; bytes?: number }): Promise<void> {
+  const clients = new Map<number, RawClient>()
+  for (let passed = 0; passed < ms; passed += 100) {
+    const leader = cluster.partition(2, 't').leader ?? 2
+    const client = clients.get(leader) ?? (await cluster.connect(leader))
+    clients.set(leader, client)
+    produce(client, 't', batchOf(['x'.repeat(bytes)])).catch(() => clients.delete(leader))
+    await cluster.pass(100)
+  }
+}
+
+const CAUSES: readonly [Sickness, string][] = [
+  ['hung-writes', 'disk-writes'],
+  ['hung-reads', 'disk-reads'],
+  ['read-errors', 'disk-reads'],
+  ['slow-cpu', 'pauses'],
+  ['slow-links', 'link-latency'],
+  ['narrow-links', 'link-backlog'],
+]
+
+for (const [sickness, cause] of CAUSES) {
+  test(`a leader with ${sickness} is demoted for ${cause}, and leads again after a back-off`, async () => {
+    const cluster = await start()
+    const heal = cluster.sicken(1, sickness)
+    await load(cluster, { ms: 20_000, bytes: sickness === 'narrow-links' ? 30_000 : 10 })
+    assert.deepEqual(demoted(cluster), [1])
+    assert.deepEqual(causesOf(cluster, 1, 2), [cause])
+    assert.notEqual(cluster.partition(2, 't').leader, 1)
+    assert.notEqual(cluster.node(2).admin.view().controller.leader, 1)
+    assert.match(JSON.stringify(cluster.node(1).readiness()), new RegExp(`it is demoted \\(${cause}: `))
+    assert.deepEqual((await metadataFrom(cluster, 2)).brokers, [2, 3])
+    assert.equal(cluster.node(1).metrics.sum('chronik_unhealthy', { cause }), 1)
+
+    heal()
+    await cluster.until('it is ready', () => cluster.node(1).readiness().ready, 120_000)
+    await cluster.pass(15_000)
+    assert.deepEqual([verdictOf(cluster, 1, 2)?.isBackingOff, causesOf(cluster, 1, 2)], [true, [cause]])
+    assert.notEqual(cluster.leaderOf('t'), 1)
+    assert.deepEqual((await metadataFrom(cluster, 2)).brokers, [1, 2, 3])
+    await cluster.until('it leads again', () => cluster.leaderOf('t') === 1, 30_000)
+    assert.deepEqual(causesOf(cluster, 1), [])
+  })
+}
+
+test('no node is demoted if all are sick, and a severe cause is still named', async () => {
+  const cluster = await start()
+  for (const id of cluster.ids) cluster.sicken(id, 'read-errors')
+  for (let second = 0; second < 20; second++) {
+    await cluster.pass(1_000)
+    assert.deepEqual(demoted(cluster), [])
+  }
+  for (const id of cluster.ids)
+    assert.deepEqual([causesOf(cluster, id), cluster.node(id).readiness().ready], [['disk-reads'], true])
+})
+
+test('of two sick nodes in three, only the worse one is demoted', async () => {
+  const cluster = await start()
+  cluster.sicken(1, 'slow-links')
+  await cluster.until('node 1 is demoted', () => demoted(cluster).includes(1), 15_000)
+  cluster.sicken(3, 'hung-reads')
+  await cluster.until('node 3 is demoted', () => demoted(cluster).includes(3), 20_000)
+  assert.deepEqual(demoted(cluster), [3])
+  assert.deepEqual(causesOf(cluster, 1), ['link-latency'])
+})
+
+test('with demotion switched off, the cause is named and the node keeps leading', async () => {
+  const cluster = await start({ config: { 'chronik.health.demotion.enable': 'false' } })
+  cluster.sicken(1, 'slow-links')
+  await cluster.pass(15_000)
+  assert.deepEqual([demoted(cluster), causesOf(cluster, 1, 2), cluster.leaderOf('t')], [[], ['link-latency'], 1])
+})
+
+test('a fetch that hangs in a read ends when the node is demoted', async () => {
+  const cluster = await start({ bounds: { storage: { tailCacheBytes: 0 } } })
+  await cluster.writeEach('t', ['a'])
+  await cluster.stop(1)
+  await cluster.boot(1)
+  await cluster.until('it leads again', () => cluster.leaderOf('t') === 1, 15_000)
+  cluster.sicken(1, 'hung-reads')
+  const client = await cluster.connect(1)
+  await assert.rejects(cluster.settle(client.send(fetch, 12, fetchRequest('t', 0)), 15_000), /closed/)
+})
+
+test('a demoted node still leads where no other replica can', async () => {
+  const cluster = await start()
+  await cluster.create('alone', { assignments: [[1]] })
+  cluster.sicken(1, 'slow-links')
+  await cluster.until('it has handed over', () => cluster.partition(2, 't').leader === 2, 15_000)
+  await cluster.pass(8_000)
+  assert.deepEqual((await metadataFrom(cluster, 2)).brokers, [1, 2, 3])
+  await cluster.writeEach('alone', ['a'])
+  // Node 3 misses a write, so that only the demoted node can succeed node 2.
+  cluster.kill(3)
+  await cluster.writeEach('t', ['b'])
+  cluster.kill(2)
+  await cluster.boot(3)
+  await cluster.until('there is a leader', () => cluster.leaderOf('t') !== undefined, 15_000)
+})
+
+test('a node that keeps freezing gets no leadership back after the second time', async () => {
+  const cluster = await start()
+  const heal = cluster.sicken(1, 'flapping')
+  await cluster.pass(17_000)
+  await cluster.until('it is demoted', () => verdictOf(cluster, 1, 2)?.isDemoted === true, 25_000)
+  const epoch = cluster.partition(2, 't').leaderEpoch
+  await cluster.pass(30_000)
+  assert.equal(cluster.partition(2, 't').leaderEpoch, epoch)
+  heal()
+  await cluster.pass(50_000)
+  assert.deepEqual([causesOf(cluster, 1, 2), cluster.node(1).readiness().ready], [['flapping'], true])
+})
+
+test('crashes count as flapping, and announced restarts do not', async () => {
+  const cluster = await start()
+  const restart = async (stop: () => unknown) => {
+    await stop()
+    await cluster.boot(1)
+    await cluster.pass(22_000)
+    return cluster.leaderOf('t') === 1
+  }
+  const stop = () => cluster.stop(1)
+  const kill = () => cluster.kill(1)
+  assert.deepEqual(
+    [await restart(stop), await restart(stop), await restart(kill), await restart(kill)],
+    [true, true, true, false],
+  )
+  assert.deepEqual(causesOf(cluster, 1, 3), ['flapping'])
+  await cluster.until('it leads again', () => cluster.leaderOf('t') === 1, 25_000)
+})
+
+async function denyDeletion(cluster: SimCluster): Promise<void> {
+  const acl = { resourceType: 2, resourceName: 't', resourcePatternType: 3, principal: 'User:ANONYMOUS', host: '*' }
+  const creations = [
+    { ...acl, operation: 6, permissionType: 2 },
+    { ...acl, operation: 2, permissionType: 3 },
+    // Without any ACL on the cluster, everyone may delete every topic.
+    { ...acl, resourceType: 4, resourceName: 'kafka-cluster', operation: 8, permissionType: 3 },
+  ]
+  const { results } = await cluster.settle((await cluster.connect(2)).send(createAcls, 3, { creations }))
+  assert.deepEqual(
+    results.map(({ errorCode }) => errorCode),
+    [0, 0, 0],
+  )
+}
+
+const deleteThrough = async (cluster: SimCluster, id: number) =>
+  cluster.settle((await cluster.connect(id)).send(deleteTopics, 5, { topicNames: ['t'], timeoutMs: 10_000 }), 20_000)
+
+test('a node whose disk hangs acts on no revoked access, neither before nor after it knows that it is stale', async () => {
+  // Without demotion, which would close the connections by itself.
+  const cluster = await start({ config: { ...ACLS, 'chronik.health.demotion.enable': 'false' } })
+  const heal = cluster.sicken(1, 'hung-writes')
+  await load(cluster, { ms: 4_000 })
+  await denyDeletion(cluster)
+  await cluster.pass(1_200)
+  assert.equal((await deleteThrough(cluster, 1)).responses[0]?.errorCode, ErrorCode.NOT_CONTROLLER)
+  await cluster.pass(6_000)
+  await assert.rejects(deleteThrough(cluster, 1), /closed/)
+  assert.deepEqual(await metadataFrom(cluster, 1, ['t']), { brokers: [2, 3], errors: [ErrorCode.LEADER_NOT_AVAILABLE] })
+  await assert.rejects(metadataFrom(cluster, 1, null), /closed/)
+  assert.deepEqual(causesOf(cluster, 1, 2), ['disk-writes', 'metadata-lag'])
+  heal()
+  await cluster.pass(1_000)
+  assert.equal((await deleteThrough(cluster, 1)).responses[0]?.errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+})
+
+test('a node without a majority refuses clients only if it enforces ACLs', async () => {
+  for (const [config, errors] of [
+    [ACLS, [ErrorCode.LEADER_NOT_AVAILABLE]],
+    [{}, [0]],
+  ] as const) {
+    const cluster = await start({ config })
+    cluster.kill(2)
+    cluster.kill(3)
+    await cluster.pass(14_000)
+    assert.deepEqual(await metadataFrom(cluster, 1, ['t']), { brokers: [1, 2, 3], errors })
+    await cluster.boot(2)
+    await cluster.pass(2_000)
+    assert.deepEqual((await metadataFrom(cluster, 1, ['t'])).errors, [0])
+  }
+})
