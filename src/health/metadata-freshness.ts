@@ -64,8 +64,7 @@ export class MetadataFreshness {
   /** For how long this node has lacked a change that it knows to be committed. */
   get lagMs(): number {
     if (this.#missing.length === 0) return 0
-    const applied = this.#options.appliedOffset()
-    while ((this.#missing[0]?.offset ?? Infinity) <= applied) this.#missing.shift()
+    this.#forgetApplied()
     const [oldest] = this.#missing
     return oldest === undefined ? 0 : this.#options.clock.monotonicMs() - oldest.sinceMs
   }
@@ -85,7 +84,13 @@ export class MetadataFreshness {
     return { kind: 'unconfirmed', reason: 'its process was paused, so its ACLs may be out of date' }
   }
 
+  #forgetApplied(): void {
+    const applied = this.#options.appliedOffset()
+    while ((this.#missing[0]?.offset ?? Infinity) <= applied) this.#missing.shift()
+  }
+
   #learn(offset: number, sinceMs: number): void {
+    this.#forgetApplied()
     const known = Math.max(this.#missing.at(-1)?.offset ?? 0, this.#options.appliedOffset())
     if (offset > known && this.#missing.length < MISSING_MAX) this.#missing.push({ offset, sinceMs })
   }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
 import { FakeClock, flushPromises } from '../env/testing/fake-clock.ts'
 import { CallError, type RawRpcHandler } from './rpc.ts'
-import { RpcMethodId } from './methods.ts'
+import { HIGHEST_RPC_ID, RpcMethodId } from './methods.ts'
 import { PeerBuildTracker } from './peer-build-tracker.ts'
 
 const PEER = asNodeId(2)
@@ -34,7 +34,7 @@ class Requester {
 }
 
 /** The encoded `lastCall` field: a tagged field of two bytes, which older builds skip. */
-const LAST_CALL = `010002${'0019'}`
+const LAST_CALL = `010002${HIGHEST_RPC_ID.toString(16).padStart(4, '0')}`
 
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 
@@ -55,7 +55,7 @@ test('a build reports its feature levels and its version', async () => {
     levels: { min: 1, max: 2 },
     version: '0.2.0',
     knownSinceMs,
-    lastCall: RpcMethodId.SHARE_PAUSE,
+    lastCall: HIGHEST_RPC_ID,
   })
 })
 

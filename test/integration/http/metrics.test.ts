@@ -22,6 +22,7 @@ const BOUNDED_LABELS: ReadonlySet<string> = new Set([
   'listener',
   'node',
   'shard',
+  'share',
   'outcome',
   'partition',
   'place',
