@@ -8,6 +8,7 @@ import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
+import { InheritedTimeouts } from './inherited-timeouts.ts'
 import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
 export interface CoordinatedGroupsOptions extends GroupCoordinatorOptions {
@@ -28,6 +29,7 @@ export class CoordinatedGroups {
   readonly offsets: GroupOffsetStore
   readonly mayAddGroup: () => boolean
   readonly classic: ClassicGroups
+  readonly inherited: InheritedTimeouts
   /** True once this node's metadata is at least as new as any that an earlier coordinator acted on. */
   isMetadataCurrent = false
   /** Empty while this node is not the partition's coordinator. */
@@ -42,6 +44,7 @@ export class CoordinatedGroups {
     this.stored = options.stored
     this.offsets = options.offsets
     this.mayAddGroup = options.mayAddGroup
+    this.inherited = new InheritedTimeouts(options.env.clock)
     this.classic = new ClassicGroups(this)
   }
 

@@ -206,5 +206,6 @@ export class OffsetsPartition {
       this.host.remove(group, ErrorCode.NOT_COORDINATOR)
     }
     this.host.isMetadataCurrent = false
+    this.host.inherited.resigned()
   }
 }

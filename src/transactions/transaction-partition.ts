@@ -69,6 +69,8 @@ export class TransactionPartition {
   readonly #rounds = new Map<string, PendingTransactionMarkers>()
   /** For each Ongoing transaction, when the newest connection that added partitions was accepted. Kept only on the leader. */
   readonly #connectedAtMs = new Map<string, number>()
+  /** When this node last completed each scan, or first became the coordinator. */
+  readonly #scannedMs: { timeouts?: number; expiry?: number } = {}
 
   constructor(options: TransactionPartitionOptions) {
     const { env, log, nextProducerId } = options
@@ -242,11 +244,13 @@ export class TransactionPartition {
       if (isPrepared(row.metadata)) void this.#complete(row)
     }
     this.#scanEvery(
+      'timeouts',
       () => configs()['transaction.abort.timed.out.transaction.cleanup.interval.ms'],
       () => this.#table.unfinished(),
       (row) => this.#abortIfTimedOut(row),
     )
     this.#scanEvery(
+      'expiry',
       () => configs()['transaction.remove.expired.transaction.cleanup.interval.ms'],
       () => this.#table.all(),
       (row) => this.#expireIfUnused(row),
@@ -292,10 +296,12 @@ export class TransactionPartition {
 
   /** Scans rows periodically. `visit` returns a promise if it started a write, which counts as a whole `Turns` step. */
   #scanEvery(
+    name: 'timeouts' | 'expiry',
     intervalMs: () => number,
     rows: () => Iterable<TransactionRow>,
     visit: (row: TransactionRow) => Promise<unknown> | undefined,
   ): void {
+    const { clock } = this.#options.env
     const epoch = this.#partition.serving
     const scan = async (): Promise<void> => {
       const turns = new Turns(this.#options.env.timers)
@@ -304,9 +310,12 @@ export class TransactionPartition {
         await turns.take(visit(row) === undefined ? STEPS_PER_ROW : 1)
         if (this.#partition.serving !== epoch) return
       }
+      this.#scannedMs[name] = clock.monotonicMs()
       this.#partition.after(intervalMs(), () => void scan())
     }
-    this.#partition.after(intervalMs(), () => void scan())
+    // The interval runs on while another node is the coordinator. Otherwise no scan would be due if the coordinator kept moving.
+    const sinceMs = (this.#scannedMs[name] ??= clock.monotonicMs())
+    this.#partition.after(Math.max(0, Math.ceil(sinceMs + intervalMs() - clock.monotonicMs())), () => void scan())
   }
 
   #abortIfTimedOut(row: TransactionRow): Promise<void> | undefined {

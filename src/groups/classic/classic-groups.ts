@@ -24,6 +24,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
   readonly timers: ClassicGroupContext['timers']
   readonly log: ClassicGroupContext['log']
   readonly configs: ClassicGroupContext['configs']
+  readonly inherited: ClassicGroupContext['inherited']
   readonly #host: CoordinatedGroups
   readonly #rebalancer: Rebalancer
   readonly #joins: JoinGroupHandler
@@ -35,6 +36,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
     this.timers = host.env.timers
     this.log = host.env.log
     this.configs = host.configs
+    this.inherited = host.inherited
     this.#rebalancer = new Rebalancer(this)
     this.#joins = new JoinGroupHandler(this, this.#rebalancer)
     this.#memberships = new ClassicMembershipHandler(this, this.#rebalancer)
@@ -42,7 +44,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
 
   /** Starts the session timers of a loaded group. A record with members but no leader triggers a rebalance. */
   resume(group: ClassicGroup): void {
-    for (const member of group.members.values()) this.#rebalancer.touch(group, member)
+    for (const member of group.members.values()) this.#rebalancer.inherit(group, member)
     if (group.members.leader !== null || group.members.size === 0) return
     group.members.electOldest()
     this.#rebalancer.prepare(group, 'the group was converted from the consumer protocol')

@@ -4,6 +4,7 @@
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Clock, Logger, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { InheritedTimeouts } from '../inherited-timeouts.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { type ClassicMember, joinGroupErrorFields, syncGroupErrorFields, NO_BYTES } from './classic-member.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
@@ -15,6 +16,7 @@ export interface ClassicGroupContext {
   readonly timers: Timers
   readonly log: Logger
   readonly configs: () => BrokerConfigs
+  readonly inherited: InheritedTimeouts
   /** Writes the group's record. Resolves with NONE once it is committed, otherwise with the error to return to members. */
   persist(group: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode>
   /** A fresh id that begins with the prefix. */
@@ -152,7 +154,14 @@ export class Rebalancer {
 
   /** Restarts the member's session timeout. */
   touch(group: ClassicGroup, member: ClassicMember): void {
+    this.#context.inherited.heard(group.groupId, member.memberId)
     this.#expireAfter(group, member, member.sessionTimeoutMs)
+  }
+
+  /** Starts the session timeout of a member that was loaded from the log. */
+  inherit(group: ClassicGroup, member: ClassicMember): void {
+    const { memberId, sessionTimeoutMs } = member
+    this.#expireAfter(group, member, this.#context.inherited.inherit(group.groupId, memberId, sessionTimeoutMs))
   }
 
   /** Starts the join timeout of a member that is waiting for its first generation. */

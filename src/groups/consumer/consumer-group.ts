@@ -217,7 +217,12 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
       if (member.classicMemberMetadata !== null || memberEpoch <= 0) continue
       if (state === ReconciliationState.STABLE) this.inheritedMembers.add(memberId)
       if (state !== ReconciliationState.UNREVOKED_PARTITIONS) continue
-      this.rebalanceTimers.set(memberId, member.rebalanceTimeoutMs)
+      // A member stays in its epoch until it has revoked the partitions.
+      const revocation = `${memberId} revokes in epoch ${memberEpoch}`
+      this.rebalanceTimers.set(
+        memberId,
+        this.host.inherited.inherit(this.groupId, revocation, member.rebalanceTimeoutMs),
+      )
     }
   }
 

@@ -113,9 +113,11 @@ export abstract class HeartbeatGroup<
     return this.#subscriptions.has(topic)
   }
 
-  /** Starts a full session timeout for every member. */
+  /** Starts the session timeout of every member. */
   start(): void {
-    for (const memberId of this.members.keys()) this.touch(memberId)
+    for (const memberId of this.members.keys()) {
+      this.#sessions.set(memberId, this.host.inherited.inherit(this.groupId, memberId, this.sessionTimeoutMs(memberId)))
+    }
   }
 
   stop(_errorCode: ErrorCode): void {
@@ -124,6 +126,7 @@ export abstract class HeartbeatGroup<
 
   /** Restarts the member's session. Call it from `batch.onAppended`. */
   touch(memberId: string): void {
+    this.host.inherited.heard(this.groupId, memberId)
     this.#sessions.set(memberId, this.sessionTimeoutMs(memberId))
   }
 
