@@ -45,6 +45,9 @@ const RULES = {
   transactionState: { percent: 3, isOnHeap: true },
 } as const satisfies Record<string, ShareRule>
 
+/** The part of `groupState` that committed offsets may fill before new groups are refused. The rest is for share partitions. */
+export const OFFSETS_FRACTION_OF_GROUP_STATE = 0.75
+
 export type MemoryShare = keyof typeof RULES | 'runtime'
 export type MemoryShares = Readonly<Record<MemoryShare, number>>
 

@@ -11,26 +11,54 @@ export interface CommittedOffsetEntry {
 /** Whether an offset's topic has been deleted. `id` is the topic id at commit time, or undefined if unknown. */
 export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
 
+/** Estimates of the heap that each part takes, besides its strings. A group includes the coordinator's object for it. */
+const BYTES = { group: 1_000, topic: 250, offset: 150 }
+
+const bytesOfEntry = (entry: OffsetEntry | null | undefined): number =>
+  entry === null || entry === undefined ? 0 : BYTES.offset + entry.metadata.length
+
 export class CommittedOffsets {
   /** Offsets by group, topic and partition. Invariant: no inner map is empty. */
   readonly #groups = new Map<string, Map<string, Map<number, OffsetEntry>>>()
+  /** When each group last committed an offset. */
+  readonly #lastCommitMs = new Map<string, number>()
+  #bytes = 0
+
+  /** The estimated memory in use. */
+  get bytes(): number {
+    return this.#bytes
+  }
 
   apply({ group, topic, partition, entry }: OffsetRecord): void {
     const topics = this.#groups.get(group) ?? new Map<string, Map<number, OffsetEntry>>()
     const partitions = topics.get(topic) ?? new Map<number, OffsetEntry>()
+    const overhead = (): number =>
+      (topics.size > 0 ? BYTES.group + group.length : 0) + (partitions.size > 0 ? BYTES.topic + topic.length : 0)
+    const before = overhead() + bytesOfEntry(partitions.get(partition))
     if (entry !== null) {
       partitions.set(partition, entry)
       topics.set(topic, partitions)
       this.#groups.set(group, topics)
-      return
+      this.#lastCommitMs.set(group, entry.commitTimestampMs)
+    } else {
+      partitions.delete(partition)
+      if (partitions.size === 0) topics.delete(topic)
+      if (topics.size === 0 && this.#groups.delete(group)) this.#lastCommitMs.delete(group)
     }
-    partitions.delete(partition)
-    if (partitions.size === 0) topics.delete(topic)
-    if (topics.size === 0) this.#groups.delete(group)
+    this.#bytes += overhead() + bytesOfEntry(entry) - before
   }
 
   clear(): void {
     this.#groups.clear()
+    this.#lastCommitMs.clear()
+    this.#bytes = 0
+  }
+
+  /** The number of the group's offsets, and the time of its last commit (0 without offsets). */
+  summaryOf(group: string): { readonly offsetCount: number; readonly lastCommitMs: number } {
+    let offsetCount = 0
+    for (const partitions of this.#groups.get(group)?.values() ?? []) offsetCount += partitions.size
+    return { offsetCount, lastCommitMs: this.#lastCommitMs.get(group) ?? 0 }
   }
 
   get(group: string, topic: string, partition: number): OffsetEntry | undefined {

@@ -80,7 +80,8 @@ export class CoordinatedGroups {
     let response = rollBackOnThrow(batch, () => decide(batch))
     const isNew = before === undefined && batch.group !== undefined
     if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
-      const message = 'The coordinator has reached its limit of groups (chronik.groups.max).'
+      const message =
+        'The coordinator has reached its limit of groups (chronik.groups.max), or of memory for their offsets (chronik.memory.bytes).'
       response = new GroupError(ErrorCode.POLICY_VIOLATION, message)
     }
     if (response instanceof GroupError) {

@@ -7,7 +7,7 @@ import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/coor
 import { ClassicGroup } from './classic/classic-group.ts'
 import { joinGroupErrorFields, syncGroupErrorFields } from './classic/classic-member.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
-import type { CommittedOffsetEntry, IsTopicDeleted } from './committed-offsets.ts'
+import type { CommittedOffsets, IsTopicDeleted } from './committed-offsets.ts'
 import {
   type ConsumerGroupDescription,
   describeConsumerGroup,
@@ -54,10 +54,17 @@ const LEAVE_BATCH_SINCE = 3
 /** The first DescribeGroups version that returns an error for an unknown group. Earlier versions report it as Dead. */
 const GROUP_NOT_FOUND_SINCE = 6
 
+export interface CoordinatedGroup {
+  readonly group: Group
+  /** The offsets of all groups of the group's partition. */
+  readonly offsets: Pick<CommittedOffsets, 'of' | 'summaryOf'>
+}
+
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   readonly #options: GroupCoordinatorOptions
   readonly #bounds: BoundLog
   readonly #router: CoordinatorRouter<OffsetsPartition>
+  #refusedGroups = 0
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
@@ -84,11 +91,31 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     this.#router.remove(partition)
   }
 
+  /** Only new groups are refused, because committed offsets are user data and existing groups must keep working (decision 0092). */
   #mayAddGroup(): boolean {
-    const max = this.#options.configs()['chronik.groups.max']
-    if (this.#groupCount() < max) return true
-    this.#bounds.refused('a consumer group', 'chronik.groups.max', max)
+    const { configs, offsetsBytesMax = Infinity } = this.#options
+    const max = configs()['chronik.groups.max']
+    if (this.#groupCount() >= max) {
+      this.#bounds.refused('a consumer group', 'chronik.groups.max', max)
+    } else if (this.offsetsBytes >= offsetsBytesMax) {
+      this.#bounds.refused('a consumer group', 'chronik.memory.bytes', offsetsBytesMax, { share: 'committed offsets' })
+    } else {
+      return true
+    }
+    this.#refusedGroups++
     return false
+  }
+
+  /** How many requests for a new group were refused at a limit. */
+  get refusedGroups(): number {
+    return this.#refusedGroups
+  }
+
+  /** The estimated memory of the committed offsets. Followers count too, because every replica holds them. */
+  get offsetsBytes(): number {
+    let bytes = 0
+    for (const { offsets } of this.#router.all()) bytes += offsets.committed.bytes
+    return bytes
   }
 
   onTopicsDeleted(...[topics]: Parameters<GroupCoordinatorControl['onTopicsDeleted']>): void {
@@ -100,11 +127,11 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   /** Yields the groups that this node coordinates, with their committed offsets. */
-  *coordinatedGroups(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedOffsetEntry> }> {
+  *coordinatedGroups(): Iterable<CoordinatedGroup> {
     for (const offsetsPartition of this.#router.all()) {
       if (offsetsPartition.unavailable !== ErrorCode.NONE) continue
       for (const group of offsetsPartition.host.groups.values()) {
-        yield { group, committed: offsetsPartition.offsets.committed.of(group.groupId) }
+        yield { group, offsets: offsetsPartition.offsets.committed }
       }
     }
   }
@@ -118,8 +145,10 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   route(groupId: string): CoordinatorRoute<OffsetsPartition> {
-    if (groupId !== '') return this.#router.route(groupId)
-    return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
+    if (groupId === '') return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
+    const route = this.#router.route(groupId)
+    if (route.coordinatorPartition?.isDeleting(groupId) !== true) return route
+    return { coordinatorPartition: undefined, errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS }
   }
 
   async joinGroup(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {

@@ -2,21 +2,42 @@
 
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { GroupCoordinator } from './group-coordinator.ts'
+import type { ReportedGroups } from './reported-groups.ts'
 
 /** The number of groups to scan before yielding to the event loop. */
 const GROUPS_PER_TURN = 200
 
+export function declareGroupLimitMetrics(
+  metrics: Metrics,
+  coordinator: Pick<GroupCoordinator, 'refusedGroups'>,
+  reported: ReportedGroups,
+): void {
+  metrics.read(
+    'counter',
+    {
+      name: 'chronik_groups_refused_total',
+      help: 'Requests for a new group that were refused at chronik.groups.max, or because the memory for committed offsets is full',
+    },
+    () => coordinator.refusedGroups,
+  )
+  metrics.read(
+    'gauge',
+    { name: 'chronik_groups_omitted', help: 'Groups that have no series because of chronik.metrics.group.series.max' },
+    () => reported.omittedCount,
+  )
+}
+
 /** `lagOf` returns an offset's lag in a partition, whichever node leads it, or undefined if it is unknown. */
 export function declareGroupMetrics(
   metrics: Metrics,
-  coordinator: Pick<GroupCoordinator, 'coordinatedGroups'>,
+  reported: ReportedGroups,
   lagOf: (topic: string, partition: number, offset: number) => number | undefined,
 ): void {
   metrics.readEach(
     'gauge',
     { name: 'chronik_group_members', help: 'Members of a consumer group', labels: ['group'] },
     function* () {
-      for (const { group } of coordinator.coordinatedGroups()) {
+      for (const { group } of reported.all()) {
         yield { labels: [group.groupId], value: group.memberCount }
       }
     },
@@ -29,7 +50,7 @@ export function declareGroupMetrics(
       labels: ['group', 'state'],
     },
     function* () {
-      for (const { group } of coordinator.coordinatedGroups()) {
+      for (const { group } of reported.all()) {
         yield { labels: [group.groupId, group.state], value: 1 }
       }
     },
@@ -42,7 +63,7 @@ export function declareGroupMetrics(
       labels: ['group', 'type'],
     },
     function* () {
-      for (const { group } of coordinator.coordinatedGroups()) {
+      for (const { group } of reported.all()) {
         yield { labels: [group.groupId, group.type], value: group.epoch }
       }
     },
@@ -56,7 +77,7 @@ export function declareGroupMetrics(
     },
     function* () {
       let seen = 0
-      for (const { group, committed } of coordinator.coordinatedGroups()) {
+      for (const { group, committed } of reported.all()) {
         for (const { topic, partition, entry } of committed) {
           const value = lagOf(topic, partition, entry.offset)
           if (value === undefined) continue

@@ -37,12 +37,18 @@ export interface OffsetCommit extends CommitterIdentity {
 /** The first versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) with GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
 const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
+/** A deletion with more tombstone bytes than this is written in parts, each after the previous one has committed. */
+const DELETION_BYTES_MAX = 8 * 1024 * 1024
+/** An upper bound for a tombstone without its group id and topic name. */
+const TOMBSTONE_BYTES = 32
+
 export class OffsetsPartition {
   readonly host: CoordinatedGroups
   readonly offsets = new GroupOffsetStore()
   readonly #stored = new StoredGroups()
   readonly #partition: CoordinatorPartition<OffsetsTopicRecord>
   readonly #cleanUp: GroupCleanup
+  readonly #deleting = new Set<string>()
 
   constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
@@ -90,6 +96,11 @@ export class OffsetsPartition {
     return this.host.groups.get(groupId)
   }
 
+  /** True while a large group is being deleted in parts. No request may see or change the group meanwhile. */
+  isDeleting(groupId: string): boolean {
+    return this.#deleting.has(groupId)
+  }
+
   // The API methods below may be called only while `unavailable` is NONE.
 
   /** Returns the handler for the group's classic protocol requests. */
@@ -100,6 +111,8 @@ export class OffsetsPartition {
   /** Validates the member and appends in the same event loop turn. Resolves with NONE once the records are committed. */
   async commit(commit: OffsetCommit): Promise<ErrorCode> {
     const { groupId, offsets, transaction } = commit
+    // A transactional commit may have been routed before the deletion began.
+    if (this.isDeleting(groupId)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     const { classic } = this.host
     const records = offsets.map((one): OffsetRecord => ({ type: 'offset', group: groupId, ...one }))
     const error = this.#checkCommit(commit, records)
@@ -149,11 +162,24 @@ export class OffsetsPartition {
     }
     if (!group.isEmpty) return ErrorCode.NON_EMPTY_GROUP
     const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
+    const count = countWithinDeletionLimit(offsets)
+    if (count < offsets.length) return this.#deletePart(groupId, offsets.slice(0, count))
     const records = [...offsets, ...group.tombstones()]
     const { accepted, settled } = this.#partition.appendSplitting(records, { key: groupId })
     // Remove the group without waiting for the commit, because any later request's records come after the tombstones in the log.
     if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
     return settled
+  }
+
+  /** Deletes some offsets, and then the rest of the group. After an error the group keeps the others, and a retry deletes them. */
+  async #deletePart(groupId: string, tombstones: readonly OffsetRecord[]): Promise<ErrorCode> {
+    this.#deleting.add(groupId)
+    const { settled } = this.#partition.appendSplitting(tombstones, { key: groupId })
+    const error = (await settled) || this.unavailable
+    this.#deleting.delete(groupId)
+    if (error !== ErrorCode.NONE) return error
+    // Expiry may have deleted the rest meanwhile.
+    return this.group(groupId) === undefined ? this.#partition.flushed(groupId) : this.delete(groupId)
   }
 
   /** Deletes the group's offsets for these partitions. Resolves with NONE once they are gone. */
@@ -208,4 +234,14 @@ export class OffsetsPartition {
     this.host.isMetadataCurrent = false
     this.host.inherited.resigned()
   }
+}
+
+/** How many of the first tombstones fit in `DELETION_BYTES_MAX`. */
+function countWithinDeletionLimit(tombstones: readonly OffsetRecord[]): number {
+  let bytes = 0
+  const count = tombstones.findIndex(({ group, topic }) => {
+    bytes += TOMBSTONE_BYTES + Buffer.byteLength(group) + topic.length
+    return bytes > DELETION_BYTES_MAX
+  })
+  return count === -1 ? tombstones.length : count
 }

@@ -58,6 +58,7 @@ import { planNodeMemory } from './node-memory.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
 import { openWarehouseCopyMark } from './warehouse-copy-mark.ts'
+import { type MemoryBudget, OFFSETS_FRACTION_OF_GROUP_STATE } from '../base/memory-budget.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -298,7 +299,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
 
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
-  const groups = openGroups(env, { controller, host, shareState }, closing)
+  const groups = openGroups(env, { controller, host, shareState, memory: member.memory }, closing)
   const objects = await openObjectStorage({
     env,
     nodeId,
@@ -381,7 +382,13 @@ function openGroups(
     controller,
     host,
     shareState,
-  }: { readonly controller: MetadataView; readonly host: ReplicatedLogHost; readonly shareState: () => ShareStatePort },
+    memory,
+  }: {
+    readonly controller: MetadataView
+    readonly host: ReplicatedLogHost
+    readonly shareState: () => ShareStatePort
+    readonly memory: MemoryBudget
+  },
   closing: CleanupStack,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
@@ -389,7 +396,9 @@ function openGroups(
     configs: () => controller.brokerConfigs(),
     metadata: createCoordinatorMetadataView(controller, host),
     shareState,
+    offsetsBytesMax: Math.floor(memory.bytesOf('groupState') * OFFSETS_FRACTION_OF_GROUP_STATE),
   })
+  memory.track('groupState', () => groups.offsetsBytes)
   closing.add('groups', () => groups.close())
   return groups
 }

@@ -2,7 +2,13 @@
 
 import { brokerConfigs } from '../base/config/broker-configs.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
-import { divideMemory, MEMORY_BUDGET_BYTES_MIN, MemoryBudget, type MemoryShare } from '../base/memory-budget.ts'
+import {
+  divideMemory,
+  MEMORY_BUDGET_BYTES_MIN,
+  MemoryBudget,
+  type MemoryShare,
+  OFFSETS_FRACTION_OF_GROUP_STATE,
+} from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import { OptionsError } from './options.ts'
 
@@ -18,6 +24,12 @@ const CONFIG_OF_SHARE = {
   shareReads: 'chronik.share.read.cache.bytes',
   producerState: 'chronik.producer.state.bytes',
 } as const satisfies Partial<Record<MemoryShare, keyof typeof brokerConfigs>>
+
+/** The configs that limit a number of items, with the share that holds them and the part of it that one item takes. */
+const COUNT_CONFIGS = [
+  { name: 'chronik.transactional.ids.max', share: 'transactionState', bytes: 500 },
+  { name: 'chronik.share.partitions.max', share: 'groupState', bytes: 400 / (1 - OFFSETS_FRACTION_OF_GROUP_STATE) },
+] as const
 
 export interface NodeMemory {
   readonly memory: MemoryBudget
@@ -37,6 +49,10 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
     if (given.has(name) && config[name] > shares[share]) raised.push(name)
     shares[share] = given.has(name) ? config[name] : Math.max(shares[share], brokerConfigs[name].min ?? 0)
     if (shares[share] !== config[name]) configs.set(name, String(shares[share]))
+  }
+  for (const { name, share, bytes: bytesEach } of COUNT_CONFIGS) {
+    const max = Math.floor(shares[share] / bytesEach)
+    if (!given.has(name) && max < config[name]) configs.set(name, String(max))
   }
   const totalBytes = Object.values(shares).reduce((sum, share) => sum + share)
   if (raised.length > 0 && totalBytes > bytes) {

@@ -12,6 +12,8 @@ import { countOffsetsInState, DeliveryState, spanSize } from './state/share-stat
 import type { ShareSnapshot } from './state/state-records.ts'
 
 const labels = ['group', 'topic', 'partition']
+/** How many share partitions of a coordinator have series. Each has five, and abandoned groups keep theirs. */
+const REPORTED_PARTITIONS_MAX = 10_000
 
 /** The start offset of a share partition, and the isolation level of its group. */
 export interface ShareStartAndIsolation {
@@ -78,13 +80,21 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
       }
     },
   )
+  metrics.read(
+    'gauge',
+    {
+      name: 'chronik_share_partitions_omitted',
+      help: 'Share partitions that have no series, because this node coordinates more than 10,000; the newest are kept',
+    },
+    () => Math.max(0, [...coordinator.coordinated()].length - REPORTED_PARTITIONS_MAX),
+  )
   const ofState = (
     name: string,
     help: string,
     valueOf: (state: ShareSnapshot, topic: string, id: SharePartitionId) => number,
   ): void =>
     metrics.readEach(name.endsWith('_total') ? 'counter' : 'gauge', { name, help, labels }, function* () {
-      for (const { id, state } of coordinator.coordinated()) {
+      for (const { id, state } of reportedPartitions(coordinator)) {
         const topic = cluster.topicById(id.topicId)?.name
         const value = topic === undefined ? -1 : valueOf(state, topic, id)
         yield topic === undefined || value < 0
@@ -122,4 +132,10 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
     'Records of a share group whose dead letter is committed',
     ({ totals }) => totals.deadLettered,
   )
+}
+
+function reportedPartitions(coordinator: ShareMetricSources['coordinator']) {
+  const all = [...coordinator.coordinated()]
+  if (all.length <= REPORTED_PARTITIONS_MAX) return all
+  return all.sort((a, b) => b.state.createTimestamp - a.state.createTimestamp).slice(0, REPORTED_PARTITIONS_MAX)
 }

@@ -5,7 +5,8 @@ import type { Metrics, ScrapeYieldPoint } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Clock, Timers } from '../../env/env.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
-import { declareGroupMetrics } from '../../groups/group-metrics.ts'
+import { declareGroupLimitMetrics, declareGroupMetrics } from '../../groups/group-metrics.ts'
+import { ReportedGroups } from '../../groups/reported-groups.ts'
 import type { ClusterNode } from '../../peers/cluster-node.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 import type { ShareManager } from '../../share/share.ts'
@@ -63,20 +64,26 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
     () => controller.controllerId === nodeId,
   )
   declareIcebergMetrics(metrics, parts)
-  const ends = new HighWatermarkCache({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups, share) })
+  const reported = new ReportedGroups(
+    () => groups.coordinatedGroups(),
+    () => controller.brokerConfigs()['chronik.metrics.group.series.max'],
+  )
+  metrics.beforeReading(() => Promise.resolve(reported.refresh()))
+  declareGroupLimitMetrics(metrics, groups, reported)
+  const ends = new HighWatermarkCache({ ...parts, calls: cluster.calls, topics: () => topicsRead(reported, share) })
   const skipped = new LagExclusionCounter({
     ...parts,
     calls: cluster.calls,
-    positions: () => positionsOf(groups, share),
+    positions: () => positionsOf(reported, share),
   })
   metrics.beforeReading(() => ends.refresh())
   metrics.beforeReading(() => skipped.refresh())
-  declareGroupMetrics(metrics, groups, (topic, partition, offset) => {
+  declareGroupMetrics(metrics, reported, (topic, partition, offset) => {
     const end = ends.of(topic, partition)
     if (end === undefined) return undefined
     return Math.max(0, end - offset - skipped.of({ topic, partition, offset, readCommitted: true }))
   })
-  declareUncommittedPartitionGauge(metrics, groups, controller)
+  declareUncommittedPartitionGauge(metrics, reported, controller)
   share.declareMetrics(metrics, {
     endOf: (topic, partition) => ends.of(topic, partition),
     skippedFrom: (position) => skipped.withDeleted(position),
@@ -85,10 +92,10 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterMetricsOpt
 
 /** Yields the position of every group. Consumer groups are assumed to use `read_committed`, because the broker cannot know. */
 function* positionsOf(
-  groups: GroupCoordinator,
+  groups: ReportedGroups,
   share: ClusterMetricsOptions['share'],
 ): Iterable<ReaderPosition | ScrapeYieldPoint> {
-  for (const { committed } of groups.coordinatedGroups()) {
+  for (const { committed } of groups.all()) {
     for (const { topic, partition, entry } of committed) {
       yield { topic, partition, offset: entry.offset, readCommitted: true }
     }
@@ -102,12 +109,12 @@ const OFFSETS_PER_TURN = 2_000
 
 /** Yields the topics for which groups have committed offsets or share state. */
 function* topicsRead(
-  groups: GroupCoordinator,
+  groups: ReportedGroups,
   share: ClusterMetricsOptions['share'],
 ): Iterable<string | ScrapeYieldPoint> {
   const topics = share.coordinatedTopics()
   let seen = 0
-  for (const { committed } of groups.coordinatedGroups()) {
+  for (const { committed } of groups.all()) {
     for (const { topic } of committed) {
       topics.add(topic)
       if (++seen % OFFSETS_PER_TURN === 0) yield undefined

@@ -2,7 +2,7 @@
 
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
-import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
+import type { ReportedGroups } from '../../groups/reported-groups.ts'
 import type { Group } from '../../groups/group.ts'
 
 /** The number of offsets and topics to process before yielding to the event loop. */
@@ -10,7 +10,7 @@ const LOOKUPS_PER_TURN = 5_000
 
 export function declareUncommittedPartitionGauge(
   metrics: Metrics,
-  groups: Pick<GroupCoordinator, 'coordinatedGroups'>,
+  groups: ReportedGroups,
   controller: Pick<MetadataView, 'image'>,
 ): void {
   metrics.readEach(
@@ -23,7 +23,7 @@ export function declareUncommittedPartitionGauge(
     function* () {
       const { topics } = controller.image
       let lookups = 0
-      for (const { group, committed } of groups.coordinatedGroups()) {
+      for (const { group, committed } of groups.all()) {
         const commits = new Map<string, number>()
         if (hasKnownSubscription(group)) {
           for (const topic of topics.keys()) if (group.isSubscribedTo(topic)) commits.set(topic, 0)

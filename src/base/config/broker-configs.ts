@@ -429,6 +429,13 @@ export const brokerConfigs = {
     min: 1,
     documentation: 'The maximum number of consumer groups that this node coordinates.',
   }),
+  'chronik.metrics.group.series.max': intConfig({
+    default: 60_000,
+    min: 0,
+    documentation:
+      'The maximum number of series that this node exports for groups: three for each group, and one for each committed offset. ' +
+      'Groups with members are exported first, and then those that committed last.',
+  }),
 }
 
 export type BrokerConfigs = ConfigValues<typeof brokerConfigs>

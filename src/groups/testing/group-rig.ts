@@ -36,6 +36,7 @@ export interface GroupRigOptions {
   readonly configs?: Readonly<Record<string, string>>
   readonly topics?: ReadonlyMap<string, number>
   readonly shareState?: () => ShareStatePort
+  readonly offsetsBytesMax?: number
 }
 
 export class GroupRig {
@@ -82,6 +83,7 @@ export class GroupRig {
       },
       configs: () => configs,
       shareState: options.shareState,
+      offsetsBytesMax: options.offsetsBytesMax,
       metadata: {
         ...this.#metadata(),
         groupConfigs: () => resolveGroupConfigs({ staticBroker, group: this.groupConfigs }, configs),
