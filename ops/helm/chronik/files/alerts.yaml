@@ -388,6 +388,24 @@ groups:
           description: More clients are trying to connect than max.connections or max.connections.per.ip allows.
           runbook: docs/operations/alerts.md#chronikconnectionsrefused
 
+      - alert: ChronikGroupsRefused
+        expr: sum by (job, instance) (increase(chronik_groups_refused_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: new groups are refused"
+          description: The node has reached chronik.groups.max, or its memory for committed offsets is full.
+          runbook: docs/operations/alerts.md#chronikgroupsrefused
+
+      - alert: ChronikProducerStateFull
+        expr: >-
+          sum by (job, instance) (increase(chronik_producer_ids_throttled_total[15m]))
+          + sum by (job, instance) (increase(chronik_producers_evicted_total[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: the memory for producer state is nearly full"
+          description: Clients create too many producers, so new ones are throttled, or idle ones are evicted.
+          runbook: docs/operations/alerts.md#chronikproducerstatefull
+
       - alert: ChronikCertificateExpires
         expr: min without (shard) (chronik_certificate_left_seconds) < 14 * 86400
         for: 5m
