@@ -404,6 +404,22 @@ tests:
           - { labels: '{alertname="ChronikConnectionsRefused", instance="refused-ill", listener="PLAINTEXT"}', value: 1 }
           - { labels: '{alertname="ChronikCertificateExpires", instance="expires-ill", listener="SSL"}', value: 1 }
 
+  - name: client state
+    interval: 1m
+    input_series:
+      - { series: 'chronik_groups_refused_total{job="chronik", instance="a"}', values: 5x20 }
+      - { series: 'chronik_groups_refused_total{job="chronik", instance="groups-ill"}', values: 5+1x20 }
+      - { series: 'chronik_producer_ids_throttled_total{job="chronik", instance="a"}', values: 5x20 }
+      - { series: 'chronik_producers_evicted_total{job="chronik", instance="a"}', values: 0x20 }
+      - { series: 'chronik_producer_ids_throttled_total{job="chronik", instance="evicting-ill"}', values: 0x20 }
+      - { series: 'chronik_producers_evicted_total{job="chronik", instance="evicting-ill"}', values: 0+1x20 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="ChronikGroupsRefused", instance="groups-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikProducerStateFull", instance="evicting-ill"}', value: 1 }
+
   - name: cluster links
     interval: 1m
     input_series:

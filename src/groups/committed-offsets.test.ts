@@ -7,7 +7,7 @@ import type { OffsetEntry } from './group-records.ts'
 
 test('lists offsets by topic, whether the filter has fewer or more topics than the group', () => {
   const offsets = new CommittedOffsets()
-  const entry = {} as OffsetEntry
+  const entry = { metadata: '' } as OffsetEntry
   for (const topic of ['a', 'b', 'c']) {
     offsets.apply({ type: 'offset', group: 'g', topic, partition: 0, entry })
   }

@@ -146,6 +146,11 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
 
   route(groupId: string): CoordinatorRoute<OffsetsPartition> {
     if (groupId === '') return { coordinatorPartition: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
+    return this.#routeAnyId(groupId)
+  }
+
+  /** Like `route`, for the requests that accept an empty group id. */
+  #routeAnyId(groupId: string): CoordinatorRoute<OffsetsPartition> {
     const route = this.#router.route(groupId)
     if (route.coordinatorPartition?.isDeleting(groupId) !== true) return route
     return { coordinatorPartition: undefined, errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS }
@@ -166,7 +171,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     if (timeoutMs < configs['group.min.session.timeout.ms'] || timeoutMs > configs['group.max.session.timeout.ms']) {
       return fail(ErrorCode.INVALID_SESSION_TIMEOUT)
     }
-    const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(request.groupId)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.#routeAnyId(request.groupId)
     return offsetsPartition?.classicProtocol(request.groupId).join(request, context) ?? fail(errorCode)
   }
 
@@ -197,12 +202,12 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   offsetCommit(request: OffsetCommitRequest, context: GroupRequestContext): Promise<OffsetCommitResponse> {
-    const routeOf = () => this.#router.route(request.groupId)
+    const routeOf = () => this.#routeAnyId(request.groupId)
     return commitGroupOffsets(routeOf, request, context, this.#options)
   }
 
   offsetFetch(request: OffsetFetchRequest, context: GroupRequestContext): Promise<OffsetFetchResponse> {
-    const routeOf = (groupId: string) => this.#router.route(groupId)
+    const routeOf = (groupId: string) => this.#routeAnyId(groupId)
     return fetchOffsets(routeOf, request, context, this.#options.metadata)
   }
 
@@ -226,7 +231,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   }
 
   async #describe(groupId: string, { apiVersion }: GroupRequestContext): Promise<GroupDescription> {
-    const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(groupId)
+    const { coordinatorPartition: offsetsPartition, errorCode } = this.#routeAnyId(groupId)
     const confirmed = (await offsetsPartition?.confirm()) ?? errorCode
     // The coordinator may have resigned, and unloaded its groups, since its leadership was confirmed.
     const error = confirmed === ErrorCode.NONE ? (offsetsPartition?.unavailable ?? errorCode) : confirmed
@@ -253,7 +258,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     _context: GroupRequestContext,
   ): Promise<DeleteGroupsResponse> {
     const results = [...new Set(groupsNames)].map(async (groupId) => {
-      const { coordinatorPartition: offsetsPartition, errorCode } = this.#router.route(groupId)
+      const { coordinatorPartition: offsetsPartition, errorCode } = this.#routeAnyId(groupId)
       return { groupId, errorCode: offsetsPartition === undefined ? errorCode : await offsetsPartition.delete(groupId) }
     })
     return { results: await Promise.all(results) }
