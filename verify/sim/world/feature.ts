@@ -9,6 +9,7 @@ import type { ForcedIcebergChoices } from '../features/iceberg/plan.ts'
 import type { ForcedLinkChoices } from '../features/link/plan.ts'
 import type { ForcedMembershipChoices } from '../features/membership/plan.ts'
 import type { ForcedOperatorChoices } from '../features/operators/plan.ts'
+import type { ForcedProducerChoices } from '../features/replication/clients/short-lived-producers.ts'
 import type { Bug } from './bug.ts'
 import type { World } from './world.ts'
 
@@ -18,6 +19,7 @@ export type SeedConstraints = ForcedPlanChoices &
   ForcedLinkChoices &
   ForcedMembershipChoices &
   ForcedOperatorChoices &
+  ForcedProducerChoices &
   ForcedIcebergChoices
 
 /** The inputs from which a seed's plans are drawn. */

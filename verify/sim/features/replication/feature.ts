@@ -17,17 +17,26 @@ import { runLateRetryProducer } from './clients/late-retries.ts'
 import { runPinnedClient } from './clients/pinned-client.ts'
 import { runProducer } from './clients/producers.ts'
 import { runTopicRecreator } from './clients/recreated-topics.ts'
+import { floodsProducers, planProducerFlood, runShortLivedProducers } from './clients/short-lived-producers.ts'
 import { runTieredTopicWriter } from './clients/tiered-topics.ts'
 import { loseTwoDisks } from './disk-loss.ts'
 import { type Client, pause, TOPIC, Workload } from './workload.ts'
 
 /** The time limit for a clean stop. It is generous, because the node flushes everything and some simulated disks are very slow. */
 const STOP_MS_MAX = 60_000
+/** One seed in this many runs short-lived producers instead of the usual clients. */
+const FLOOD_EVERY = 16
 
 export const replication: Feature = {
   name: 'replication',
   bugs: REPLICATION_BUGS,
   releases: 'all',
+  plan(plan, chance, { seed, needs }) {
+    // Released builds lack the flood's configs. Aimed faults, and the conditions that another bug needs, assume the usual clients.
+    const isDue = seed % FLOOD_EVERY === 0 && plan.aimed.length === 0 && Object.keys(needs).length === 0
+    const floods = plan.builds === undefined && (needs.floodsProducers ?? isDue)
+    return floods ? planProducerFlood(plan, chance.split('flood')) : plan
+  },
   create(world) {
     const workload = new Workload(world)
     return {
@@ -67,6 +76,7 @@ async function createMainTopic(client: Client): Promise<void> {
 
 function spawnClients(workload: Workload): void {
   const { plan } = workload.world
+  if (floodsProducers(plan)) return void workload.spawn('producer-flood', runShortLivedProducers)
   plan.producers.forEach((producer, i) => {
     workload.spawn(`producer-${i + 1}`, (client) => runProducer(client, producer))
   })

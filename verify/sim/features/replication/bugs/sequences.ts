@@ -1,5 +1,7 @@
 // Planted bugs in the responses that idempotent producers get when they retry their batches.
 
+import { BudgetedProducerState } from '../../../../../src/partition/producers/budgeted-state.ts'
+import { EvictedProducers } from '../../../../../src/partition/producers/evicted-producers.ts'
 import { MissingBatchTracker } from '../../../../../src/partition/producers/missing-batches.ts'
 import { ProducerTracker } from '../../../../../src/partition/producers/producer-tracker.ts'
 import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'
@@ -34,5 +36,29 @@ export const SEQUENCE_BUGS: readonly Bug[] = [
         deleted()
       }
     },
+  },
+  {
+    name: 'producer-expired-too-soon',
+    what: 'R12: under pressure, a producer expires although it may still retry',
+    nodes: 1,
+    needs: { floodsProducers: true },
+    plant: () =>
+      replaceMethod(BudgetedProducerState.prototype, 'expireIdlest', ({ state }, _, [bytes]) =>
+        state.expireIdlest(bytes, Infinity),
+      ),
+  },
+  {
+    name: 'evicted-producer-counts-as-new',
+    what: 'R12: the batch of an evicted producer is appended without proof that it is new',
+    nodes: 1,
+    needs: { floodsProducers: true },
+    plant: () => replaceMethod(BudgetedProducerState.prototype, 'mayHaveEvicted', () => false),
+  },
+  {
+    name: 'snapshot-without-evictions',
+    what: 'R12: a restart forgets which producers were evicted',
+    nodes: 1,
+    needs: { floodsProducers: true, faults: ['kill'] },
+    plant: () => replaceMethod(EvictedProducers.prototype, 'restore', (_, original) => original([])),
   },
 ]

@@ -18,7 +18,7 @@ const PRODUCE_VERSION_MAX = 12
 const REQUEST_MS_MAX = 1_500
 const TRY_MS_MAX = 3_000
 
-interface Sent {
+export interface Sent {
   readonly topic: string
   readonly incarnation: string
   readonly token: string
@@ -96,7 +96,7 @@ export async function sendAndResend(
   }
 }
 
-async function sendFirst(client: Client, sent: Sent): Promise<number | undefined> {
+export async function sendFirst(client: Client, sent: Sent): Promise<number | undefined> {
   const { workload, name } = client
   const record: SentRecord = {
     topic: sent.incarnation,
@@ -116,7 +116,11 @@ async function sendFirst(client: Client, sent: Sent): Promise<number | undefined
 }
 
 async function resend(client: Client, sent: Sent, offset: number): Promise<void> {
-  const again = await send(client, sent)
+  checkRetryOffset(client, sent, offset, await send(client, sent))
+}
+
+/** `again` is the offset with which a retry was acknowledged, if it was. */
+export function checkRetryOffset(client: Client, sent: Sent, offset: number, again: number | undefined): void {
   if (again === undefined || again === offset) return
   const text = `${sent.token} was acknowledged at ${offset}; sent once more, it was written again at ${again}`
   client.workload.world.report({ name: 'retry-written', where: sent.topic, text })
@@ -138,7 +142,7 @@ async function send(client: Client, { topic, token, bytes }: Sent): Promise<numb
   }
 }
 
-async function sendOnce({ cluster }: Client, topic: string, bytes: Uint8Array): Promise<number> {
+export async function sendOnce({ cluster }: Client, topic: string, bytes: Uint8Array): Promise<number> {
   if (cluster.leaderOf(topic, PARTITION) === undefined) await cluster.refresh([topic])
   const leader = cluster.leaderOf(topic, PARTITION)
   throwIfError(leader === undefined ? ErrorCode.LEADER_NOT_AVAILABLE : 0, topic)
@@ -163,7 +167,7 @@ async function sendOnce({ cluster }: Client, topic: string, bytes: Uint8Array): 
   }
 }
 
-async function trim(client: Client, { topic, incarnation }: Sent, offset: number): Promise<void> {
+export async function trim(client: Client, { topic, incarnation }: Sent, offset: number): Promise<void> {
   const { cluster, workload, name } = client
   const place = { topic: incarnation, partition: PARTITION }
   const common = { kind: 'trim', ...place, offset } as const
