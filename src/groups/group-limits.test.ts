@@ -65,3 +65,13 @@ test('a large group is deleted one committed part at a time, and serves no reque
   assert.deepEqual(await deleted, [ErrorCode.NONE])
   assert.equal(rig.coordinator.offsetsBytes, 0)
 })
+
+test('a group issues at most 5,000 member ids that nobody has joined with', async () => {
+  const rig = new GroupRig()
+  for (let i = 0; i < 5_000; i++) {
+    // The rig's random bytes repeat, so the client id makes each member id unique.
+    rig.clientId = `client-${i}`
+    assert.equal((await rig.join({})).errorCode, ErrorCode.MEMBER_ID_REQUIRED)
+  }
+  assert.equal((await rig.join({})).errorCode, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)
+})

@@ -69,6 +69,8 @@ test('any number of distinct client ids is tolerated', () => {
   const connection = quotas.of(ANONYMOUS)
   for (let i = 0; i < 100_100; i++) produced(connection, `client ${i}`, 100)
   assert.equal(quotas.size, 100_000)
+  for (let i = 0; i < 300; i++) produced(connection, String(i).padEnd(32_000), 100)
+  assert.equal(quotas.size, 249)
   quotas.close()
 })
 

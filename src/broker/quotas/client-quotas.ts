@@ -32,6 +32,8 @@ export interface ClientQuotasOptions {
 
 /** Clients can choose any number of ids, so beyond this limit the oldest usage entry is evicted. */
 const USAGES_MAX = 100_000
+/** The same for the total length of their keys, because a client id may have 32,767 bytes. */
+const KEY_CHARS_MAX = 8_000_000
 /** How often idle usage entries are evicted. */
 const EVICTION_INTERVAL_MS = 60_000
 
@@ -39,6 +41,7 @@ export class ClientQuotas {
   readonly #options: ClientQuotasOptions
   readonly #timeWaitMsMax: number
   readonly #usages = new Map<string, QuotaUsage>()
+  #keyChars = 0
   #timer: Timer | undefined
   #hasQuotas = false
   /** Incremented to invalidate the limits that connections have cached. */
@@ -109,7 +112,9 @@ export class ClientQuotas {
       known.entity = entity
       return known
     }
-    if (this.#usages.size >= USAGES_MAX) this.#evict(this.#usages.keys().next().value!)
+    this.#keyChars += key.length
+    while (this.#usages.size >= USAGES_MAX || this.#keyChars > KEY_CHARS_MAX)
+      this.#evict(this.#usages.keys().next().value!)
     const usage = new QuotaUsage(quota, burstSecondsOf(name, this.#options.configs))
     this.#usages.set(key, usage)
     this.#timer ??= this.#options.timers.after(EVICTION_INTERVAL_MS, () => this.#evictUnused())
@@ -126,6 +131,7 @@ export class ClientQuotas {
   /** Evicts a usage entry and invalidates the connections' cached limits, so that clients sharing a quota keep sharing one entry. */
   #evict(key: string): void {
     this.#usages.delete(key)
+    this.#keyChars -= key.length
     this.#version++
   }
 }

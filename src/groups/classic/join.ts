@@ -9,6 +9,8 @@ import { type ClassicGroupContext, joinGroupResponseFor, type Rebalancer } from 
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */
 export const MEMBER_ID_REQUIRED_SINCE = 4
+/** The most member ids that a group has issued to clients that have not joined with them yet. */
+const PENDING_MEMBERS_MAX = 5_000
 /** KIP-814: from this version, the response can tell the leader to skip the assignment. */
 const SKIP_ASSIGNMENT_SINCE = 9
 
@@ -93,6 +95,10 @@ export class JoinGroupHandler {
   }
 
   #issueMemberId(group: ClassicGroup, join: Join, memberId: string): void {
+    if (group.members.pendingCount >= PENDING_MEMBERS_MAX) {
+      // Clients retry this error, and the pending ids expire with their session timeouts.
+      return join.answer({ ...joinGroupErrorFields(''), errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS })
+    }
     const timer = this.#context.timers.after(join.sessionTimeoutMs, () => {
       if (group.members.isPending(memberId)) this.#rebalancer.removePending(group, memberId)
     })
