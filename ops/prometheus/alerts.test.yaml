@@ -299,6 +299,26 @@ tests:
         exp_samples:
           - { labels: '{alertname="ChronikSuspectReplicas", instance="suspect-ill"}', value: 1 }
 
+  - name: scrubs
+    interval: 1m
+    input_series:
+      - { series: 'chronik_scrub_findings_total{job="chronik", instance="a", kind="segment"}', values: 0x60 }
+      - { series: 'chronik_scrub_findings_total{job="chronik", instance="found-ill", kind="segment"}', values: 0x10 1x50 }
+      # An old pass is no problem where scheduled scrubs are off.
+      - { series: 'chronik_scrub_last_pass_age_seconds{job="chronik", instance="a"}', values: 9000x60 }
+      - { series: 'chronik_scrub_interval_seconds{job="chronik", instance="a"}', values: 0x60 }
+      - { series: 'chronik_scrub_last_pass_age_seconds{job="chronik", instance="overdue-ill"}', values: 3000+60x60 }
+      - { series: 'chronik_scrub_interval_seconds{job="chronik", instance="overdue-ill"}', values: 3600x60 }
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - { labels: '{alertname="ChronikScrubFoundDamage", instance="found-ill"}', value: 1 }
+          - { labels: '{alertname="ChronikScrubOverdue", instance="overdue-ill"}', value: 1 }
+
   - name: consumer lag
     interval: 1m
     input_series:

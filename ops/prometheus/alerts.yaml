@@ -193,6 +193,29 @@ groups:
             leaders.
           runbook: docs/operations/alerts.md#chronikdamagedlogs
 
+      - alert: ChronikScrubFoundDamage
+        expr: >-
+          sum without (shard, kind) (increase(chronik_scrub_findings_total[6h])) > 0
+          or sum without (shard) (chronik_scrub_unrepaired_files) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: a scrub found damaged files"
+          description: >-
+            The disk has corrupted stored data, or fails to read it. `chronik cluster scrub --status` lists the files,
+            and which of them are not repaired.
+          runbook: docs/operations/alerts.md#chronikscrubfounddamage
+
+      - alert: ChronikScrubOverdue
+        expr: max without (shard) (chronik_scrub_last_pass_age_seconds / (chronik_scrub_interval_seconds > 0)) > 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }}: no scrub has completed within its interval"
+          description: >-
+            Some of the node's data has not been verified for longer than chronik.scrub.interval.ms, so it may be
+            decaying unnoticed.
+          runbook: docs/operations/alerts.md#chronikscruboverdue
+
       - alert: ChronikSuspectReplicas
         expr: sum without (shard) (chronik_suspect_replicas) > 0
         for: 10m

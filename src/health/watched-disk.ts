@@ -85,6 +85,8 @@ export class DiskWatch {
     const background = (this.#background = new ProgressMeter(clock))
     this.disk = {
       open: async (path, mode, options) => {
+        // Direct reads verify data that no client waits for, and one bad sector does not make a node sick.
+        if (mode === 'direct') return disk.open(path, mode, options)
         const file = await background.track(disk.open(path, mode, options))
         return new WatchedFile(file, this.#reads, options?.lane === 'commit' ? this.#commits : background)
       },

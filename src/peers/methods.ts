@@ -27,6 +27,8 @@ export const RpcMethodId = {
   DISK_USAGE: 23,
   SHARE_PAUSE: 24,
   HEALTH: 25,
+  DISCARD_PERMIT: 26,
+  SCRUB: 27,
 } as const
 
 /** A build reports this to its peers as `lastCall`, meaning that it supports all RPCs up to this number. */

@@ -152,6 +152,7 @@ export class ProgressTracker<B extends BatchOffsetRange> {
       // Ignore an acknowledgement that the follower sent before it lost its data.
       if (message.round < follower.suspicion.round) return
       follower.suspicion = undefined
+      follower.recoveries++
     }
     follower.durable(message)
   }

@@ -57,6 +57,8 @@ export class Progress {
   #reportedBegunBelow: Offset = asOffset(0)
   /** The recovery state of a follower that reported possible data loss. Undefined for a healthy follower (law R5). */
   suspicion: FollowerRecoveryProgress | undefined
+  /** How many recoveries the follower has completed in this epoch. */
+  recoveries = 0
 
   constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
     this.isVoter = options.isVoter

@@ -131,6 +131,8 @@ export interface ReplicatedLog {
   needSnapshot(): boolean
   /** Withdraws `needSnapshot`, because the disk has returned a local snapshot after all. */
   foundSnapshot(): void
+  /** Asks the observers for a new snapshot. Returns false if none of them keeps snapshots. */
+  snapshotWanted(): boolean
 
   /**
    * Appends one or more complete, validated v2 batches whose base offsets are contiguous from 0. Stamps the base offset and leader

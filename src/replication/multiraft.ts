@@ -61,7 +61,7 @@ export class MultiRaft {
       ...options,
       cluster,
       groupOf: get,
-      handOver: (group) => this.transfers.moveAway(group),
+      handOver: (group, allowed) => this.transfers.moveAway(group, allowed),
     })
     this.isr = new InSyncView({
       nodeId,

@@ -18,7 +18,8 @@ import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-thrott
 import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { RaftGroupServices } from './group/group-services.ts'
-import { ReplicaRepairer } from './loss/healing.ts'
+import { ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
+import type { DamagedActivity, RepairState } from './loss/replica-repair.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
@@ -32,7 +33,7 @@ export interface ReplicaServicesOptions extends Pick<StandaloneRaftOptions, 'env
   readonly cluster: ClusterNode
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Moves the group's leadership to another node, if one can take it. */
-  readonly handOver: (group: RaftGroup) => void
+  readonly handOver: ReplicaRepairerOptions['handOver']
 }
 
 export class ReplicaServices implements RaftGroupServices {
@@ -70,7 +71,14 @@ export class ReplicaServices implements RaftGroupServices {
     this.#host = env.host
     this.cluster = cluster
     this.#scheduler = new RaftGroupScheduler(env, () => cluster.flush('data'))
-    this.#healing = new ReplicaRepairer({ env, calls, groupOf, handOver })
+    this.#healing = new ReplicaRepairer({
+      env,
+      calls,
+      groupOf,
+      handOver,
+      buildOf: (peer) => cluster.buildOf(peer),
+      failed: (what, error) => this.failed(what, error),
+    })
     this.throttle = new CatchUpThrottle({
       env,
       calls,
@@ -142,6 +150,14 @@ export class ReplicaServices implements RaftGroupServices {
 
   heal(group: RaftGroup): void {
     this.#healing.heal(group)
+  }
+
+  toleratesDamage(group: RaftGroup, activity: DamagedActivity): boolean {
+    return this.#healing.toleratesDamage(group, activity)
+  }
+
+  repairStateOf(id: LogId): RepairState {
+    return this.#healing.stateOf(id)
   }
 
   established(group: RaftGroup): void {

@@ -33,6 +33,7 @@ export type AuditAction =
   | 'link.promote'
   | 'iceberg.drop'
   | 'cluster.balance'
+  | 'cluster.scrub'
   | 'feature.upgrade'
   | 'loss.accept'
   | 'orphans.delete'

@@ -19,6 +19,7 @@ import type { TierAdmin } from '../tiering/tier-admin.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
 import type { DataLossAdmin } from '../admin/loss-admin.ts'
+import type { ClusterScrub } from '../admin/scrub/cluster-scrub.ts'
 import { EventLog } from '../admin/watch/event-log.ts'
 import { createAuthorizer } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
@@ -34,6 +35,7 @@ import { IdentityChanged } from './members/abort-on-removal.ts'
 import { checkNoClusterPeerConnects } from './members/standalone-check.ts'
 import { createClusterAdmin } from './open-admin.ts'
 import { openHealth } from './open-health.ts'
+import { openScrub } from './open-scrub.ts'
 import { openReassignmentServices } from './open-scaling.ts'
 import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
@@ -75,6 +77,7 @@ interface Parts {
   readonly dataDir: string
   readonly admin: ClusterAdmin
   readonly losses: DataLossAdmin
+  readonly scrub: Pick<ClusterScrub, 'ask'>
   readonly metrics: Metrics
   readonly tiers: TierAdmin | undefined
   readonly readiness: (when?: ReadinessCriteria) => Readiness
@@ -106,6 +109,8 @@ export class Chronik {
   readonly admin: ClusterAdmin
   /** Lists and accepts data loss. */
   readonly losses: DataLossAdmin
+  /** Starts scrubs on all nodes, and reports on them. */
+  readonly scrub: Pick<ClusterScrub, 'ask'>
   /** The metrics that `/metrics` serves. */
   readonly metrics: Metrics
   /** Whether the node can serve clients, as reported by `/readyz`. */
@@ -128,6 +133,7 @@ export class Chronik {
     this.dataDir = parts.dataDir
     this.admin = parts.admin
     this.losses = parts.losses
+    this.scrub = parts.scrub
     this.tiers = parts.tiers
     this.metrics = parts.metrics
     this.readiness = parts.readiness
@@ -356,7 +362,8 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const admin = createClusterAdmin({ env, nodeId, node, health, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
-  const served = { ...parts, calls, listeners: bound, own, cleaner, health }
+  const scrub = openScrub({ ...shared, store, replication, closing })
+  const served = { ...parts, calls, listeners: bound, own, cleaner, health, scrub }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)
@@ -373,7 +380,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     if (failure !== undefined) env.log.error(failure.message)
     http.notReady(() => reason)
   })
-  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, leaving, closing, removed }
+  return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, scrub, leaving, closing, removed }
 }
 
 function openGroups(

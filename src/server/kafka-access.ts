@@ -27,6 +27,7 @@ export interface LazyAdminKafkaClientOptions extends NodeClientOptions {
   readonly watching: NodeMonitoring
   readonly reports: ChaosReports
   readonly losses: DataLossAdmin
+  readonly scrub: ApiContext['scrub']
   readonly registry: NonNullable<ApiContext['registry']> & SqlRegistry
   readonly sqlMetrics: SqlMetrics
   readonly cleaner?: ApiContext['cleaner']
@@ -49,7 +50,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
   }
 
   get here(): ApiContext {
-    const { env, admin, controller, losses, cleaner, watching, reports, registry } = this.#options
+    const { env, admin, controller, losses, scrub, cleaner, watching, reports, registry } = this.#options
     const { timers } = env
     const { watch, feed } = watching
     const scans = this.#scans
@@ -62,6 +63,7 @@ export class LazyAdminKafkaClient implements LocalKafkaClient {
       admin,
       controller,
       losses,
+      scrub,
       cleaner,
       timers,
       kafka: this,

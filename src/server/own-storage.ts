@@ -10,7 +10,7 @@ import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/
 import type { Env } from '../env/env.ts'
 import { decodeRaftConfiguration } from '../replication/group/descriptor.ts'
 import { whyJournalDamageIsFatal } from '../replication/loss/suspect-replicas.ts'
-import { openStore } from '../storage/open-store.ts'
+import { type DiskStore, openStore } from '../storage/open-store.ts'
 import { STORE_DEFAULTS } from '../storage/options.ts'
 import type { LogPriority, Store } from '../storage/store.ts'
 import { wrongOwnerError } from './members/node-identity.ts'
@@ -26,7 +26,7 @@ export function openStorage(
     readonly metrics: Metrics
     readonly file: MemberFile | undefined
   },
-): Promise<Store> {
+): Promise<DiskStore> {
   const { env, dataDir, config, metrics, levels, file } = parts
   const nodes = file?.list.members.length ?? options.cluster?.peers?.length ?? 1
   return openStore(env, {

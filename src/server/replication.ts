@@ -41,6 +41,8 @@ export interface NodeReplication {
   readonly isCluster: boolean
   /** Absent on a standalone node. */
   readonly losses?: LossAcceptance
+  /** Absent on a standalone node. */
+  readonly membership?: Pick<MemberTable, 'checked'>
   /** Resolves when the node learns that it was removed from its cluster. */
   readonly removed: Promise<void>
   readonly unlessRemoved: AbortOnRemoval
@@ -198,7 +200,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     guard.useMetadata(metadata)
   }
   const { removed } = membership
-  return { node, voters, clusterId, isCluster: true, losses, removed, unlessRemoved, followMetadata }
+  return { node, voters, clusterId, isCluster: true, losses, membership, removed, unlessRemoved, followMetadata }
 }
 
 const otherSeeds = ({ join = [] }: ClusterOptions, self: RaftAddress): RaftAddress[] =>

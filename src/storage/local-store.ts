@@ -6,7 +6,8 @@ import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import { JournalCommitter } from './journal/committer.ts'
 import { FileCache } from './segments/file-cache.ts'
-import { type DirectoryIdentity, writeIdentity } from './directory/identity.ts'
+import { IdentityFile } from './directory/identity-file.ts'
+import type { ScrubTarget } from './scrub/scrub-target.ts'
 import { FlushBatcher } from './journal/flush-batcher.ts'
 import { IndexStore } from './indexes/index-store.ts'
 import { EMPTY_LOG_DESCRIPTOR } from './journal/journal-record.ts'
@@ -65,9 +66,7 @@ export class LocalStore implements Store {
   readonly levelAge: LatestLevelSupportTimer
   readonly generation: number
   #suspect: boolean
-  #level: number
-  /** Serializes writes of the identity file. Never rejects. */
-  #identityWritten: Promise<void> = Promise.resolve()
+  readonly #identity: IdentityFile
   readonly #env: StoreEnv
   readonly #options: StoreOptions
   readonly #directory: string
@@ -106,7 +105,7 @@ export class LocalStore implements Store {
     this.#options = options
     this.presentId = opened.identity.directoryId
     this.directoryId = originalDirectoryId(this.presentId)
-    this.#level = opened.identity.level
+    this.#identity = new IdentityFile(disk, options.directory, opened.identity)
     this.replacedDirectories = opened.replacedDirectories
     this.levelAge = opened.levelAge
     this.generation = recovered.generation.number
@@ -184,7 +183,7 @@ export class LocalStore implements Store {
       queued: (bytes) => this.#space.queued(bytes),
       segmentMsChanged: (log) => this.#rolls.reschedule(log),
       roll: (log) => this.#rolls.rollNow(log),
-      level: () => this.#level,
+      level: () => this.level,
       repair: (log, batches, summary) => this.#repairs.repair(log, batches, summary),
       damageChanged: (log) => this.#repairs.changed(log),
       rewrite: (log, range) => this.#rewrites.begin(log, range),
@@ -207,30 +206,30 @@ export class LocalStore implements Store {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
     await writeDataLossMarker(this.#env, this.#directory)
     await this.replacedDirectories.accept([...known, presentId])
-    await this.#changeIdentity(() => this.#writeIdentity({ directoryId: presentId, level: this.#level }))
+    await this.#identity.replaceId(presentId)
   }
 
   get level(): number {
-    return this.#level
+    return this.#identity.level
   }
 
   raiseLevel(level: number): Promise<void> {
-    return this.#changeIdentity(async () => {
-      if (level <= this.#level) return
-      await this.#writeIdentity({ directoryId: this.presentId, level })
-      this.#level = level
-    })
+    return this.#identity.raiseLevel(level)
   }
 
-  #writeIdentity(identity: DirectoryIdentity): Promise<void> {
-    return writeIdentity(this.#env.disk, this.#directory, identity)
-  }
-
-  #changeIdentity(change: () => Promise<void>): Promise<void> {
-    const writing = this.#identityWritten.then(change)
-    // The caller gets the error from the returned promise.
-    this.#identityWritten = writing.catch(() => undefined)
-    return writing
+  get scrubTarget(): ScrubTarget {
+    const onError = (error: unknown): void => this.#env.host.fatal('storage failed', error)
+    return {
+      directory: this.#directory,
+      logs: this.#logs,
+      snapshotsOf: (log) => this.#snapshots.get(log),
+      indexes: this.#indexes,
+      files: this.#logFiles,
+      journal: this.#slots,
+      checkpoint: async () => this.#closed || this.full || this.#maintenance.checkpoint().catch(onError),
+      rewriteJournalHeader: (slot) => this.#writer.rewriteHeader(slot),
+      checkedFiles: [this.#identity.checked, this.replacedDirectories.checked],
+    }
   }
 
   async trust(): Promise<void> {
@@ -297,7 +296,7 @@ export class LocalStore implements Store {
 
   #checkTombstone(id: LogId, tombstone: StoredHardState | undefined): void {
     assert(
-      tombstone === undefined || this.#level >= FeatureLevel.MEMBERSHIP,
+      tombstone === undefined || this.level >= FeatureLevel.MEMBERSHIP,
       () => `a tombstone of ${id} below the feature level`,
     )
   }
@@ -365,7 +364,7 @@ export class LocalStore implements Store {
     await this.#files.close()
     await this.#slots.close()
     // Finish these writes before unlocking, or they could race with the next process that opens the directory.
-    await this.#identityWritten
+    await this.#identity.idle()
     await this.levelAge.idle()
     await this.#lock.release()
   }
@@ -447,7 +446,7 @@ export class LocalStore implements Store {
         logger,
         directory,
         ready: () => this.#segments.ensureDirectory(directory),
-        mayExist: created && this.#level >= FeatureLevel.TRANSACTIONS,
+        mayExist: created && this.level >= FeatureLevel.TRANSACTIONS,
       }),
       created,
     })

@@ -13,6 +13,9 @@ import { declareStoreMetrics } from './storage-metrics.ts'
 import { resetDamagedDirectory, hasDataLossMarker } from './recovery/data-loss-marker.ts'
 import { DiskError } from '../env/disk.ts'
 
+/** A store whose files can be scrubbed. */
+export type DiskStore = Store & Pick<LocalStore, 'scrubTarget'>
+
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>
 
 /**
@@ -23,7 +26,7 @@ export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOp
  * - StoreError `storage-full` if not even a checkpoint can be written.
  * - DiskError `LOCKED` if another process has the directory.
  */
-export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise<Store> {
+export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise<DiskStore> {
   const options: StoreOptions = { ...STORE_DEFAULTS, ...given }
   const { directory } = options
   // The directory is private because it holds client data and user credentials.

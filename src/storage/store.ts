@@ -222,6 +222,8 @@ export interface StoredLog {
    * working. The range shrinks when its offsets are removed from the log, and `repair` fixes the rest.
    */
   readonly damage: DamagedRange | undefined
+  /** The end of the highest damaged range, or 0 if there is none. */
+  readonly damagedTo: Offset
   /** Whether some of the damage comes from failed reads (EIO). Those bytes may be intact, which `reread` finds out. */
   readonly isUnreadable: boolean
   /**
@@ -232,7 +234,7 @@ export interface StoredLog {
   /** Calls the listener for each damaged range found from now on, and again if a range turns out larger. It must not throw. */
   onDamage(listener: (damage: DamagedRange) => void): void
   /**
-   * Replaces the damaged range with whole batches from the leader, over one or more sequential calls. The first call starts at
+   * Replaces the damaged range with whole batches from another replica, over one or more sequential calls. The first call starts at
    * `damage.from`, or where the leader's batches begin if that is not above the local start. Each further call starts at the offset
    * that the previous one resolved with, and the last must end exactly at `damage.to`. The bytes must not change until the call
    * resolves.

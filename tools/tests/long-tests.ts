@@ -46,6 +46,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/storage/journal-damage.test.ts',
   'test/integration/storage/new-disk.test.ts',
   'test/integration/storage/read-errors.test.ts',
+  'test/integration/storage/scrub.test.ts',
   'test/integration/tiering/bucket-fence.test.ts',
   'test/integration/tiering/clean-bucket.test.ts',
   'test/integration/tiering/tier-damage.test.ts',

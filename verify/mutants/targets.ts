@@ -161,7 +161,7 @@ const RAFT: MutationTarget = {
       'markDirty',
       'flush',
       'heal',
-      'healed',
+      'repairChanged',
       'updateEligibility',
       'fail',
       'adopt',

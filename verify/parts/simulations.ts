@@ -91,6 +91,13 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(15, sim('--mode shards --bugs --recorded')), slot(90, node('--test verify/shards/processes.ts'))],
   },
   {
+    name: 'scrub',
+    what: 'disks that decay silently, in the simulation and as real processes',
+    seeds: { gate: 8, soak: 200 },
+    budgetSeconds: 15,
+    fixed: [slot(15, sim('--mode scrub --bugs')), slot(15, node('--test verify/storage/scrub-processes.ts'))],
+  },
+  {
     name: 'link',
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     seeds: { gate: 32, soak: 500 },

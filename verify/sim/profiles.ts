@@ -11,6 +11,7 @@ import { operators } from './features/operators/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
+import { scrub } from './features/scrub/feature.ts'
 import { shards } from './features/shards/feature.ts'
 import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
@@ -34,6 +35,7 @@ export const FEATURES: readonly Feature[] = [
   replication,
   tiering,
   shards,
+  scrub,
 ]
 
 export interface Profile {
@@ -87,6 +89,7 @@ export const PROFILES = {
   registry: { faults: 'aimed', features: [registry] },
   link: { faults: 'own', features: [link] },
   shards: { faults: 'own', features: [shards] },
+  scrub: { faults: 'own', features: [scrub] },
   iceberg: { faults: 'own', features: [iceberg] },
   combined: {
     faults: 'aimed',

@@ -12,6 +12,7 @@ import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { IcebergTables } from '../iceberg/iceberg-tables.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
 import type { DataLossAdmin } from '../loss-admin.ts'
+import type { ClusterScrub } from '../scrub/cluster-scrub.ts'
 import type { SqlService } from '../sql/sql-service.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
@@ -28,6 +29,7 @@ export interface ApiContext {
   /** Lists and accepts data loss. Available during startup, because unaccepted data loss may keep the node from starting. */
   readonly losses: DataLossAdmin
   readonly timers: Timers
+  readonly scrub: Pick<ClusterScrub, 'ask'>
   /** Undefined if no object store is configured. */
   readonly cleaner: Pick<TierAdmin, 'check' | 'claim'> | undefined
   readonly kafka: LocalKafkaClient
@@ -83,6 +85,9 @@ export function startupApiContext(there: Pick<ApiContext, 'losses' | 'timers'>, 
       return refuse()
     },
     get controller() {
+      return refuse()
+    },
+    get scrub() {
       return refuse()
     },
     get cleaner() {

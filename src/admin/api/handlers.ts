@@ -9,6 +9,7 @@ import { icebergHandlers } from './handlers/iceberg.ts'
 import { linkHandlers } from './handlers/links.ts'
 import { recordHandlers } from './handlers/records.ts'
 import { scalingHandlers } from './handlers/scaling.ts'
+import { scrubHandlers } from './handlers/scrub.ts'
 import { securityHandlers } from './handlers/security.ts'
 import { sessionHandlers } from './handlers/session.ts'
 import { sqlHandlers } from './handlers/sql.ts'
@@ -23,6 +24,7 @@ import { type Operations, operations } from './operations.ts'
 export const handlers: Handlers<Operations> = {
   ...clusterHandlers,
   ...scalingHandlers,
+  ...scrubHandlers,
   ...tierHandlers,
   ...topicHandlers,
   ...linkHandlers,

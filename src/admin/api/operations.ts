@@ -10,6 +10,7 @@ import { icebergOperations } from './operations/iceberg.ts'
 import { linkOperations } from './operations/links.ts'
 import { recordOperations } from './operations/records.ts'
 import { scalingOperations } from './operations/scaling.ts'
+import { scrubOperations } from './operations/scrub.ts'
 import { securityOperations } from './operations/security.ts'
 import { sessionOperations } from './operations/session.ts'
 import { sqlOperations } from './operations/sql.ts'
@@ -21,6 +22,7 @@ import { monitoringOperations } from './operations/watch.ts'
 export const operations = {
   ...clusterOperations,
   ...scalingOperations,
+  ...scrubOperations,
   ...tierOperations,
   ...topicOperations,
   ...linkOperations,

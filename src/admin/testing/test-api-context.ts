@@ -25,6 +25,9 @@ export function testApiContext(
     },
     timers: new NodeTimers(),
     cleaner,
+    get scrub(): ApiContext['scrub'] {
+      return assert.fail('the test asks for something that takes a disk')
+    },
     get kafka(): LocalKafkaClient {
       return assert.fail('the test asks for something that takes a Kafka client')
     },

@@ -22,6 +22,7 @@ import { authenticationConfigs } from './authentication-configs.ts'
 import { objectStoreConfigs } from './object-store-configs.ts'
 import { quotaConfigs } from './quota-configs.ts'
 import { reassignmentConfigs } from './reassignment-configs.ts'
+import { scrubConfigs } from './scrub-configs.ts'
 import { replicaSelectorConfigs } from './replica-selector-configs.ts'
 import { superusersProblem } from './superusers.ts'
 import { tieredUploadConfigs } from './tier-copying-configs.ts'
@@ -412,6 +413,7 @@ export const brokerConfigs = {
   ...authenticationConfigs,
   ...quotaConfigs,
   ...reassignmentConfigs,
+  ...scrubConfigs,
   ...objectStoreConfigs,
   ...tieredUploadConfigs,
   ...tieredReadConfigs,

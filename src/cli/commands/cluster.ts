@@ -19,6 +19,7 @@ import { acceptLossSubcommand } from './cluster-accept-loss.ts'
 import { clusterBalanceCommand } from './cluster-balance.ts'
 import { clusterReassignCommand, clusterReassignmentsCommand } from './cluster-reassign.ts'
 import { clusterRemoveCommand } from './cluster-remove.ts'
+import { clusterScrubCommand } from './cluster-scrub.ts'
 import { clusterUpgradeCommand } from './cluster-upgrade.ts'
 import { clusterWaitCommand } from './cluster-wait.ts'
 
@@ -36,6 +37,7 @@ export function command(world: World = realAdminCliContext): Command {
     .addCommand(clusterReassignCommand(world))
     .addCommand(clusterReassignmentsCommand(world))
     .addCommand(clusterRemoveCommand(world))
+    .addCommand(clusterScrubCommand(world))
     .addCommand(clusterWaitCommand(world))
     .addCommand(clusterUpgradeCommand(world))
     .addCommand(acceptLossSubcommand(world))

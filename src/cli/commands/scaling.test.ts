@@ -3,25 +3,17 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { API_PATH } from '../../admin/api-path.ts'
-import { handlers } from '../../admin/api/handlers.ts'
-import { parseRequestBody, parseRequestQuery } from '../../admin/api/input.ts'
-import type { Operation } from '../../admin/api/operation.ts'
-import { operations } from '../../admin/api/operations.ts'
-import { ApiError, errorResponse } from '../../admin/errors.ts'
 import type { BalanceReport, Reassignments } from '../../admin/scaling/scaling-admin.ts'
-import { Failure } from '../../base/failure.ts'
 import { alterConfig } from '../../client/admin/configs.ts'
 import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
-import { NetError } from '../../env/network.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
 import { SimReassignments } from '../../server/testing/moves.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
-import type { AdminCliContext, HttpRequestSender } from '../connect/admin-client.ts'
 import { parseThrottle } from '../scaling/reassignment-watcher.ts'
+import type { HttpRequestSender } from '../connect/admin-client.ts'
+import { httpSender, runClusterCommand } from '../testing/sim-cluster-command.ts'
 import { SimulatedCliRunner, type SimResult } from '../testing/sim-commands.ts'
-import { command } from './cluster.ts'
 
 /** Skips long tests, except under `npm run verify -- exhaustive`. */
 const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
@@ -44,56 +36,11 @@ before(async () => {
   await cluster.create('orders', { assignments: Array.from({ length: 5 }, () => [1, 2, 3]) })
 })
 
-/** Simulated nodes have no HTTP port, so this calls their handlers, and checks each response against its schema. */
-const callHttp: HttpRequestSender = async ({ host }, { method, path: url, body }) => {
-  const id = Number(host.slice('node-'.length))
-  if (!cluster.up.includes(id)) throw new NetError('ECONNREFUSED', 'connection refused')
-  const [path, query = ''] = url.slice(API_PATH.length).split('?')
-  const [name, operation] = Object.entries<Operation>(operations).find(
-    ([, one]) => one.path === path && one.method === method,
-  )!
-  const headers = { 'content-type': 'application/json' }
-  const request = { method, path: url, query, headers, remoteHost: '', body: JSON.stringify(body) ?? '' }
-  const input = { query: parseRequestQuery(operation.query, request), body: parseRequestBody(operation.body, request) }
-  const here = {
-    admin: cluster.node(id).admin,
-    controller: observed.metadataOf(id),
-    timers: env.timers,
-    scans: new Limiter(1),
-  }
-  const handle = handlers[name as keyof typeof handlers] as (...given: unknown[]) => unknown
-  try {
-    const value = operation.answer!.parse(await handle(input, here, may))
-    return { status: 200, body: JSON.stringify(value) }
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error
-    return { status: error.status, body: errorResponse(error).body as string }
-  }
-}
+const contextOf = (id: number) => ({ controller: observed.metadataOf(id), scans: new Limiter(1) })
+const callHttp: HttpRequestSender = (...call) => httpSender({ cluster, env, may, contextOf })(...call)
 
-async function run(line: string, http = 'node-1:6092'): Promise<SimResult> {
-  const [out, said] = [[] as string[], [] as string[]]
-  const world: AdminCliContext = {
-    env,
-    callHttp,
-    environment: { [CLUSTER_HTTP_ENV_VAR]: http },
-    workingDirectory: '/',
-    output: { isClosed: false, write: (text) => Promise.resolve(void out.push(text as string)) },
-    say: (text) => said.push(text),
-    readFile: () => assert.fail('no file is read'),
-    readSecret: () => assert.fail('no secret is read'),
-  }
-  const exit = command(() => world)
-    .parseAsync(line.split(' '), { from: 'user' })
-    .then(
-      () => 0,
-      (error: unknown) => {
-        if (!(error instanceof Failure)) throw error
-        said.push(error.message)
-        return error.exitCode
-      },
-    )
-  return { code: await cluster.settle(exit, 60_000), out: out.join(''), said: said.join('\n') }
+function run(line: string, http?: string): Promise<SimResult> {
+  return runClusterCommand({ cluster, env, may, contextOf }, line, http)
 }
 
 async function succeeds(line: string, http?: string): Promise<string> {

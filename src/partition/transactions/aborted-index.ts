@@ -20,7 +20,11 @@ import { StoreError } from '../../storage/store.ts'
 import { runWithLimiter } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import { readBatchesUnlessDeleted } from '../producers/snapshot-store.ts'
-import { type TxnIndexCheckpoint, decodeTxnIndexCheckpoint, encodeTxnIndexCheckpoint } from './aborted-checkpoint.ts'
+import {
+  type TxnIndexCheckpoint,
+  decodeTxnIndexCheckpoint,
+  encodeTxnIndexCheckpoint,
+} from '../../storage/indexes/txnindex-checkpoint.ts'
 import { AbortedTxnList, type AbortedTxnListSnapshot } from './aborted-list.ts'
 
 /** A checkpoint is saved after at most this many appended bytes, which limits how much a restart has to scan. */

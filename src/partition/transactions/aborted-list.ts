@@ -12,7 +12,7 @@ import {
   TXNINDEX_ENTRY_BYTES,
   type TxnIndexEntry,
 } from '../../storage/indexes/txnindex-format.ts'
-import type { TxnIndexSummary } from './aborted-checkpoint.ts'
+import type { TxnIndexSummary } from '../../storage/indexes/txnindex-checkpoint.ts'
 
 export const TXNINDEX_ENTRIES_MAX = 4096
 const FILE_BYTES_MAX = TXNINDEX_ENTRIES_MAX * TXNINDEX_ENTRY_BYTES

@@ -15,7 +15,7 @@ import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/pro
 import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
-import { decodeTxnIndexCheckpoint } from './aborted-checkpoint.ts'
+import { decodeTxnIndexCheckpoint } from '../../storage/indexes/txnindex-checkpoint.ts'
 import { TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))

@@ -5,7 +5,8 @@ import type { Voter } from '../../base/voter.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { isDiskError } from '../../storage/files.ts'
 import type { PeerAddress } from '../transport/transport.ts'
-import { encodeMemberFile, type MemberFile, writeMemberFile } from './member-file.ts'
+import type { CheckedFile } from '../../storage/scrub/scrub-target.ts'
+import { decodeMemberFile, encodeMemberFile, MEMBER_FILE, type MemberFile, writeMemberFile } from './member-file.ts'
 import {
   type MemberList,
   memberOf,
@@ -125,6 +126,12 @@ export class MemberTable {
     return this.#writing
   }
 
+  /** The member file, for the scrub. */
+  get checked(): CheckedFile {
+    const rewrite = (): Promise<boolean> => (this.#writing = this.#writing.then(() => this.#write({ isForced: true })))
+    return { name: MEMBER_FILE, isExpected: () => this.#written.length > 0, check: decodeMemberFile, rewrite }
+  }
+
   /** Stops writing the member file. Resolves once any write in progress has finished. */
   async close(): Promise<void> {
     this.#closed = true
@@ -156,7 +163,7 @@ export class MemberTable {
     if (this.isRemoved) void written.then(this.#onRemoved)
   }
 
-  async #write(): Promise<boolean> {
+  async #write({ isForced = false } = {}): Promise<boolean> {
     const { env, dataDir, self, peers } = this.#options
     const list = this.#list
     // A removed node writes the file even if its directory has no cluster yet, so that it never founds a new cluster.
@@ -164,7 +171,7 @@ export class MemberTable {
     if (this.#closed || list === undefined || !isBound) return false
     const file = { nodeId: self.nodeId, peers, list }
     const bytes = encodeMemberFile(file)
-    if (Buffer.compare(bytes, this.#written) === 0) return true
+    if (!isForced && Buffer.compare(bytes, this.#written) === 0) return true
     try {
       await writeMemberFile(env.disk, dataDir, file)
       this.#written = bytes

@@ -217,6 +217,10 @@ export class ReplicatedLogDouble implements ReplicatedLog {
 
   sendCommitsPromptly(): void {}
 
+  snapshotWanted(): boolean {
+    return false
+  }
+
   needSnapshot(): boolean {
     return false
   }

@@ -11,6 +11,7 @@ import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
 import type { RaftConfiguration } from './descriptor.ts'
 import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
+import type { DamagedActivity } from '../loss/replica-repair.ts'
 import type { RaftGroup } from './group.ts'
 import type { GroupListener } from './group-listener.ts'
 import type { GroupObserver } from '../observer.ts'
@@ -57,6 +58,8 @@ export interface RaftGroupServices {
   established(group: RaftGroup): void
   /** Schedules the repair of a damaged replica (law R5). */
   heal(group: RaftGroup): void
+  /** Whether a damaged replica does this all the same, because its repair is stuck (law R5). */
+  toleratesDamage(group: RaftGroup, activity: DamagedActivity): boolean
   /** Raises the data directory's feature level. Called when a message from a leader shows that the cluster is already at that level. */
   raiseLevel(level: number): void
   /** Ends the process after a fatal error. */

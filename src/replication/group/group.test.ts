@@ -245,7 +245,7 @@ test('R5: a damaged replica is repaired, and until then neither campaigns nor ac
   assert.deepEqual(ack.message.durable, at(1, 3))
   group.log.damage = undefined
   group.takeTrace()
-  group.group.healed()
+  group.group.repairChanged()
   const [whole] = group.takeSent()
   assert.ok(whole?.message.kind === 'ack')
   assert.deepEqual(whole.message.durable, at(2, 6))
@@ -294,7 +294,7 @@ test('R5: a repaired leader resumes sending to its followers at once', () => {
   group.log.damaged(3, 4)
   group.log.damage = undefined
   group.takeTrace()
-  group.group.healed()
+  group.group.repairChanged()
   assert.ok(group.trace.includes('dirty'))
 })
 

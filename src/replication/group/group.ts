@@ -210,8 +210,8 @@ export class RaftGroup {
     this.#updateEligibility()
   }
 
-  /** Called when the damaged range has been repaired from the leader (law R5). */
-  healed(): void {
+  /** Called when the damage has been repaired, or when what the replica may do despite it has changed (law R5). */
+  repairChanged(): void {
     this.#updateEligibility()
     this.#onDurable()
     this.#node.markDirty(this)
@@ -240,7 +240,7 @@ export class RaftGroup {
   }
 
   transfer(to: NodeId, forced = false): void {
-    this.#step({ kind: 'transfer', to, urgent: this.#isDamaged, forced, nowMs: this.#now() })
+    this.#step({ kind: 'transfer', to, urgent: this.#isBarredFrom('leading'), forced, nowMs: this.#now() })
   }
 
   /** Handles a Raft message. The caller has already checked the sender with `peers.admits`. */
@@ -412,7 +412,7 @@ export class RaftGroup {
 
   #onDurable(): void {
     const { durable, durableHardState } = this.stored
-    const log = this.#isDamaged ? lastIntactPosition(this.stored) : durable
+    const log = this.#isBarredFrom('acknowledging') ? lastIntactPosition(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
     this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
     // Notify the listener of the leader's own sync too, because it may be the last acknowledgement that an append is waiting for.
@@ -439,7 +439,7 @@ export class RaftGroup {
     for (const voter of this.voterSet.nodes) this.peers.track(voter)
     this.#updateEligibility()
     // Retry the repair, because a former sole voter may now have another replica to fetch from.
-    if (this.#isDamaged) this.#onDamage()
+    if (this.#isBarredFrom('leading')) this.#onDamage()
   }
 
   #applyEffects(effects: RaftEffects<WireBatch>): void {
@@ -458,9 +458,9 @@ export class RaftGroup {
     if (effects.replicate) this.#replicator.wake()
   }
 
-  /** True if the log has a damaged range (law R5). Always false for a sole voter, which has no replica to repair it from. */
-  get #isDamaged(): boolean {
-    return this.stored.damage !== undefined && !this.isSoleVoter
+  /** Whether a damaged range keeps this replica from the activity (law R5). Never on a sole voter, which no replica can repair. */
+  #isBarredFrom(activity: 'acknowledging' | 'leading'): boolean {
+    return this.stored.damage !== undefined && !this.isSoleVoter && !this.#node.toleratesDamage(this, activity)
   }
 
   #onDamage(): void {
@@ -473,7 +473,7 @@ export class RaftGroup {
   #updateEligibility(): void {
     // A sole voter leads even if its node is stopping or its disk is slow, because no other replica can.
     const nodeFit = this.#nodeFit || this.isSoleVoter
-    this.#step({ kind: 'fitness', fit: nodeFit && !this.#isDamaged && !this.#needsSnapshot })
+    this.#step({ kind: 'fitness', fit: nodeFit && !this.#isBarredFrom('leading') && !this.#needsSnapshot })
   }
 
   #roleChanged(): void {

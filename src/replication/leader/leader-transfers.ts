@@ -143,8 +143,8 @@ export class LeaderTransfers {
   }
 
   /** Starts a transfer of one group's leadership if there is a target, without waiting for the outcome. */
-  moveAway(group: RaftGroup): void {
-    const to = this.targetOf(group, () => true)
+  moveAway(group: RaftGroup, allowed: (node: NodeId) => boolean = () => true): void {
+    const to = this.targetOf(group, allowed)
     if (to !== undefined) void this.#transferLocal(group.id, to)
   }
 

@@ -284,7 +284,7 @@ test('damage stops a read, which resumes after the repair', async () => {
   group.log.failRead(new StoreError('corrupt', 'a wrong CRC'))
   await turn()
   assert.deepEqual(group.takeTrace(), [])
-  group.group.healed()
+  group.group.repairChanged()
   group.group.pump()
   assert.equal(group.log.reads.length, 1)
 })

@@ -54,7 +54,9 @@ class Ward {
         },
       },
       groupOf: () => this.present?.group,
+      buildOf: () => undefined,
       handOver: () => this.handedOver++,
+      failed: (what) => assert.fail(what),
     })
   }
 
@@ -352,7 +354,7 @@ test('a leader returns the requested range, up to the size limit of a response',
   assert.ok(bytes !== undefined && bytes > 150 * 1024 && bytes < 256 * 1024)
 })
 
-test('a follower, or a leader that lacks part of the range, returns nothing', async () => {
+test('a replica that lacks part of the range returns nothing, and a follower serves what it has', async () => {
   const ward = leading()
   assert.deepEqual(await ward.serve(6, 10), [])
   assert.equal(ward.group.log.reads.length, 0)
@@ -360,7 +362,8 @@ test('a follower, or a leader that lacks part of the range, returns nothing', as
   assert.deepEqual(await ward.serve(2, 4), [])
   const follower = sick()
   follower.group.log.damage = undefined
-  assert.deepEqual(await follower.serve(1, 2), [])
+  follower.group.log.memoryStart = asOffset(0)
+  assert.equal((await follower.serve(1, 2)).length, 1)
   follower.present = undefined
   assert.deepEqual(await follower.serve(1, 2), [])
 })

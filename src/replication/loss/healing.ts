@@ -1,11 +1,12 @@
 // Repairs damaged ranges of a replica's log (law R5). Damage never moves the log end, so the replica still votes by its recorded
 // position. But it neither campaigns nor leads, and acknowledges nothing past the damage, until it has fetched the range again from
-// the leader. A leader that finds its own log damaged transfers its leadership first.
+// the leader. A leader that finds its own log damaged transfers its leadership first. If that makes no progress, the replica asks the
+// other voters too, and the group keeps working around the damage (`replica-repair.ts`).
 //
 // Compaction can make a partial repair unsafe (law R10). If the leader has removed tombstones from the range, the deleted keys would
 // survive in earlier records. If this replica has removed tombstones above the range, the leader's records could bring deleted keys
-// back. In both cases the replica discards its whole log and replicates it again, provided that the other voters form a majority
-// meanwhile.
+// back. In both cases the replica discards its whole log and replicates it again, if the leader permits it
+// (`discard-permits.ts`).
 //
 // Bytes that the disk fails to read may be intact. They are read again with back-off before anything is fetched or discarded, also on
 // a sole voter.
@@ -17,36 +18,25 @@ import type { Position } from '../../base/position.ts'
 import type { Env, Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
-import { summarizeBatches } from '../../records/batch-header.ts'
-import { StoreError, type StoredLog, UnreadableError } from '../../storage/store.ts'
+import { batchBytesAt, lastOffsetAt, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
+import { type StoredLog, UnreadableError } from '../../storage/store.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { defineRpc } from '../../peers/define-rpc.ts'
+import { defineRpc, type PeerBuild } from '../../peers/define-rpc.ts'
 import { binaryBody, emptyBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
-import type { Reader } from '../../protocol/reader.ts'
-import type { Writer } from '../../protocol/writer.ts'
 import type { RaftGroup } from '../group/group.ts'
-import { type LogRange, readGroupId, readLogRange, writeLogRange } from '../group/group-id.ts'
-import { RepairPacing } from './repair-pacing.ts'
-import { mayDiscardReplicaLog } from './spare.ts'
+import { readGroupId } from '../group/group-id.ts'
+import { DISCARD_PERMIT_RPC, type DiscardAnswer, DiscardPermits } from './discard-permits.ts'
+import { FETCH_RANGE_RPC, type FetchRangeResponse, serveRange } from './fetch-range.ts'
+import { type DamagedActivity, type RepairState, ReplicaRepair } from './replica-repair.ts'
 
-/** The size limit of one response, which always has at least one batch. It is small because it shares the control lane with heartbeats. */
-const RESPONSE_BYTES_MAX = 256 * 1024
 const CALL_MS_MAX = 5_000
 const RETRY_MS = 500
 /** The most replicas that one node repairs concurrently. */
 const HEALING_MAX = 2
 /** The most replicas that one node reads again concurrently. */
 const REREADING_MAX = 4
-
-/** Fetches the batches of a damaged range from the leader. */
-export const FETCH_RANGE_RPC = defineRpc({
-  name: 'FETCH_RANGE',
-  since: FeatureLevel.FIRST,
-  request: binaryBody(readRange, writeLogRange),
-  response: binaryBody(readFetchRangeResponse, writeFetchRangeResponse),
-})
 
 /** Asks the leader for its snapshot, because the caller's replica has lost its own. The snapshot arrives as an install. */
 export const REQUEST_LEADER_SNAPSHOT_RPC = defineRpc({
@@ -60,8 +50,11 @@ export interface ReplicaRepairerOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
   readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
-  /** Transfers a damaged leader's leadership to an eligible follower, if there is one. */
-  readonly handOver: (group: RaftGroup) => void
+  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
+  /** Transfers the leadership to an eligible follower that is `allowed`, if there is one. */
+  readonly handOver: (group: RaftGroup, allowed?: (node: NodeId) => boolean) => void
+  /** Ends the process. */
+  readonly failed: (what: string, error: unknown) => void
 }
 
 /** The highest position that a log may acknowledge: its durable end, or the last position before any damage. */
@@ -90,12 +83,23 @@ export class ReplicaRepairer {
   readonly #fetches = new Limiter(HEALING_MAX)
   readonly #rereads = new Limiter(REREADING_MAX)
   /** The replicas that are being repaired or are waiting for repair. */
-  readonly #damaged = new Set<RaftGroup>()
+  readonly #damaged = new Map<RaftGroup, ReplicaRepair>()
   readonly #closing = new AbortController()
+  readonly #permits: DiscardPermits
 
   constructor(options: ReplicaRepairerOptions) {
     this.#options = options
-    FETCH_RANGE_RPC.serve(options.calls, (range, from) => this.#serve(from, range))
+    const failed = (error: unknown): void => options.failed('the verification of a log', error)
+    this.#permits = new DiscardPermits({
+      ...options,
+      timers: options.env.timers,
+      closing: this.#closing.signal,
+      failed,
+    })
+    FETCH_RANGE_RPC.serve(options.calls, async (range, from) => {
+      const groupOf = (): RaftGroup | undefined => options.groupOf(range.log)
+      return { ...(await serveRange(groupOf, range)), spared: this.#sparesOlderBuild(groupOf(), from) }
+    })
     REQUEST_LEADER_SNAPSHOT_RPC.serve(options.calls, (id, from) => {
       options.groupOf(id)?.sendSnapshot(from)
       return null
@@ -112,10 +116,23 @@ export class ReplicaRepairer {
       log?.error('the only replica of a partition has corrupt data', range)
       return
     }
-    this.#damaged.add(group)
+    const repair = new ReplicaRepair(group)
+    this.#damaged.set(group, repair)
     if (stored.isUnreadable) log?.error('the disk failed to read a replica, and the read will be retried', range)
     else log?.error('a replica has corrupt data, which will be fetched again', range)
-    void this.#healAll(group)
+    void this.#healAll(group, repair)
+  }
+
+  /** Whether a damaged replica does this all the same, because its repair is stuck (law R5). */
+  toleratesDamage(group: RaftGroup, activity: DamagedActivity): boolean {
+    return this.#damaged.get(group)?.allows(activity) === true
+  }
+
+  /** The state of a damaged replica's repair. */
+  stateOf(id: LogId): RepairState {
+    const group = this.#options.groupOf(id)
+    if (group === undefined) return 'waiting'
+    return this.#damaged.get(group)?.state ?? (canRecover(group) ? 'waiting' : 'unrepairable')
   }
 
   close(): void {
@@ -123,23 +140,22 @@ export class ReplicaRepairer {
     this.#damaged.clear()
   }
 
-  async #healAll(group: RaftGroup): Promise<void> {
+  async #healAll(group: RaftGroup, repair: ReplicaRepair): Promise<void> {
     const { stored } = group
-    const pacing = new RepairPacing()
+    const { pacing } = repair
     const isDamaged = (): boolean => stored.damage !== undefined || group.needsSnapshot
     while (this.#isUnderRepair(group) && isDamaged() && canRecover(group)) {
-      this.#options.handOver(group)
+      this.#options.handOver(group, (node) => !repair.isCorrupt(node))
       pacing.observe(stored.isUnreadable)
       if (pacing.takeReread()) {
-        await limited(this.#rereads, () => this.#reread(group))
+        await this.#rereads.within(() => this.#reread(group))
         continue
       }
-      const leader = group.raft.leader
-      const elsewhere = leader !== undefined && group.raft.role !== 'leader'
+      const leader = group.raft.role === 'leader' ? undefined : group.raft.leader
       const lacksSnapshot = group.needsSnapshot || hasLogStartPassedDamage(group)
-      if (elsewhere && lacksSnapshot) await this.#askForSnapshot(group, leader)
-      const further =
-        elsewhere && pacing.mayFetch && (await limited(this.#fetches, () => this.#fetchRange(group, leader, pacing)))
+      if (leader !== undefined && lacksSnapshot) await this.#askForSnapshot(group, leader)
+      const further = pacing.mayFetch && (await this.#fetchFromAny(group, repair, leader))
+      if (further) pacing.progressed()
       if (further && !group.needsSnapshot) continue
       await sleepFor(this.#options.env.timers, RETRY_MS, this.#closing.signal)
       pacing.waited(RETRY_MS)
@@ -150,7 +166,7 @@ export class ReplicaRepairer {
     // A sole voter has turned out to be corrupt, which `heal` logs.
     if (isDamaged()) return this.heal(group)
     this.#options.env.log?.info('a damaged replica was repaired', { event: 'damage', log: group.id })
-    group.healed()
+    group.repairChanged()
   }
 
   async #reread({ id, stored }: RaftGroup): Promise<void> {
@@ -165,100 +181,126 @@ export class ReplicaRepairer {
     return this.#damaged.has(group) && this.#options.groupOf(group.id) === group
   }
 
-  /** Fetches the damaged range from the leader. Returns true if it made progress. */
-  async #fetchRange(group: RaftGroup, leader: NodeId, pacing: RepairPacing): Promise<boolean> {
+  /** Fetches the damaged range from the leader or, when that is due, from any voter. Returns true if it made progress. */
+  async #fetchFromAny(group: RaftGroup, repair: ReplicaRepair, leader: NodeId | undefined): Promise<boolean> {
+    const { raft, stored } = group
+    const asksAll = stored.damage !== undefined && repair.pacing.takeWiderSearch()
+    const others = asksAll ? raft.voters.nodes.filter((node) => node !== raft.self && node !== leader) : []
+    const sources = leader === undefined ? others : [leader, ...others]
+    if (sources.length === 0) return false
+    if (await this.#fetches.within(() => this.#fetchRange(group, repair, sources))) return true
+    if (!asksAll || !this.#isUnderRepair(group)) return false
+    if (repair.stuck()) {
+      const fields = { event: 'damage', log: group.id, from: stored.damage?.from, to: stored.damage?.to }
+      this.#options.env.log?.error('every replica of a partition has corrupt data, so it keeps working with it', fields)
+    }
+    group.repairChanged()
+    return false
+  }
+
+  async #fetchRange(group: RaftGroup, repair: ReplicaRepair, sources: readonly NodeId[]): Promise<boolean> {
     const { stored } = group
     // The disk may have returned while this replica waited for its turn.
     if (stored.isUnreadable) await this.#reread(group)
     const { damage } = stored
     if (damage === undefined) return true
+    // Skip damage below the local start. The leader may no longer have those records, and the damage disappears when its segment is
+    // deleted.
+    let from = asOffset(Math.max(damage.from, stored.localStart))
     try {
-      // Skip damage below the local start. The leader may no longer have those records, and the damage disappears when its segment is
-      // deleted.
-      let from = asOffset(Math.max(damage.from, stored.localStart))
       while (from < damage.to) {
-        const range = { log: group.id, from, to: damage.to }
-        const answer = await FETCH_RANGE_RPC.call(this.#options.calls, leader, range, CALL_MS_MAX)
-        const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
-        if (!this.#isUnderRepair(group)) return false
-        if (elsewhere) {
-          // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete instead
-          // (`tieredDamageEndOffset`).
-          await this.#askForSnapshot(group, leader)
-          return false
-        }
-        if (tombstonesRemovedBelow > from || stored.tombstonesRemovedBelow > damage.to) {
-          return pacing.mayDiscard && this.#distrust(group, spared)
-        }
-        if (bytes.length === 0) return false
+        const bytes = await this.#fetchPiece(group, repair, { from, to: damage.to, sources })
+        if (bytes === undefined) return this.#isUnderRepair(group) && stored.damage === undefined
         const next = await stored.repair(bytes, summarizeBatches(bytes))
         if (next <= from) return false
         from = next
       }
       return true
     } catch (error) {
-      if (error instanceof UnreadableError) pacing.readBackFailed()
-      this.#options.env.log?.warn('a damaged replica could not be repaired yet', {
-        log: group.id,
-        error: String(error),
-      })
+      if (error instanceof UnreadableError) repair.pacing.readBackFailed()
+      this.#warnNotYet(group, error)
       return false
     }
+  }
+
+  /** Returns the first usable batches that a source has. It may discard the log instead. */
+  async #fetchPiece(
+    group: RaftGroup,
+    repair: ReplicaRepair,
+    { from, to, sources }: { readonly from: Offset; readonly to: Offset; readonly sources: readonly NodeId[] },
+  ): Promise<Uint8Array | undefined> {
+    const { id, raft, stored } = group
+    for (const source of sources) {
+      const { term } = raft
+      const answer = await FETCH_RANGE_RPC.call(this.#options.calls, source, { log: id, from, to }, CALL_MS_MAX).catch(
+        (error: unknown) => (source === raft.leader ? this.#warnNotYet(group, error) : undefined),
+      )
+      if (!this.#isUnderRepair(group) || stored.damage === undefined) return undefined
+      if (answer === undefined) continue
+      repair.heard(source, answer)
+      const isLeader = source === raft.leader && term === raft.term
+      if (answer.elsewhere) {
+        // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete instead
+        // (`tieredDamageEndOffset`).
+        await this.#askForSnapshot(group, source)
+      } else if (answer.tombstonesRemovedBelow > from || stored.tombstonesRemovedBelow > to) {
+        if (isLeader && repair.pacing.mayDiscard && (await this.#discard(group, repair, answer))) return undefined
+      } else if (answer.bytes.length > 0 && (isLeader || hasOwnEpochs(stored, answer.bytes))) {
+        return answer.bytes
+      }
+    }
+    return undefined
+  }
+
+  #warnNotYet({ id }: RaftGroup, error: unknown): undefined {
+    this.#options.env.log?.warn('a damaged replica could not be repaired yet', { log: id, error: String(error) })
   }
 
   async #askForSnapshot({ id }: RaftGroup, leader: NodeId): Promise<void> {
     await REQUEST_LEADER_SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
-  /** Discards the replica's log if the leader reports that the other voters can do without it. Returns whether the log was discarded. */
-  #distrust(group: RaftGroup, spared: boolean): boolean {
-    const what =
-      'a corrupt offset range cannot be repaired in place, because compaction has removed tombstones from it: the replica ' +
-      'will replicate its whole log again once the other replicas can form a majority without it'
-    this.#options.env.log?.warn(what, { log: group.id, spared, voters: group.voters.length })
-    if (spared) group.distrust()
-    return spared
-  }
-
-  /** Serves a repair request. The response has no bytes unless this replica leads and can read the range intact. */
-  async #serve(from: NodeId, range: LogRange): Promise<FetchRangeResponse> {
-    const bytes = await this.#read(range)
-    const group = this.#options.groupOf(range.log)
-    // Read `tombstonesRemovedBelow` after the records, because compaction may remove more tombstones during the read.
-    const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
-    const spared = group !== undefined && mayDiscardReplicaLog(group, from)
-    const elsewhere = group !== undefined && group.raft.role === 'leader' && isReleasedRange(group, range.from)
-    return { tombstonesRemovedBelow, spared, elsewhere, bytes }
-  }
-
-  async #read({ log, from, to }: LogRange): Promise<Uint8Array> {
-    const group = this.#options.groupOf(log)
-    if (group === undefined || group.raft.role !== 'leader') return NOTHING
-    const { stored } = group
-    if (to > stored.end.offset) return NOTHING
-    try {
-      const { chunks } = await stored.read({ from, below: to, maxBytes: RESPONSE_BYTES_MAX })
-      return Buffer.concat(chunks)
-    } catch (error) {
-      if (error instanceof StoreError) return NOTHING
-      throw error
+  /** Discards the replica's log if the leader, which has just sent `answer`, permits it. Returns whether the log was discarded. */
+  async #discard(group: RaftGroup, repair: ReplicaRepair, answer: FetchRangeResponse): Promise<boolean> {
+    const { calls, buildOf, env } = this.#options
+    const { id, raft, stored } = group
+    const { term, leader } = raft
+    let permit: DiscardAnswer = answer.spared ? 'granted' : 'refused'
+    if (DISCARD_PERMIT_RPC.isSupportedBy(buildOf(leader!))) {
+      permit = (await DISCARD_PERMIT_RPC.tryCall(calls, leader!, { log: id, term }, CALL_MS_MAX)) ?? 'refused'
     }
+    if (!this.#isUnderRepair(group) || raft.term !== term || stored.damage === undefined) return false
+    if (repair.asked(permit)) {
+      const what =
+        'a corrupt offset range cannot be repaired in place, because compaction has removed tombstones from it: the replica ' +
+        'will replicate its whole log again once the other replicas can form a majority without it'
+      env.log?.warn(what, { log: id, permit, voters: group.voters.length })
+    }
+    if (permit === 'granted') group.distrust()
+    return permit === 'granted'
   }
+
+  /**
+   * An older build discards its log without asking for a permit, so any response to it may count as one. Most of its requests need
+   * none, so the leader does not read its whole log for them.
+   */
+  #sparesOlderBuild(group: RaftGroup | undefined, from: NodeId): boolean {
+    if (group === undefined || DISCARD_PERMIT_RPC.isSupportedBy(this.#options.buildOf(from))) return false
+    return this.#permits.request(group, from, { verifiesLog: false }) === 'granted'
+  }
+}
+
+/** By log matching, batches with this log's epochs are this log's batches, whichever replica they come from. */
+function hasOwnEpochs({ epochs }: StoredLog, batches: Uint8Array): boolean {
+  for (let at = 0; at < batches.length; at += batchBytesAt(batches, at)) {
+    if (leaderEpochAt(batches, at) !== epochs.epochAt(lastOffsetAt(batches, at))) return false
+  }
+  return true
 }
 
 /** A sole voter has no replica to fetch from, so it can only read again, or wait for voters that have a snapshot. */
 const canRecover = ({ isSoleVoter, needsSnapshot, stored }: RaftGroup): boolean =>
   !isSoleVoter || stored.isUnreadable || needsSnapshot
-
-function limited<T>(limiter: Limiter, run: () => Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    limiter.run(() => {
-      void run()
-        .then(resolve, reject)
-        .finally(() => limiter.release())
-    })
-  })
-}
 
 /**
  * Whether the group's log start has advanced past some of the damage, so that the leader no longer has those records (law R10). This
@@ -268,44 +310,3 @@ function hasLogStartPassedDamage({ raft, stored }: RaftGroup): boolean {
   const { damage, logStart } = stored
   return damage !== undefined && raft.logStart > logStart && raft.logStart > damage.from
 }
-
-const isReleasedRange = ({ stored: { logStart, localStart } }: RaftGroup, from: Offset): boolean =>
-  localStart > logStart && from < localStart
-
-interface FetchRangeResponse {
-  readonly tombstonesRemovedBelow: Offset
-  /** True if the requesting replica may discard its log, because all other voters are intact. */
-  readonly spared: boolean
-  /** True if the leader has deleted its local copy of the range, which exists only in tiered storage. */
-  readonly elsewhere: boolean
-  /** Complete batches. Empty if the leader cannot serve the range now. */
-  readonly bytes: Uint8Array
-}
-
-/** Response flags. `ELSEWHERE` is never set below feature level 6, which introduced tiered storage. */
-const SPARED = 1
-const ELSEWHERE = 2
-
-function writeFetchRangeResponse(
-  writer: Writer,
-  { tombstonesRemovedBelow, spared, elsewhere, bytes }: FetchRangeResponse,
-): void {
-  writer.int64(tombstonesRemovedBelow)
-  writer.int8((spared ? SPARED : 0) | (elsewhere ? ELSEWHERE : 0))
-  writer.bytes(bytes)
-}
-
-function readFetchRangeResponse(reader: Reader): FetchRangeResponse {
-  const tombstonesRemovedBelow = asOffset(reader.int64())
-  const said = reader.uint8()
-  const [spared, elsewhere] = [(said & SPARED) > 0, (said & ELSEWHERE) > 0]
-  return { tombstonesRemovedBelow, spared, elsewhere, bytes: reader.rest() }
-}
-
-function readRange(reader: Reader): LogRange {
-  const { log, from, to } = readLogRange(reader)
-  if (from < 0 || to <= from || reader.remaining > 0) reader.fail(`a range from ${from} to ${to}`)
-  return { log, from, to }
-}
-
-const NOTHING = new Uint8Array(0)

@@ -1,4 +1,4 @@
-// Decides when the repair of one replica reads its disk again, and when it fetches from the leader (law R5). Time is counted by the
+// Decides when the repair of one replica reads its disk again, and when it fetches from other replicas (law R5). Time is counted by the
 // repair's own waits.
 
 import { backoffMs, type BackoffPolicy } from '../../env/retry.ts'
@@ -7,8 +7,14 @@ import { REREAD_BACKOFF, UNREADABLE_LOST_MS, UNREADABLE_REPAIR_MS } from '../../
 /** Each attempt copies up to a whole segment, so a disk that fails the read-back gets few of them. */
 const READ_BACK_BACKOFF: BackoffPolicy = { firstMs: 5_000, maxMs: 300_000 }
 
+/** The delay before all voters are asked, while the leader alone can't help. */
+const WIDER_SEARCH_BACKOFF: BackoffPolicy = { firstMs: 2_000, maxMs: 8_000 }
+
 export class RepairPacing {
   #nowMs = 0
+  #progressedAtMs = 0
+  #widerSearches = 0
+  #searchedAtMs = 0
   /** Since when the replica has had unreadable bytes. Undefined if it has none. */
   #unreadableSinceMs: number | undefined
   #rereads = 0
@@ -18,6 +24,24 @@ export class RepairPacing {
 
   waited(ms: number): void {
     this.#nowMs += ms
+  }
+
+  progressed(): void {
+    this.#progressedAtMs = this.#nowMs
+    this.#widerSearches = 0
+  }
+
+  /** The time since the last progress. */
+  get idleMs(): number {
+    return this.#nowMs - this.#progressedAtMs
+  }
+
+  /** Whether to ask all voters now. If so, the next time is scheduled. */
+  takeWiderSearch(): boolean {
+    if (this.#nowMs < this.#searchedAtMs + backoffMs(WIDER_SEARCH_BACKOFF, this.#widerSearches + 1)) return false
+    this.#searchedAtMs = this.#nowMs
+    this.#widerSearches++
+    return true
   }
 
   /** Records whether the replica has unreadable bytes now. */

@@ -259,6 +259,7 @@ export class RaftGroupHarness {
         return this.confirms()
       },
       heal: () => tell('heal'),
+      toleratesDamage: () => false,
       failed: (what, error) => {
         tell(`${what} failed: ${String(error)}`)
         // A real node would exit here. Throwing would only cause an unhandled rejection.

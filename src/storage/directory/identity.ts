@@ -33,8 +33,7 @@ export async function readIdentity(
   const path = `${directory}/${IDENTITY_FILE}`
   const bytes = await readFileIfExists(disk, path)
   if (bytes === undefined) return undefined
-  const found = parse(new TextDecoder().decode(bytes))
-  if (found === undefined) throw new StoreError('corrupt', `${path} is not a valid identity file`)
+  const found = decodeIdentity(bytes, path)
   if (found.version > STORAGE_VERSION) {
     throw new StoreError(
       'corrupt',
@@ -43,6 +42,13 @@ export async function readIdentity(
   }
   const problem = unsupportedLevelProblem(known, found.level, directory)
   if (problem !== undefined) throw new StoreError('corrupt', problem)
+  return found
+}
+
+/** Throws StoreError if the file is invalid. */
+export function decodeIdentity(bytes: Uint8Array, path: string): DirectoryIdentity & { readonly version: number } {
+  const found = parse(new TextDecoder().decode(bytes))
+  if (found === undefined) throw new StoreError('corrupt', `${path} is not a valid identity file`)
   return found
 }
 

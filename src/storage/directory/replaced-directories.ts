@@ -7,6 +7,7 @@ import { tryParseJson } from '../../base/try-parse.ts'
 import type { Disk } from '../../env/disk.ts'
 import { json } from '../../protocol/json.ts'
 import { readFileIfExists, writeFileAtomically } from '../files.ts'
+import type { CheckedFile } from '../scrub/scrub-target.ts'
 import { StoreError } from '../store.ts'
 
 export const REPLACED_DIRECTORIES_FILE = 'replaced.json'
@@ -45,7 +46,23 @@ export class ReplacedDirectories {
 
   /** Records replacements, ignoring those that are not newer than the known ones. Durable when it resolves. */
   accept(directoryIds: readonly string[]): Promise<void> {
-    const written = this.#writing.then(() => this.#write(directoryIds))
+    return this.#enqueue(() => this.#write(directoryIds))
+  }
+
+  get checked(): CheckedFile {
+    return {
+      name: REPLACED_DIRECTORIES_FILE,
+      isExpected: () => this.#byVoter.size > 0,
+      check: (bytes, path) => parse(new TextDecoder().decode(bytes), path),
+      rewrite: () =>
+        this.#enqueue(() =>
+          writeFileAtomically(this.#disk, this.#directory, REPLACED_DIRECTORIES_FILE, encode(this.all)),
+        ),
+    }
+  }
+
+  #enqueue(write: () => Promise<void>): Promise<void> {
+    const written = this.#writing.then(write)
     // Only this caller receives the error; later writes still run.
     this.#writing = written.catch(() => undefined)
     return written

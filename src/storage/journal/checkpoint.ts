@@ -38,7 +38,7 @@ const RELEASED_VERSION = 3
  */
 const VERSION = 4
 const MAGIC = 0x43484350
-const HEAD_BYTES = 16
+export const CHECKPOINT_HEADER_BYTES = 16
 const LOG_BYTES_ESTIMATE = 512
 /** The encoded size of one tail append. A segment's entry is slightly smaller. */
 const PIECE_BYTES = 52
@@ -74,7 +74,7 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
   const { cursor, state } = checkpoint
   const body = new ByteWriter(estimatedBytes(state))
   // Reserve space for the header, which is filled in last.
-  body.bytes(new Uint8Array(HEAD_BYTES))
+  body.bytes(new Uint8Array(CHECKPOINT_HEADER_BYTES))
   const version = versionOf(state)
   body.u32(cursor.generation.number)
   body.u32(cursor.generation.salt)
@@ -91,12 +91,12 @@ export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
     encodeHardState(body, tombstone)
   }
   const bytes = body.view()
-  const head = new ByteWriter(HEAD_BYTES)
+  const head = new ByteWriter(CHECKPOINT_HEADER_BYTES)
   head.u32(MAGIC)
   head.u16(version)
   head.u16(0)
-  head.u32(bytes.length - HEAD_BYTES)
-  head.u32(crc32c(bytes.subarray(HEAD_BYTES)))
+  head.u32(bytes.length - CHECKPOINT_HEADER_BYTES)
+  head.u32(crc32c(bytes.subarray(CHECKPOINT_HEADER_BYTES)))
   bytes.set(head.view())
   return bytes
 }
@@ -110,6 +110,16 @@ function estimatedBytes({ logs }: JournaledNodeState): number {
   for (const { tail, segments } of logs.values())
     bytes += LOG_BYTES_ESTIMATE + (tail.length + segments.length) * PIECE_BYTES
   return bytes
+}
+
+/** Returns what the header of a checkpoint that this build wrote says of its body, or undefined if the header is damaged. */
+export function checkpointBodyOf(header: Uint8Array): { readonly bytes: number; readonly crc: number } | undefined {
+  if (header.length < CHECKPOINT_HEADER_BYTES) return undefined
+  const head = new ByteReader(header)
+  const [magic, version] = [head.u32(), head.u16()]
+  if (magic !== MAGIC || version < PLAIN_VERSION || version > VERSION) return undefined
+  head.u16()
+  return { bytes: head.u32(), crc: head.u32() }
 }
 
 /** Throws FormatError on damage and on a newer version. */

@@ -28,6 +28,8 @@ export interface LiveJournalSlot extends JournalSlot {
 export interface ActiveJournalSlot extends LiveJournalSlot {
   /** Where the next frame goes. */
   position: number
+  /** The file's header, once its write has begun. */
+  header?: Uint8Array
 }
 
 export class JournalSlots {

@@ -20,7 +20,7 @@ import {
   type JournalDataRecord,
   type JournalRecord,
 } from './journal-record.ts'
-import type { JournalSlots } from './journal-slots.ts'
+import type { ActiveJournalSlot, JournalSlots } from './journal-slots.ts'
 import type { TailAppend } from '../cache/tail-append.ts'
 import type { JournalMetrics } from '../storage-metrics.ts'
 
@@ -173,8 +173,19 @@ export class JournalWriter {
           firstLsn: lsn,
         })
       : undefined
+    if (slotHead !== undefined) slot.header = slotHead
     const chunks = this.#chunks(frame, { slotHead, head: head.bytes, meta })
     return this.#write(slot.file, chunks, begun ? 0 : at, lsn)
+  }
+
+  /** Writes the header of the active file again, which the disk has corrupted. */
+  async rewriteHeader(slot: ActiveJournalSlot): Promise<void> {
+    if (slot !== this.#slots.active || slot.header === undefined) return
+    try {
+      await slot.file.writeDurably([slot.header], 0)
+    } catch (error) {
+      this.#host.fatal('the journal could not be written and synced', error)
+    }
   }
 
   async #write(

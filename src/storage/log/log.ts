@@ -255,6 +255,10 @@ export class Log implements StoredLog {
     return first === undefined ? undefined : { from: first.from, to: first.to }
   }
 
+  get damagedTo(): Offset {
+    return asOffset(this.damages.live.reduce((highest, { to }) => Math.max(highest, to), 0))
+  }
+
   get isUnreadable(): boolean {
     return this.damages.unreadable.length > 0
   }

@@ -23,6 +23,7 @@ import type { Snapshot, LogSnapshotStore, SnapshotListing, StoredLog } from '../
 const MAGIC = 0x4348534e
 const VERSION = 1
 const KEPT = 2
+export const SNAPSHOT_HEADER_BYTES = 28
 
 export class SnapshotFiles implements LogSnapshotStore {
   readonly #disk: Disk
@@ -107,6 +108,19 @@ export class SnapshotFiles implements LogSnapshotStore {
     return listing
   }
 
+  pathOf(at: Position): string {
+    return `${this.#directory}/${nameOf(at)}`
+  }
+
+  /** Deletes the damaged snapshots that a later, settled one among the `intact` makes unnecessary. Returns whether that was all of them. */
+  async removeSuperseded(damaged: readonly Position[], intact: readonly Position[]): Promise<boolean> {
+    await this.#last
+    const newest = intact.findLast((at) => this.#holds(at) && this.#isSettled(at))
+    const superseded = damaged.filter((at) => newest !== undefined && comparePositions(at, newest) < 0)
+    for (const at of superseded) await unlinkIfExists(this.#disk, this.pathOf(at))
+    return superseded.length === damaged.length
+  }
+
   /** Resolves when nothing is being written. */
   async idle(): Promise<void> {
     await this.#last
@@ -116,13 +130,17 @@ export class SnapshotFiles implements LogSnapshotStore {
     return this.#log.epochs.holds(at, this.#log.end.offset) && at.offset >= this.#log.localStart
   }
 
+  #isSettled(at: Position): boolean {
+    return this.#settled !== undefined && comparePositions(at, this.#settled) <= 0
+  }
+
   #isAhead(at: Position): boolean {
     return comparePositions(at, this.#log.end) > 0
   }
 
   async #read(at: Position, onDiskError: () => void): Promise<Snapshot | undefined> {
     try {
-      const file = await readFileIfExists(this.#disk, `${this.#directory}/${nameOf(at)}`)
+      const file = await readFileIfExists(this.#disk, this.pathOf(at))
       const bytes = file === undefined ? undefined : decodeSnapshot(file, at)
       if (file !== undefined && bytes === undefined) {
         this.#logger.warn('a snapshot is corrupt, or was written by a newer version', {
@@ -160,8 +178,7 @@ export class SnapshotFiles implements LogSnapshotStore {
   async #removeOld(): Promise<void> {
     const names = await this.#names()
     const held = names.filter((name) => this.#holds(positionOf(name)))
-    const isSettled = (name: string): boolean =>
-      this.#settled !== undefined && comparePositions(positionOf(name), this.#settled) <= 0
+    const isSettled = (name: string): boolean => this.#isSettled(positionOf(name))
     const settled = held.filter(isSettled)
     const others = held.filter((name) => !isSettled(name))
     const kept = new Set([...settled.slice(-KEPT), ...others.slice(0, 1), ...others.slice(-1)])
@@ -212,15 +229,23 @@ export function encodeSnapshot(at: Position, body: Uint8Array): Uint8Array {
 
 /** Returns the body, or undefined if the snapshot is damaged, is for another position, or has an unknown version. */
 export function decodeSnapshot(bytes: Uint8Array, at: Position): Uint8Array | undefined {
+  const expected = snapshotBodyOf(bytes, at)
+  if (expected === undefined) return undefined
+  const body = bytes.subarray(SNAPSHOT_HEADER_BYTES, SNAPSHOT_HEADER_BYTES + expected.bytes)
+  return body.length === expected.bytes && crc32c(body) === expected.crc ? body : undefined
+}
+
+/** Returns what a snapshot's header says of its body, or undefined as `decodeSnapshot` does. */
+export function snapshotBodyOf(
+  header: Uint8Array,
+  at: Position,
+): { readonly bytes: number; readonly crc: number } | undefined {
   try {
-    const input = new ByteReader(bytes)
+    const input = new ByteReader(header)
     if (input.u32() !== MAGIC || input.u16() !== VERSION) return undefined
     input.u16()
     if (input.i32() !== at.epoch || input.i64() !== at.offset) return undefined
-    const length = input.u32()
-    const crc = input.u32()
-    const body = input.bytes(length)
-    return crc32c(body) === crc ? body : undefined
+    return { bytes: input.u32(), crc: input.u32() }
   } catch (error) {
     if (error instanceof FormatError) return undefined
     throw error

@@ -1,5 +1,5 @@
-// The known damage in a log's segments (law R5), one range per segment. It is not persisted: after a restart, a read finds a flipped
-// bit again, and recovery finds a missing file.
+// The known damage in a log's segments (law R5), one range per segment. It is not persisted: after a restart, a read or the scrub
+// finds a flipped bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
 import type { LogStartOffsets } from '../log/start-offsets.ts'
@@ -30,10 +30,15 @@ export class LogDamage {
     return first
   }
 
-  /** The ranges above the local start offset in which a read has failed. */
-  get unreadable(): SegmentDamage[] {
+  /** The ranges that reach above the local start offset. */
+  get live(): SegmentDamage[] {
     const { localStart } = this.#starts
-    return [...this.#bySegment.values()].filter(({ to, failedRead }) => failedRead !== undefined && to > localStart)
+    return [...this.#bySegment.values()].filter(({ to }) => to > localStart)
+  }
+
+  /** The live ranges in which a read has failed. */
+  get unreadable(): SegmentDamage[] {
+    return this.live.filter(({ failedRead }) => failedRead !== undefined)
   }
 
   ofSegment(base: Offset): SegmentDamage | undefined {

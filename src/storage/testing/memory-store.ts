@@ -245,6 +245,10 @@ export class MemoryStoredLog implements StoredLog {
     this.#store.accepted()
   }
 
+  get damagedTo(): Offset {
+    return this.damage?.to ?? asOffset(0)
+  }
+
   /** Changes nothing: a test ends an outage by resetting `damage` and `isUnreadable`. */
   reread(): Promise<void> {
     return Promise.resolve()

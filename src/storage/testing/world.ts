@@ -9,7 +9,7 @@ import type { Env } from '../../env/env.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
-import { openStore, type OpenStoreOptions } from '../open-store.ts'
+import { type DiskStore, openStore, type OpenStoreOptions } from '../open-store.ts'
 import type { Store, StoredLog } from '../store.ts'
 import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from './batches.ts'
 
@@ -121,11 +121,11 @@ export class StoreTestMachine {
   }
 
   /** Starts opening the store without running the simulation, for tests that stall one of the steps. */
-  opening(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
+  opening(options: Partial<OpenStoreOptions> = {}): Promise<DiskStore> {
     return openStore(this.env, { ...SMALL_STORE_OPTIONS, directory: DIRECTORY, ...options })
   }
 
-  open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
+  open(options: Partial<OpenStoreOptions> = {}): Promise<DiskStore> {
     return this.do(this.opening(options))
   }
 
@@ -133,7 +133,7 @@ export class StoreTestMachine {
   async openAtLevel(
     options: Partial<OpenStoreOptions> = {},
     level: number = FeatureLevel.TRIMMED_INDEXES,
-  ): Promise<Store> {
+  ): Promise<DiskStore> {
     const store = await this.open(options)
     await this.do(store.raiseLevel(level))
     return store

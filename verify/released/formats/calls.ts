@@ -152,20 +152,20 @@ const healings: Conversation = {
             return answer
           },
         }
-        const options = { env: { timers: hurried() }, calls: counted, handOver: () => undefined }
+        const options = { env: { timers: hurried() }, calls: counted, ...REPAIRER_HOOKS }
         new ReplicaRepairer({ ...options, groupOf: () => replica(sick) }).heal(replica(sick))
       })
     }
     return learned
   },
   serve: (calls, hear) => {
-    const followers = new Map([[three, { answered: true, suspect: false, match: end }]])
+    const followers = new Map([one, three].map((node) => [node, { answered: true, suspect: false, match: end }]))
     const voterSet = { has: () => true, hasQuorum: () => true }
     const groupOf = (id: LogId): RaftGroup =>
       replica({
         id,
         voters,
-        raft: { role: 'leader', commit: end, followers, voters: voterSet },
+        raft: { role: 'leader', term, commit: end, followers, voters: voterSet },
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
           end: { offset: damage.to },
@@ -176,7 +176,7 @@ const healings: Conversation = {
           },
         },
       })
-    const options = { env: { timers: hurried() }, calls, handOver: () => undefined }
+    const options = { env: { timers: hurried() }, calls, ...REPAIRER_HOOKS }
     void new ReplicaRepairer({ ...options, groupOf })
   },
   heard: [
@@ -186,6 +186,8 @@ const healings: Conversation = {
   ],
   learned: [batch, 'forgotten'],
 }
+
+const REPAIRER_HOOKS = { handOver: () => undefined, buildOf: () => undefined, failed: () => undefined }
 
 function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => void) {
   const stored = {
@@ -204,8 +206,9 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
     stored,
     voters,
     healed,
+    repairChanged: healed,
     needsSnapshot: id === 'lacks a snapshot',
-    raft: { role: 'follower', leader: two, logStart: asOffset(0) },
+    raft: { role: 'follower', leader: two, logStart: asOffset(0), voters: { nodes: [] } },
     distrust: () => {
       learn(id)
       Object.assign(stored, { damage: undefined })

@@ -2,6 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { LagExclusionCounter, type LagExclusionCounterOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
+import { SCRUB_RPC } from '../../../src/admin/scrub/cluster-scrub.ts'
+import { DISCARD_PERMIT_RPC } from '../../../src/replication/loss/discard-permits.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../../../src/base/format-level.ts'
@@ -89,6 +91,15 @@ const skippedOffsets: WireMessageSample = async () => {
   return sent
 }
 
+const scrubPass = {
+  number: 2,
+  isRequested: true,
+  startedMs: 7,
+  verifiedBytes: 5,
+  findingCount: 1,
+  findings: [{ kind: 'segment', file: 'f' }],
+} as const
+
 const diskUsage: WireMessageSample = async () => {
   const { calls, sent } = loopback(23)
   const { disk, timers } = new Simulation(1).host('node').boot()
@@ -169,6 +180,18 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   ),
   ['rpc SKIPPED_OFFSETS', skippedOffsets],
   ['rpc DISK_USAGE', diskUsage],
+  exchange(DISCARD_PERMIT_RPC, { log: asLogId('a-0'), term: asLeaderEpoch(3) }, 'granted'),
+  exchange(
+    SCRUB_RPC,
+    { start: true },
+    {
+      isDirect: true,
+      running: { ...scrubPass, totalBytes: 9 },
+      last: { ...scrubPass, endedMs: 8 },
+      damageCount: 1,
+      damage: [{ file: 'f', from: 2, to: 3, state: 'waiting', reason: 'r' }],
+    },
+  ),
   // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
   exchange(BUILD_INFO_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),

@@ -9,7 +9,7 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import type { Position } from '../../base/position.ts'
 import { int32At } from '../../records/batch-header.ts'
-import { ByteReader, ByteWriter, FormatError } from '../../storage/byte-io.ts'
+import { ByteReader, ByteWriter, FormatError } from '../byte-io.ts'
 
 const MAGIC = 0x43485458
 const VERSION = 1

@@ -1,0 +1,119 @@
+// Lets damaged replicas discard their logs, one at a time (law R5). A replica that discards its log becomes a suspect, and two suspects
+// of three could never be healed. The leader first reads its own log, because the discarded one may hold the last intact copy of a batch.
+
+import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '../../base/brand.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
+import type { Timers } from '../../env/env.ts'
+import { Limiter } from '../../env/limiter.ts'
+import { sleepFor } from '../../env/retry.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
+import type { Progress } from '../../raft/progress.ts'
+import { type StoredLog, StoreError } from '../../storage/store.ts'
+import type { RaftGroup } from '../group/group.ts'
+import { mayDiscardReplicaLog } from './spare.ts'
+
+const ANSWERS = ['granted', 'verifying', 'refused'] as const
+export type DiscardAnswer = (typeof ANSWERS)[number]
+
+/** Asks the leader whether the caller may discard its log. A permit is valid only while the caller is still in `term`. */
+export const DISCARD_PERMIT_RPC = defineRpc({
+  name: 'DISCARD_PERMIT',
+  since: FeatureLevel.FIRST,
+  request: jsonBody(json.object({ log: json.logId, term: json.leaderEpoch })),
+  response: jsonBody(json.oneOf(...ANSWERS)),
+})
+
+const READ_BYTES = 1024 * 1024
+/** How long a verification of the leader's log counts. */
+const VERIFIED_MS = 10_000
+/** After this many requests were refused because of a permit that seems unused, the leader ends its term, which voids the permit. */
+const REFUSALS_MAX = 60
+
+export interface DiscardPermitsOptions {
+  readonly timers: Timers
+  readonly calls: RpcTransport
+  readonly groupOf: (id: LogId) => RaftGroup | undefined
+  readonly handOver: (group: RaftGroup) => void
+  readonly closing: AbortSignal
+  readonly failed: (error: unknown) => void
+}
+
+interface TermPermits {
+  readonly term: LeaderEpoch
+  verification: { isPassed: boolean } | undefined
+  /** The last permit. It is outstanding until its holder has recovered, because the leader can't know when the holder uses it. */
+  permit?: { readonly holder: NodeId; readonly progress: Progress; readonly recoveries: number; refusals: number }
+}
+
+export class DiscardPermits {
+  readonly #options: DiscardPermitsOptions
+  readonly #byGroup = new WeakMap<RaftGroup, TermPermits>()
+  readonly #verifications = new Limiter(1)
+
+  constructor(options: DiscardPermitsOptions) {
+    this.#options = options
+    DISCARD_PERMIT_RPC.serve(options.calls, ({ log, term }, from) => {
+      const group = options.groupOf(log)
+      return group?.raft.term === term ? this.request(group, from) : 'refused'
+    })
+  }
+
+  request(group: RaftGroup, from: NodeId, { verifiesLog = true } = {}): DiscardAnswer {
+    const { raft, stored } = group
+    const progress = raft.followers.get(from)
+    const isIntact = stored.damage === undefined && !group.needsSnapshot
+    if (progress === undefined || !isIntact || !mayDiscardReplicaLog(group, from)) return 'refused'
+    const permits = this.#permitsOf(group)
+    if (this.#isHeldByOther(group, from)) {
+      if (++permits.permit!.refusals % REFUSALS_MAX === 0) this.#options.handOver(group)
+      return 'refused'
+    }
+    if (verifiesLog && permits.verification === undefined) this.#verify(stored, permits).catch(this.#options.failed)
+    if (verifiesLog && permits.verification?.isPassed !== true) return 'verifying'
+    permits.permit = { holder: from, progress, recoveries: progress.recoveries, refusals: 0 }
+    return 'granted'
+  }
+
+  /** Whether another replica than `node` may still use a permit, or has not recovered from using it. */
+  #isHeldByOther(group: RaftGroup, node: NodeId): boolean {
+    const { permit } = this.#permitsOf(group)
+    if (permit === undefined || permit.holder === node) return false
+    const progress = group.raft.followers.get(permit.holder)
+    return progress === permit.progress && progress.recoveries === permit.recoveries
+  }
+
+  #permitsOf(group: RaftGroup): TermPermits {
+    const { term } = group.raft
+    if (this.#byGroup.get(group)?.term !== term) this.#byGroup.set(group, { term, verification: undefined })
+    return this.#byGroup.get(group)!
+  }
+
+  async #verify(stored: StoredLog, permits: TermPermits): Promise<void> {
+    const { timers, closing } = this.#options
+    const verification = { isPassed: false }
+    permits.verification = verification
+    verification.isPassed = await this.#verifications.within(() => isReadable(stored))
+    await sleepFor(timers, VERIFIED_MS, closing)
+    permits.verification = undefined
+  }
+}
+
+/** Reads the whole local log. The log records any damage that this finds. */
+async function isReadable(stored: StoredLog): Promise<boolean> {
+  const below = stored.end.offset
+  try {
+    for (let next = 0; Math.max(next, stored.localStart) < below;) {
+      const read = await stored.read({ from: asOffset(Math.max(next, stored.localStart)), below, maxBytes: READ_BYTES })
+      read.release?.()
+      if (read.bytes === 0) return false
+      next = read.next
+    }
+    return true
+  } catch (error) {
+    if (error instanceof StoreError) return false
+    throw error
+  }
+}

@@ -1,0 +1,83 @@
+// What one replica's repair has learned, and what the replica may do while the repair is stuck (law R5). Corruption of committed records
+// that nobody has noticed stops nothing, so noticing it must not stop a partition for good either.
+
+import type { NodeId } from '../../base/brand.ts'
+import type { RaftGroup } from '../group/group.ts'
+import type { DiscardAnswer } from './discard-permits.ts'
+import type { FetchRangeResponse } from './fetch-range.ts'
+import { RepairPacing } from './repair-pacing.ts'
+
+/**
+ * - `repairing`: the repair has begun recently, or makes progress.
+ * - `waiting`: it needs something that is missing now, such as a replica that is down.
+ * - `unrepairable`: no replica can supply the records.
+ */
+export const REPAIR_STATES = ['repairing', 'waiting', 'unrepairable'] as const
+export type RepairState = (typeof REPAIR_STATES)[number]
+
+export type DamagedActivity = 'acknowledging' | 'leading'
+
+/** How long a repair may make no progress before its state says so. The first is shorter, because every voter has responded. */
+const UNREPAIRABLE_MS = 10_000
+const WAITING_MS = 45_000
+
+export class ReplicaRepair {
+  readonly pacing = new RepairPacing()
+  readonly #group: Pick<RaftGroup, 'raft' | 'stored'>
+  /** The replicas whose last response reported corruption of their own. */
+  readonly #corrupt = new Set<NodeId>()
+  /** Only committed records are compacted, so the other replicas' compaction shows a commit that a restart has forgotten. */
+  #compactedBelow = 0
+  #permit: DiscardAnswer | undefined
+  #wasStuck = false
+  #wasStranded = false
+
+  constructor(group: Pick<RaftGroup, 'raft' | 'stored'>) {
+    this.#group = group
+  }
+
+  get state(): RepairState {
+    const { idleMs } = this.pacing
+    if (this.#isStranded && idleMs >= UNREPAIRABLE_MS) return 'unrepairable'
+    return idleMs >= WAITING_MS && this.#permit !== 'verifying' ? 'waiting' : 'repairing'
+  }
+
+  isCorrupt(node: NodeId): boolean {
+    return this.#corrupt.has(node)
+  }
+
+  heard(node: NodeId, { isCorrupt, tombstonesRemovedBelow }: FetchRangeResponse): void {
+    if (isCorrupt) this.#corrupt.add(node)
+    else this.#corrupt.delete(node)
+    this.#compactedBelow = Math.max(this.#compactedBelow, tombstonesRemovedBelow)
+  }
+
+  /** Records the leader's answer to a request for a permit. Returns true if it differs from the last one. */
+  asked(permit: DiscardAnswer): boolean {
+    const isNew = permit !== this.#permit
+    this.#permit = permit
+    return isNew
+  }
+
+  /** Records that no voter could help. Returns true the first time that all of them have turned out to be corrupt. */
+  stuck(): boolean {
+    this.#wasStuck = true
+    if (this.#wasStranded || !this.#isStranded) return false
+    this.#wasStranded = true
+    return true
+  }
+
+  allows(activity: DamagedActivity): boolean {
+    if (this.#isStranded) return true
+    const { raft, stored } = this.#group
+    if (activity === 'leading' || !this.#wasStuck || stored.isUnreadable) return false
+    return stored.damagedTo <= Math.max(raft.commit.offset, stored.tombstonesRemovedBelow, this.#compactedBelow)
+  }
+
+  /** True if every voter has corrupt data. No intact replica can lead then, so this one works on as a sole voter does. */
+  get #isStranded(): boolean {
+    const { raft, stored } = this.#group
+    if (!this.#wasStuck || stored.isUnreadable) return false
+    return raft.voters.nodes.every((node) => node === raft.self || this.#corrupt.has(node))
+  }
+}

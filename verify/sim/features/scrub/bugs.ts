@@ -1,0 +1,39 @@
+// Planted bugs in scrubbing, and in the repair of what it finds.
+
+import { SimInode } from '../../../../src/env/sim/sim-inode.ts'
+import { DiscardPermits } from '../../../../src/replication/loss/discard-permits.ts'
+import { ScrubProgressFile } from '../../../../src/storage/scrub/scrub-progress.ts'
+import { SegmentScrub } from '../../../../src/storage/scrub/scrub-segments.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replaceMethod } from '../../world/replace.ts'
+
+export const SCRUB_BUGS: readonly Bug[] = [
+  {
+    name: 'scrub-skips-oldest-segment',
+    what: "a scrub ignores damage in a log's oldest segment",
+    plant: () =>
+      replaceMethod(SegmentScrub.prototype, 'examine', (_self, original, [offset]) =>
+        offset === 0 ? Promise.resolve() : original(offset),
+      ),
+  },
+  {
+    name: 'scrub-starts-over',
+    what: "a restart resets the scrub's cursor",
+    plant: () =>
+      replaceMethod(ScrubProgressFile.prototype, 'load', async (_self, original) => {
+        const state = await original()
+        if (state?.running) Object.assign(state.running.cursor, { incarnation: 0, offset: 0, position: 0 })
+        return state
+      }),
+  },
+  {
+    name: 'scrub-reads-the-cache',
+    what: 'a scrub reads the page cache instead of the disk',
+    plant: () => replaceMethod(SimInode.prototype, 'readDirect', (self, _original, args) => self.read(...args)),
+  },
+  {
+    name: 'every-replica-may-discard',
+    what: 'R5: a leader lets a second replica discard its log',
+    plant: () => replaceMethod(DiscardPermits.prototype, 'request', () => 'granted' as const),
+  },
+]
