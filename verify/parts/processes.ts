@@ -14,7 +14,7 @@ function queryPart(seed: number): Part {
   const always = [
     slot(75, queryTests('confinement')),
     slot(100, query('random.ts --bugs')),
-    slot(15, query('faults.ts --bugs')),
+    slot(20, query('faults.ts --bugs')),
   ]
   return {
     name: 'query',
@@ -58,7 +58,7 @@ const CLIENTS: Part = {
     slot(100, compat(MAIN_CLIENTS)),
     slot(340, ...CLIENT_SUITES),
     slot(
-      260,
+      380,
       compat('link-metadata mirror'),
       ...shares(compat('migration'), 6),
       ...shares(compat('ecosystem'), 3),
@@ -90,8 +90,10 @@ const FAILURES = [
   'leader-kill cascade two-at-once all-at-once',
   'rolling rolling-restart told-to-stop',
   'pause partition lone-replica refusals',
-  'journal-damage full-disks idempotence securing',
+  'journal-damage full-disks securing',
 ]
+/** Only every second round of this scenario kills a leader, every fifth fills a disk, and every tenth fills all of them. */
+const idempotence = (args: string): Command => scenarios('failures', 'idempotence', args)
 const UPGRADES = ['upgrade', 'upgrade-from-0.3-rc', 'upgrade-from-0.2', 'upgrade-from-0.1']
 
 function failuresPart(seed: number): Part {
@@ -100,8 +102,17 @@ function failuresPart(seed: number): Part {
   return {
     name: 'failures',
     what: 'real processes killed, paused, cut off and upgraded under real clients',
-    gate: [slot(25, kill(5)), slot(570, oneClient(FAILURES.join(' '))), slot(230, ...UPGRADES.map(oneClient))],
-    soak: [kill(20), ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names))],
+    gate: [
+      slot(25, kill(5)),
+      slot(560, oneClient(FAILURES.join(' '))),
+      slot(40, idempotence(`--repeat 5 --rotate ${seed}`)),
+      slot(270, ...UPGRADES.map(oneClient)),
+    ],
+    soak: [
+      kill(20),
+      idempotence('--repeat 10'),
+      ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
+    ],
     sample: [task('kill', '--cycles 3 --seed 1'), task('failures', '--short')],
   }
 }
@@ -114,9 +125,9 @@ function chaosPart(seed: number): Part {
     gate: [
       slot(75, seeded('mixed --minutes 1')),
       slot(15, seeded('disk-full')),
-      slot(25, seeded('disaster')),
+      slot(30, seeded('disaster')),
       slot(30, seeded('exactly-once')),
-      slot(355, task('chaos-bugs')),
+      slot(400, task('chaos-bugs')),
     ],
     soak: [
       ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10'].map(seeded),
@@ -132,7 +143,7 @@ export const processParts = (seed: number): Part[] => [
   {
     name: 'timing',
     what: 'what must happen within a real time: stops, timers, HTTP timeouts and the detection of a lost peer',
-    ...whole(30, TIMING),
+    ...whole(35, TIMING),
     sample: [TIMING],
   },
   queryPart(seed),

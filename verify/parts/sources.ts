@@ -28,7 +28,8 @@ export function sourceParts(seed: number): Part[] {
     task('mutants', `--target ${target} --sample ${count} ${more}`)
   // A mutant without a recorded result may be equivalent, which takes a reader to decide. So the seed draws only from the known ones.
   const known = `--known --sample-seed ${seed}`
-  const knownMutants = [mutants('storage', 20, known), mutants('raft', 50, known)]
+  const storageMutants = mutants('storage', 20, known)
+  const raftMutants = mutants('raft', 50, known)
   return [
     {
       name: 'lint',
@@ -46,7 +47,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'released',
       what: 'the data directories, buckets and backups of released builds open whole',
-      ...whole(30, OPEN_FIXTURES),
+      ...whole(35, OPEN_FIXTURES),
       sample: [OPEN_FIXTURES],
       isCpuBound: true,
     },
@@ -60,7 +61,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'schemas',
       what: "the schema formats against Apache Avro's checker and protoc; their parsers and decoders fuzzed",
-      gate: [slot(15, schemaPairs), slot(15, fuzzSchemas(500))],
+      gate: [slot(30, schemaPairs), slot(15, fuzzSchemas(500))],
       soak: [schemaPairs, fuzzSchemas(2000)],
       sample: [node('verify/schemas/fuzz.ts --seeds 200')],
       isCpuBound: true,
@@ -68,7 +69,7 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'storage',
       what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
-      gate: [slot(75, fuzzStorage(500)), slot(20, histories(20))],
+      gate: [slot(75, fuzzStorage(500)), slot(15, histories(20))],
       soak: [fuzzStorage(10_000), histories(60)],
       sample: [task('fuzz', '--seeds 100 --jobs 1')],
       isCpuBound: true,
@@ -83,8 +84,9 @@ export function sourceParts(seed: number): Part[] {
     {
       name: 'mutants',
       what: 'the tests notice a seeded sample of the mutations of storage and Raft',
-      gate: knownMutants.map((command) => slot(65, command)),
-      soak: [...knownMutants, mutants('storage', 30), mutants('raft', 120)],
+      // About every second sample of Raft has a mutant that hangs its tests until their timeout.
+      gate: [slot(85, storageMutants), slot(130, raftMutants)],
+      soak: [storageMutants, raftMutants, mutants('storage', 30), mutants('raft', 120)],
       sample: [],
     },
   ]

@@ -64,7 +64,7 @@ for (const [task, folder] of Object.entries(RUNNERS)) {
             command
               .slice(3)
               .join(' ')
-              .replaceAll(/--(rotate|share|only) \S+|--scenario/g, '')
+              .replaceAll(/--(rotate|repeat|share|only) \S+|--scenario/g, '')
               .match(/\S+/g) ?? [],
         )
         .toSorted()
