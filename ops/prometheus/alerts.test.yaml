@@ -498,6 +498,8 @@ tests:
       - { series: 'process_resident_memory_bytes{job="chronik", instance="a"}', values: 900000000x60 }
       - { series: 'process_resident_memory_bytes{job="other", instance="a"}', values: 3000000000x60 }
       - { series: 'process_resident_memory_bytes{job="chronik", instance="memory-ill"}', values: 3000000000x60 }
+      - { series: 'chronik_memory_budget_bytes{job="chronik", instance="a"}', values: 1100000000x60 }
+      - { series: 'chronik_memory_budget_bytes{job="chronik", instance="memory-ill"}', values: 3200000000x60 }
       - { series: 'process_start_time_seconds{job="chronik", instance="a"}', values: 1x10 2x50 }
       - { series: 'process_start_time_seconds{job="chronik", instance="restarts-ill"}', values: 1x10 2x5 3x5 4x40 }
     promql_expr_test:

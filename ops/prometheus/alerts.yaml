@@ -465,12 +465,12 @@ groups:
           runbook: docs/operations/alerts.md#chronikdescriptorslow
 
       - alert: ChronikMemoryHigh
-        expr: max without (shard) (process_resident_memory_bytes{job=~"chronik.*"}) > 2 * 1024 * 1024 * 1024
+        expr: max without (shard) (process_resident_memory_bytes{job=~"chronik.*"} > 0.9 * chronik_memory_budget_bytes)
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory"
-          description: This is more than a node should use with the default limits.
+          description: This is more than 90% of the node's memory budget.
           runbook: docs/operations/alerts.md#chronikmemoryhigh
 
       - alert: ChronikRestarting

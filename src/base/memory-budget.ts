@@ -21,20 +21,26 @@ interface ShareRule {
 
 const RULES = {
   /** Open client connections. */
-  connections: { percent: 18, isOnHeap: true },
+  connections: { percent: 8, isOnHeap: true },
+  /** What connections have read before `requests` admits it. */
+  socketInput: { percent: 5 },
   /** Requests that are arriving or in flight. */
   requests: { percent: 12, bytesMax: 256 * MIB },
+  /** The objects that in-flight requests were decoded into. */
+  decodedRequests: { percent: 5, isOnHeap: true },
   /** Responses that are being built or that clients have not read yet. */
   responses: { percent: 12, bytesMax: 1024 * MIB },
   fetchSessions: { percent: 2, isOnHeap: true },
   /** The newest records of all partitions. */
-  tailCache: { percent: 9, bytesMax: 64 * MIB },
+  tailCache: { percent: 6, bytesMax: 64 * MIB },
   /** Buffer pools and read-ahead. */
-  storageBuffers: { percent: 6, bytesMax: 128 * MIB },
-  tieredReads: { percent: 6, bytesMax: 64 * MIB },
+  storageBuffers: { percent: 5, bytesMax: 112 * MIB },
+  /** The keys of the log that is being compacted. */
+  compaction: { percent: 6, bytesMax: 128 * MIB },
+  tieredReads: { percent: 4, bytesMax: 64 * MIB },
   shareReads: { percent: 3, bytesMax: 64 * MIB },
   /** Batches that are queued for other nodes. */
-  replication: { percent: 4, bytesMax: 256 * MIB },
+  replication: { percent: 4, bytesMax: 2048 * MIB },
   /** The bodies of HTTP requests and responses. */
   http: { percent: 4, bytesMax: 256 * MIB },
   /** The state of idempotent and transactional producers, over all replicas. */

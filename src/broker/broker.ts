@@ -45,8 +45,7 @@ import { type RemoteLogFactory, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
-import { FramePool } from './connection/frame-pool.ts'
-import { type RequestBudgets, createRequestBudgets } from './connection/request-budget.ts'
+import { ClientMemory } from './connection/client-memory.ts'
 import { RequestMetrics } from './request-metrics.ts'
 import type { Services } from './services.ts'
 import { TokenSecrets } from './token-secrets.ts'
@@ -111,7 +110,7 @@ export class Broker {
   readonly #balance: LeaderBalancer
   readonly #logins: ListenerSaslRegistry
   readonly #revocations: RevokedSessionCloser
-  readonly #budgets: RequestBudgets
+  readonly #memory: ClientMemory
   readonly #throttling: Throttling
 
   constructor(options: BrokerOptions) {
@@ -126,9 +125,9 @@ export class Broker {
     this.share = this.#services.share
     this.registry = this.#services.registry
     this.#balance = new LeaderBalancer({ env, host, metadata: controller })
-    this.#housekeeping = new Housekeeping(this.#services)
-    this.#budgets = createRequestBudgets(config['chronik.inflight.bytes.max'])
-    options.memory.track('requests', () => this.stats().requestBytes)
+    this.#housekeeping = new Housekeeping(this.#services, options.memory.bytesOf('compaction'))
+    this.#memory = new ClientMemory(env, options.memory, config['chronik.inflight.bytes.max'])
+    options.memory.track('shareReads', () => this.share.readCacheBytes)
     const apis = [
       ...servedApis(this.#services),
       ...linkApis(this.#services),
@@ -138,6 +137,7 @@ export class Broker {
     const dispatcher = new Dispatcher({
       apis,
       authorizer,
+      limits: this.#memory.requestCostLimits,
       log: env.log,
       metrics: counting,
       isStale: () => this.cluster.isStale,
@@ -148,8 +148,8 @@ export class Broker {
       clock: env.clock,
       timers: env.timers,
       dispatcher,
-      budgets: this.#budgets,
-      framePool: new FramePool(env.host),
+      memory: this.#memory,
+      endLongPolls: () => this.#services.longPolls.expire(),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => {
@@ -269,7 +269,7 @@ export class Broker {
     for (const listener of this.#listeners) connections += listener.connectionCount
     return {
       connections,
-      requestBytes: Object.values(this.#budgets).reduce((sum, { bytes }) => sum + bytes, 0),
+      requestBytes: this.#memory.requestBytes,
       fetchSessions: this.#services.fetchSessions.size,
       waiting: this.#services.deadlines.size + this.#services.longPolls.size,
     }
@@ -284,6 +284,7 @@ export class Broker {
     // Long polls return the data they have.
     this.#services.longPolls.expire()
     await Promise.all(closing)
+    this.#memory.responses.close()
     this.#throttling.close()
     this.#balance.close()
     this.#logins.close()
@@ -328,6 +329,7 @@ function openServices(
       timers: env.timers,
       random: env.random,
       slotsMax: controller.brokerConfigs()['max.incremental.fetch.session.cache.slots'],
+      memory: options.memory,
     }),
     producerIds,
     producerIdThrottle,

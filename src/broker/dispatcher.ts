@@ -3,11 +3,12 @@
 
 import { assert } from '../base/assert.ts'
 import { stackOfError } from '../base/error-text.ts'
+import type { BoundLog } from '../env/bound-log.ts'
 import type { Logger } from '../env/env.ts'
 import { API_KEYS, API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { compileErrorCodeFinder } from '../protocol/error-fields.ts'
-import { MissingBytes, ProtocolError } from '../protocol/errors.ts'
+import { MessageTooLargeError, MissingBytes, ProtocolError } from '../protocol/errors.ts'
 import { decodeApiKeyAndVersion, readRequestHeader, type RequestHeader } from '../protocol/headers.ts'
 import type { MessageFormat } from '../protocol/message.ts'
 import { Reader } from '../protocol/reader.ts'
@@ -24,6 +25,7 @@ import {
 } from './handler.ts'
 import type { ConnectionQuotas } from './quotas/client-quotas.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
+import { ANSWERED_ONCE_PER_NAME, withoutRepeatedNames } from './repeated-names.ts'
 import type { RequestMetricsRecorder, RequestMetrics } from './request-metrics.ts'
 import { isWrongBrokerError } from './connection/misrouted-client.ts'
 
@@ -48,11 +50,23 @@ export interface HandlerResult {
 }
 
 export interface DispatchResult extends HandlerResult {
+  /** The number of array elements in the request. */
+  readonly elements: number
   /** Undefined if metrics are disabled. */
   readonly counted: RequestMetricsRecorder | undefined
 }
 
+/** What one request may cost, whatever its size. */
+export interface RequestCostLimits {
+  /** Array elements in a request. A request with more closes its connection. */
+  readonly elementsMax: number
+  /** The size of a response without its records. A larger one is replaced by INVALID_REQUEST. */
+  readonly responseBytesMax: number
+  readonly log: BoundLog
+}
+
 interface DispatchHooks {
+  readonly limits: RequestCostLimits
   readonly authorizer: Authorizer
   readonly log: Logger
   readonly respond: (answer: ConnectionReply) => void
@@ -104,6 +118,7 @@ export interface RequestOrigin extends Pick<
   | 'login'
   | 'isMisrouted'
   | 'onKeyedProduce'
+  | 'responses'
   | 'pendingFetches'
   | 'onConnectionClosed'
 > {
@@ -146,6 +161,7 @@ export function defineServedApi<Request, Response>(
   { minVersion = api.minVersion }: { readonly minVersion?: number } = {},
 ): ServedApi {
   const needed = typeof needs === 'object' && 'request' in needs ? needs.request : undefined
+  const dropsRepeats = ANSWERED_ONCE_PER_NAME.has(api.name)
   const findErrors = compileErrorCodeFinder(api.response.node)
   // The array and its callback are shared by all responses, because allocating them per response would cost more than finding the errors.
   const errors: number[] = []
@@ -159,9 +175,10 @@ export function defineServedApi<Request, Response>(
     advertisedMinVersion: api.minVersion,
     needs,
     examine: (beginning, version) => void api.request.read(beginning, version),
-    start(context, correlationId, body, { authorizer, log, respond, onAccepted, onError }) {
+    start(context, correlationId, body, { authorizer, limits, log, respond, onAccepted, onError }) {
       const { version, charge } = context
-      const request = api.request.read(body, version)
+      const decoded = api.request.read(body, version)
+      const request = dropsRepeats ? withoutRepeatedNames(decoded) : decoded
       const encode = (outcome: HandlerOutcome<Response>): ConnectionReply => {
         if (outcome === NO_REPLY) return EMPTY_CONNECTION_REPLY
         if (outcome === CLOSE_CONNECTION) return CLOSE
@@ -169,15 +186,16 @@ export function defineServedApi<Request, Response>(
         findErrors(outcome, note)
         if (onError !== undefined) errors.forEach(onError)
         const redirects = errors.some(isWrongBrokerError)
-        const chunks = encodeResponse(api, version, correlationId, outcome, handler.bufferBytes?.(outcome))
+        const bufferBytes = handler.bufferBytes?.(outcome)
+        const bytesMax = limits.responseBytesMax + (bufferBytes ?? 0)
+        const chunks = encodeResponse(api, version, correlationId, outcome, bufferBytes, bytesMax)
         return response(chunks, redirects, handler.onceSent?.(outcome))
       }
       const fail = (error: unknown): ConnectionReply => {
-        report(log, api.name, version, error)
         try {
-          return encode(handler.failed(request, ErrorCode.UNKNOWN_SERVER_ERROR, context))
+          return encode(handler.failed(request, report({ log, limits }, api.name, version, error), context))
         } catch (second) {
-          report(log, api.name, version, second)
+          report({ log, limits }, api.name, version, second)
           return CLOSE
         }
       }
@@ -233,8 +251,19 @@ function encodeWithThrottle<Response>(
   return throttleMs === 0 ? answer : { ...answer, throttleMs }
 }
 
-function report(log: Logger, api: string, version: number, error: unknown): void {
+/** Logs the failure, and returns the error code for the client. */
+function report(
+  { log, limits }: Pick<DispatchHooks, 'log' | 'limits'>,
+  api: string,
+  version: number,
+  error: unknown,
+): ErrorCode {
+  if (error instanceof MessageTooLargeError) {
+    limits.log.refused('a request with a very large response', 'chronik.memory.bytes', limits.responseBytesMax, { api })
+    return ErrorCode.INVALID_REQUEST
+  }
   log.error('a request failed unexpectedly', { api, version, error: stackOfError(error) })
+  return ErrorCode.UNKNOWN_SERVER_ERROR
 }
 
 function response(
@@ -254,6 +283,7 @@ export class Dispatcher {
   readonly #byKey: ReadonlyMap<number, ServedApi>
   readonly #apiVersions: ServedApi
   readonly #authorizer: Authorizer
+  readonly #limits: RequestCostLimits
   readonly #log: Logger
   readonly #metrics: RequestMetrics | undefined
   readonly #isStale: () => boolean
@@ -261,6 +291,7 @@ export class Dispatcher {
   constructor(options: {
     readonly apis: readonly ServedApi[]
     readonly authorizer: Authorizer
+    readonly limits: RequestCostLimits
     readonly log: Logger
     readonly metrics: RequestMetrics | undefined
     /** See `ClusterView.isStale`. */
@@ -273,6 +304,7 @@ export class Dispatcher {
     assert(apiVersions !== undefined, 'ApiVersions must be served')
     this.#apiVersions = apiVersions
     this.#authorizer = options.authorizer
+    this.#limits = options.limits
     this.#log = options.log
     this.#metrics = options.metrics
   }
@@ -287,7 +319,7 @@ export class Dispatcher {
 
   /** Like `admit`, but also decodes the part of the body that has arrived, so that garbage is almost always rejected early. */
   examine(beginning: Uint8Array, bytes: number): void {
-    const reader = new Reader(beginning, bytes)
+    const reader = new Reader(beginning, bytes).limitAsRequest(this.#limits.elementsMax)
     try {
       const header = readRequestHeader(reader)
       this.#find(header, bytes)?.examine(reader, header.apiVersion)
@@ -301,12 +333,12 @@ export class Dispatcher {
    * Produce request is valid only during this call (connection/frame-pool.ts).
    */
   start(frame: Uint8Array, from: RequestOrigin, respond: (answer: ConnectionReply) => void): DispatchResult {
-    const reader = new Reader(frame)
+    const reader = new Reader(frame).limitAsRequest(this.#limits.elementsMax)
     const header = readRequestHeader(reader)
     const { clientId, correlationId } = header
     const api = this.#find(header, frame.length)
     if (this.#isStale() && !SERVED_WHILE_STALE.has(header.apiKey)) {
-      return { answer: CLOSE, accepted: true, counted: undefined }
+      return { answer: CLOSE, accepted: true, counted: undefined, elements: 0 }
     }
     const known = api !== undefined
     const context = {
@@ -322,6 +354,7 @@ export class Dispatcher {
       connectedAtMs: from.connectedAtMs,
       onKeyedProduce: from.onKeyedProduce,
       isMisrouted: from.isMisrouted,
+      responses: from.responses,
       pendingFetches: from.pendingFetches,
       onConnectionClosed: from.onConnectionClosed,
     }
@@ -330,6 +363,7 @@ export class Dispatcher {
     const counted = this.#metrics?.begin(served.key, { bytes: frame.length, arrivedMs })
     const listening = {
       authorizer: this.#authorizer,
+      limits: this.#limits,
       log: this.#log,
       respond,
       onAccepted: from.onAccepted,
@@ -337,7 +371,7 @@ export class Dispatcher {
     }
     const { answer, accepted } = served.start(context, correlationId, known ? reader : new Reader(NO_BYTES), listening)
     counted?.accepted()
-    return { answer, accepted, counted }
+    return { answer, accepted, counted, elements: reader.elements }
   }
 
   /** Undefined for ApiVersions in a version that is not served. */

@@ -4,6 +4,7 @@
 
 import type { Bag } from '../base/bag.ts'
 import type { Requester } from '../security/authorizer.ts'
+import type { ResponseAccount } from './connection/response-memory.ts'
 import type { SaslLogin } from './login/login.ts'
 import type { RequestQuotaCharge } from './quotas/request-charge.ts'
 
@@ -54,6 +55,8 @@ export interface RequestContext extends Requester {
   readonly isMisrouted: () => boolean
   /** Reports an acknowledged produce request for several partitions, outside a transaction (`produce-coalescer.ts`). */
   readonly onKeyedProduce?: (() => void) | undefined
+  /** A handler reserves memory here before it reads records. */
+  readonly responses: ResponseAccount
   /** The connection's Fetch requests that have not completed. Each delays the responses to all later requests. */
   readonly pendingFetches: Bag<{ expedite(): void }>
   /** Calls `callback` once if the connection closes. Returns a function that unregisters it. */

@@ -56,6 +56,7 @@ interface PeriodicTask {
 
 export class Housekeeping {
   readonly #services: HousekeepingServices
+  readonly #keyBytesMax: number | undefined
   readonly #chores: readonly PeriodicTask[]
   readonly #timers = new Set<Timer>()
   /** Partitions whose retention is in progress. */
@@ -63,7 +64,9 @@ export class Housekeeping {
   readonly #freeingSpace = new Set<MaintainedPartition>()
   #closed = false
 
-  constructor(services: HousekeepingServices) {
+  /** `keyBytesMax` limits the memory of a compaction. */
+  constructor(services: HousekeepingServices, keyBytesMax?: number) {
+    this.#keyBytesMax = keyBytesMax
     this.#services = services
     const chore = (intervalMs: () => number, run: () => Promise<void>): PeriodicTask => ({
       intervalMs,
@@ -193,7 +196,7 @@ export class Housekeeping {
     for await (const partition of this.#iteratePartitions()) {
       if (!partition.isCompacted) continue
       try {
-        await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS))
+        await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS), this.#keyBytesMax)
       } catch (error) {
         failures.push(error)
       }

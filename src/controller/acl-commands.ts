@@ -72,21 +72,37 @@ export const aclCommands = {
   }),
 }
 
+/** Every filter's result lists its matches, so overlapping filters multiply the response. */
+const REPEATED_MATCHES_MAX = 100_000
+const TOO_MANY_MATCHES = `The earlier filters of this request overlap in more than ${REPEATED_MATCHES_MAX} ACLs`
+
+/** Returns each filter's matches, or undefined for the filters after `REPEATED_MATCHES_MAX` is reached. */
+function matchEach(
+  acls: MetadataState['accessRules'],
+  filters: readonly AclBindingFilter[],
+): (AclBinding[] | undefined)[] {
+  let matchCount = 0
+  return filters.map((filter) => {
+    if (matchCount - acls.size > REPEATED_MATCHES_MAX) return undefined
+    const matches = aclFilterProblem(filter) === undefined ? [...acls.matching(filter)] : []
+    matchCount += matches.length
+    return matches
+  })
+}
+
 async function deleteMatching(host: CommandHost, filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
   const found = await submitDecision(host, ({ accessRules }) => ({
     changes: [],
-    response: filters.map((filter) =>
-      aclFilterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [],
-    ),
+    response: matchEach(accessRules, filters),
   }))
   if (found.kind !== 'done') return filters.map(() => ({ ...resultOfFailedOutcome(found), rules: [] }))
-  const all = found.response.flat()
+  const all = found.response.flatMap((rules) => rules ?? [])
   const results = all.length === 0 ? [] : await setAcls(false).run(host, [all])
   let from = 0
   return filters.map((filter, i) => {
     const rules = found.response[i] ?? []
     const own = results.slice(from, (from += rules.length))
-    const problem = aclFilterProblem(filter)
+    const problem = found.response[i] === undefined ? TOO_MANY_MATCHES : aclFilterProblem(filter)
     if (problem !== undefined) return { ...commandError('INVALID_REQUEST', `${problem}.`), rules: [] }
     const refused = own.find(({ errorCode }) => errorCode !== COMMAND_OK.errorCode)
     return refused === undefined ? { ...COMMAND_OK, rules } : { ...refused, rules: [] }

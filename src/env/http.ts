@@ -15,6 +15,17 @@ export interface Http {
 export interface HttpListenOptions {
   readonly tls?: ListenTls | undefined
   readonly largeBodies?: LargeBodies | undefined
+  /** Absent: unsent responses have no limit. */
+  readonly memory?: HttpMemory | undefined
+}
+
+/** The memory of one listener. Large request bodies may take `bytesMax`, and so may the responses that clients have not read. */
+export interface HttpMemory {
+  readonly bytesMax: number
+  /** Called once, with a function that returns the bytes in use. */
+  track(usedBytes: () => number): void
+  /** Called when a connection is closed because its client does not read. */
+  onEvicted(): void
 }
 
 /** Allows bodies above HTTP_BODY_BYTES_MAX on some paths. Each listener buffers at most HTTP_LARGE_BODIES_BYTES_MAX of them. */

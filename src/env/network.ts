@@ -101,6 +101,8 @@ export interface Connection {
   write(chunks: readonly Uint8Array[], onTaken?: () => void): boolean
   /** The number of queued bytes not yet passed to the OS. */
   readonly pendingBytes: number
+  /** The total bytes that the OS has accepted. Present if `pendingBytes` falls only when a whole write is complete. */
+  readonly takenBytes?: number | undefined
   /** Stops reading until `resume`, so that TCP flow control slows the sender. */
   pause(): void
   resume(): void

@@ -381,11 +381,11 @@ export class Partition {
   }
 
   /** Compacts this replica's sealed segments, if the topic is compacted and enough of them is dirty. */
-  async compact(pause: () => Promise<void>): Promise<CompactionResult | undefined> {
+  async compact(pause: () => Promise<void>, keyBytesMax?: number): Promise<CompactionResult | undefined> {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
     const allow = (due: Offset): Offset => this.#allowedByTable('compaction', due)
-    return this.#compactor.run(this.config, pause, () => this.isCompacted, allow)
+    return this.#compactor.run(this.config, pause, () => this.isCompacted, allow, keyBytesMax)
   }
 
   /** Call periodically, so that a restart has little to replay even after a kill. Returns true if it began to write a file. */

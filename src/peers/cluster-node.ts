@@ -6,6 +6,7 @@ import type { NodeId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import type { FeatureLevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import { ProtocolError } from '../protocol/errors.ts'
@@ -52,6 +53,7 @@ export interface ClusterJoinOptions {
   readonly secret?: Uint8Array
   /** See TransportOptions. */
   readonly encryption?: PeerEncryptionMode
+  readonly memory?: MemoryBudget
   readonly frameBytesMax: number
   readonly handlers: ClusterHandlers
 }
@@ -138,6 +140,7 @@ export class ClusterNode {
       ...(secret === undefined ? {} : { secret }),
       ...(encryption === undefined ? {} : { encryption }),
       frameBytesMax,
+      memory: options.memory,
       clusterId: () => this.#formation?.clusterId,
       handlers: {
         onFrame: (from, lane, frame) => this.#onFrame(from, lane, frame, handlers),

@@ -51,9 +51,14 @@ function arrayCodec(element: ValueCodec, { flexible }: MessageVersion, options: 
       if (!checkLengthIsNonNull(reader, length, options)) return null
       reader.claimElements(length, elementBytesMin)
       if (length === 0) return []
+      const { enclosingBytes } = reader
       // Start with an array literal to save memory: many arrays have one element, and a push onto `[]` makes V8 allocate 17 slots.
       const values = [element.decode(reader)]
-      for (let i = 1; i < length; i++) values.push(element.decode(reader))
+      for (let i = 1; i < length; i++) {
+        reader.enclosingBytes = enclosingBytes
+        values.push(element.decode(reader))
+      }
+      reader.enclosingBytes = enclosingBytes
       return values
     },
     encode(writer, value) {

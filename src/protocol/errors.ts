@@ -10,6 +10,11 @@ export class MissingBytes extends Error {
   override readonly name = 'MissingBytes'
 }
 
+/** An encoded message exceeds the limit of its writer. */
+export class MessageTooLargeError extends Error {
+  override readonly name = 'MessageTooLargeError'
+}
+
 /**
  * A value cannot be encoded in the requested version: it is out of range, an illegal null, or a non-default value of a non-ignorable
  * field that the version lacks.

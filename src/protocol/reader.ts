@@ -14,6 +14,12 @@ export const STRING_BYTES_MAX = 0x7fff
 export const ARRAY_ELEMENTS_MAX = 1_000_000
 
 /**
+ * In a request, an element counts once more for every this many bytes of the strings that enclose it, such as its topic's name. Handlers
+ * repeat those in keys, records and messages.
+ */
+const ENCLOSING_BYTES_PER_ELEMENT = 512
+
+/**
  * Kafka's `Long.MAX_VALUE` as the number nearest to it (2⁶³). Only fields of type `int64OrMax` may hold it; every other
  * 64-bit value is a safe integer.
  */
@@ -24,9 +30,13 @@ const TWO_32 = 2 ** 32
 export class Reader {
   /** The field being read, used only in error messages. */
   field = ''
+  /** The bytes of the strings read so far in the enclosing structs. The array codec resets it for each element. */
+  enclosingBytes = 0
   readonly #bytes: Buffer
   #position = 0
-  #elementsLeft = ARRAY_ELEMENTS_MAX
+  #elements = 0
+  #elementsMax = ARRAY_ELEMENTS_MAX
+  #isRequest = false
   /** Reads stop here: the end of the message, or of the tagged field being read. */
   #end: number
   /** The smaller of `#end` and the number of bytes received. */
@@ -42,8 +52,20 @@ export class Reader {
     this.#readable = bytes.byteLength
   }
 
+  /** Applies the limits of a client's request. Stored messages must decode whatever the node's settings. */
+  limitAsRequest(elementsMax: number): this {
+    this.#elementsMax = elementsMax
+    this.#isRequest = true
+    return this
+  }
+
   get position(): number {
     return this.#position
+  }
+
+  /** The number of array elements so far. */
+  get elements(): number {
+    return this.#elements
   }
 
   get remaining(): number {
@@ -80,8 +102,12 @@ export class Reader {
   /** Checks the length of an array, each element of which takes at least `elementBytesMin`, before any of it is read. */
   claimElements(length: number, elementBytesMin: number): void {
     if (length * elementBytesMin > this.remaining) this.fail(`array of ${length} elements`)
-    this.#elementsLeft -= length
-    if (this.#elementsLeft < 0) this.fail(`more than ${ARRAY_ELEMENTS_MAX} array elements`)
+    const weight = this.#isRequest ? 1 + Math.floor(this.enclosingBytes / ENCLOSING_BYTES_PER_ELEMENT) : 1
+    this.#elements += length * weight
+    if (this.#elements <= this.#elementsMax) return
+    this.fail(
+      `more than ${this.#elementsMax} array elements${weight > 1 ? `, of which these count ${weight} times` : ''}`,
+    )
   }
 
   /** The rest of the message, not copied. */
@@ -181,6 +207,7 @@ export class Reader {
   string(length: number): string {
     if (length > STRING_BYTES_MAX) this.fail(`string of ${length} bytes`)
     if (length === 0) return ''
+    this.enclosingBytes += length
     const at = this.#take(length)
     const text = this.#bytes.toString('utf8', at, at + length)
     if (3 * length > STRING_BYTES_MAX && Buffer.byteLength(text) > STRING_BYTES_MAX) {

@@ -34,8 +34,9 @@ export function encodeResponse<Response, Input>(
   correlationId: number,
   body: Input,
   bufferBytes?: number,
+  allocatedBytesMax?: number,
 ): Uint8Array[] {
-  const writer = beginFrame(bufferBytes)
+  const writer = beginFrame(bufferBytes, allocatedBytesMax)
   encodeResponseHeader(writer, { apiKey: api.key, apiVersion: version }, correlationId)
   api.response.encodeTo(writer, body, version)
   return endFrame(writer)
@@ -64,8 +65,8 @@ export function decodeRequest<Request, Input>(
 }
 
 /** Reserves four bytes for the frame size, which `endFrame` fills in once it is known. */
-function beginFrame(bufferBytes?: number): Writer {
-  const writer = new Writer(bufferBytes)
+function beginFrame(bufferBytes?: number, allocatedBytesMax?: number): Writer {
+  const writer = new Writer(bufferBytes, allocatedBytesMax)
   writer.int32(0)
   return writer
 }

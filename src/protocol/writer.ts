@@ -2,7 +2,7 @@
 // copied, so a fetch response carries its records from the cache to the socket untouched; the
 // caller must not change them afterwards.
 
-import { EncodeError } from './errors.ts'
+import { EncodeError, MessageTooLargeError } from './errors.ts'
 import { INT64_MAX, STRING_BYTES_MAX } from './reader.ts'
 import { uuidBytes } from './uuids.ts'
 
@@ -24,8 +24,13 @@ export class Writer {
   /** The bytes of `#buffer` from here to `#position` are not yet in `#chunks`. */
   #start = 0
   #position = 0
+  readonly #allocatedBytesMax: number
+  #allocatedBytes: number
 
-  constructor(initialBytes = 256) {
+  /** A write throws MessageTooLargeError once the copied bytes need more than `allocatedBytesMax`. Referenced bytes do not count. */
+  constructor(initialBytes = 256, allocatedBytesMax = Infinity) {
+    this.#allocatedBytesMax = allocatedBytesMax
+    this.#allocatedBytes = initialBytes
     this.#buffer = Buffer.allocUnsafe(initialBytes)
   }
 
@@ -186,8 +191,11 @@ export class Writer {
   /** Reserves `size` bytes and returns their offset. This may replace `#buffer`, so call it before reading that field. */
   #reserve(size: number): number {
     if (this.#position + size > this.#buffer.length) {
+      const leftBytes = this.#allocatedBytesMax - this.#allocatedBytes
+      if (size > leftBytes) throw new MessageTooLargeError(`more than ${this.#allocatedBytesMax} bytes`)
       this.#seal()
-      this.#buffer = Buffer.allocUnsafe(Math.max(size, this.#buffer.length * 2))
+      this.#buffer = Buffer.allocUnsafe(Math.min(leftBytes, Math.max(size, this.#buffer.length * 2)))
+      this.#allocatedBytes += this.#buffer.length
       this.#start = 0
       this.#position = 0
     }

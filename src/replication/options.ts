@@ -2,6 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { FeatureLevelRange } from '../base/format-level.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import type { Store } from '../storage/store.ts'
@@ -29,6 +30,7 @@ export interface MultiRaftOptions extends StandaloneRaftOptions {
     readonly secret?: Uint8Array
     /** See TransportOptions. */
     readonly encryption?: PeerEncryptionMode
+    readonly memory?: MemoryBudget
   }
 }
 

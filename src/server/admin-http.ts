@@ -20,11 +20,12 @@ import { registryBodyLimits } from '../admin/registry-http.ts'
 import { SqlMetrics } from '../admin/sql/sql-metrics.ts'
 import { type RawConfigValues, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { parseHostPort } from '../base/hosts.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env, Timers } from '../env/env.ts'
-import type { AnswerHttp, LargeBodies } from '../env/http.ts'
+import type { AnswerHttp, HttpMemory, LargeBodies } from '../env/http.ts'
 import type { NetAddress, NetListener } from '../env/network.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import type { NodeHealthView } from '../health/verdict.ts'
@@ -72,6 +73,8 @@ export class AdminHttp {
     }
     options.onReadiness?.(() => state.readiness())
     metrics.read('gauge', READY, () => (state.readiness().ready ? 1 : 0))
+    let evictions = 0
+    metrics.read('counter', EVICTED, () => evictions)
     const { http } = options
     const config = resolveBrokerConfigs({ staticBroker: parts.given })
     const registryAddress = parseHostPort(config['chronik.schema.registry.address'])
@@ -105,9 +108,14 @@ export class AdminHttp {
       log: env.log,
     }
     const tls = certificates.http && { ...certificates.http.tls, onRefused: refusalLog(env) }
+    const memory: HttpMemory = {
+      bytesMax: parts.memory.bytesOf('http') / (registryAddress === undefined ? 1 : 2),
+      track: (usedBytes) => parts.memory.track('http', usedBytes),
+      onEvicted: () => evictions++,
+    }
     const open = async (at: NetAddress, answer: AnswerHttp, isLarge: LargeBodies['applies']) => {
       const largeBodies = registryBodyLimits(isLarge)
-      const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies })
+      const listen = () => new NodeHttp().listen(at, answer, { tls, largeBodies, memory })
       const listener = await (options.cluster ? listenWhenResolvable(env, at, listen) : listen())
       certificates.http?.onListening(listener)
       return listener
@@ -210,6 +218,10 @@ export class AdminHttp {
 const machineReadiness = (own: Readiness, { shard }: ChronikOptions, when?: ReadinessCriteria): Readiness =>
   own.ready && shard !== undefined ? shard.readinessOfOthers(when) : own
 
+const EVICTED = {
+  name: 'chronik_http_connections_evicted_total',
+  help: 'HTTP connections closed to stay within the memory budget',
+}
 const READY = {
   name: 'chronik_ready',
   help: 'Whether the node is ready to serve clients, as reported by /readyz: 1 or 0',
@@ -233,6 +245,7 @@ interface State {
 interface HttpParts {
   readonly env: Env
   readonly metrics: Metrics
+  readonly memory: MemoryBudget
   /** The static configs. */
   readonly given: RawConfigValues
   readonly authorizer: Authorizer

@@ -220,7 +220,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const authorizer = options.authorizer ?? createAuthorizer(startConfig, env, () => known.metadata?.image)
   const early = { env, given, metrics, closing }
   const certificates = await loadNodeCertificates({ ...early, listeners, http: options })
-  const http = await AdminHttp.open({ ...options, listeners }, { ...early, authorizer, certificates })
+  const http = await AdminHttp.open({ ...options, listeners }, { ...early, memory, authorizer, certificates })
   known.http = http
   closing.add('http', () => http.close())
   const whenRemoved = closing.mark()
@@ -234,6 +234,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
     dataDir,
     config,
     metrics,
+    memory,
     levels,
     file,
   })
@@ -259,6 +260,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
     closing,
     file,
     encryption,
+    memory,
     cluster: options.cluster,
     shards: options.shard?.count ?? 1,
     kafkaPorts: listeners.map(({ port, advertisedPort = port }) => advertisedPort),
@@ -314,6 +316,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     controller,
     metrics,
     closing,
+    memory: member.memory,
     bounds: options.tiering,
   })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))

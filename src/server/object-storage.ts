@@ -4,6 +4,7 @@
 
 import type { LogId, NodeId } from '../base/brand.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { TierState } from '../base/tier-state.ts'
 import type { Broker } from '../broker/broker.ts'
@@ -38,6 +39,7 @@ export interface ObjectStorageOptions {
   readonly store: ObjectStore
   readonly controller: MetadataView
   readonly metrics: Metrics
+  readonly memory: MemoryBudget
   readonly closing: CleanupStack
   readonly bounds?: TieringOverrides | undefined
 }
@@ -87,6 +89,7 @@ export class ObjectStorage {
       config: () => controller.brokerConfigs(),
       ...(bounds.partBytes === undefined ? {} : { partBytes: bounds.partBytes }),
     })
+    options.memory.track('tieredReads', () => this.#reading.cachedBytes)
     closing.add('reading from the object store', () => this.#reading.close())
   }
 

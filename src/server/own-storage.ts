@@ -3,6 +3,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { FeatureLevelRange } from '../base/format-level.ts'
+import { divideMemory, type MemoryBudget } from '../base/memory-budget.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MemberFile } from '../peers/membership/member-file.ts'
 import { internalTopicSpec } from '../controller/internal-topics.ts'
@@ -11,12 +12,12 @@ import type { Env } from '../env/env.ts'
 import { decodeRaftConfiguration } from '../replication/group/descriptor.ts'
 import { whyJournalDamageIsFatal } from '../replication/loss/suspect-replicas.ts'
 import { type DiskStore, openStore } from '../storage/open-store.ts'
-import { STORE_DEFAULTS } from '../storage/options.ts'
+import { BUFFER_BYTES_MAX, STORE_DEFAULTS, type StoreOptions } from '../storage/options.ts'
 import type { LogPriority, Store } from '../storage/store.ts'
 import { wrongOwnerError } from './members/node-identity.ts'
 import type { ChronikOptions } from './options.ts'
 
-export function openStorage(
+export async function openStorage(
   options: ChronikOptions,
   parts: {
     readonly levels: FeatureLevelRange
@@ -24,13 +25,15 @@ export function openStorage(
     readonly dataDir: string
     readonly config: BrokerConfigs
     readonly metrics: Metrics
+    readonly memory: MemoryBudget
     readonly file: MemberFile | undefined
   },
 ): Promise<DiskStore> {
-  const { env, dataDir, config, metrics, levels, file } = parts
+  const { env, dataDir, config, metrics, memory, levels, file } = parts
   const nodes = file?.list.members.length ?? options.cluster?.peers?.length ?? 1
-  return openStore(env, {
+  const store = await openStore(env, {
     levels,
+    ...bufferLimitsOf(memory),
     // Reserve free space for every shard, because shards share the file system and cannot see each other's pending writes.
     freeBytesMin: STORE_DEFAULTS.freeBytesMin * (options.shard?.count ?? 1),
     ...options.storage,
@@ -41,6 +44,19 @@ export function openStorage(
     maxOpenFiles: config['chronik.open.files.max'],
     onJournalDamage: (damage) => whyJournalDamageIsFatal(damage, nodes),
   })
+  memory.track('tailCache', () => store.stats().tailCacheBytes)
+  return store
+}
+
+function bufferLimitsOf(memory: MemoryBudget): Pick<StoreOptions, 'bufferScale' | 'dirtyBytesMax' | 'queuedBytesMax'> {
+  // Explicit settings must not lower these limits, so the shares are those of the plain division.
+  const { storageBuffers, tailCache, requests } = divideMemory(memory.bytes)
+  return {
+    bufferScale: storageBuffers / BUFFER_BYTES_MAX,
+    dirtyBytesMax: Math.min(STORE_DEFAULTS.dirtyBytesMax, tailCache),
+    // Backpressure must set in before appends are rejected, also on a node that follows two leaders besides its own producers.
+    queuedBytesMax: Math.min(STORE_DEFAULTS.queuedBytesMax, 3 * Math.max(requests, memory.bytesOf('requests'))),
+  }
 }
 
 /** The disk space priority of the log in `folder`, which is named `<topic>-<partition>.<incarnation>`. */

@@ -5,6 +5,7 @@ import type { FeatureLevelRange } from '../base/format-level.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { Voter } from '../base/voter.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
+import type { MemoryBudget } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import { encodeRaftConfiguration } from '../replication/group/descriptor.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
@@ -62,6 +63,7 @@ export interface ReplicationOptions {
   readonly kafkaPorts: readonly number[]
   readonly file: MemberFile | undefined
   readonly encryption: PeerEncryptionMode
+  readonly memory: MemoryBudget
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
   readonly levels: FeatureLevelRange
@@ -134,6 +136,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     cluster: {
       listen: cluster.raft,
       encryption: options.encryption,
+      memory: options.memory,
       peers: membership.peers,
       ...(cluster.secret === undefined ? {} : { secret: new TextEncoder().encode(cluster.secret) }),
     },

@@ -61,6 +61,10 @@ export class ShareManager {
     })
   }
 
+  get readCacheBytes(): number {
+    return this.#cache.bytes
+  }
+
   /** Returns statistics for the given partitions, or for all of the group's. Works from any node. */
   async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupStats> {
     const { errorCode, states } = await this.state.list(groupId, partitions)

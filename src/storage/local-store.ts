@@ -119,15 +119,15 @@ export class LocalStore implements Store {
     this.#files = new FileCache(disk, options.maxOpenFiles)
     this.#indexes = new IndexStore(disk, this.#files, env.log, options)
     this.#segments = new SegmentWriter(disk, this.#files, this.#logsDirectory)
-    this.#cache = new TailCache(host, options.tailCacheBytes)
+    this.#cache = new TailCache(host, options.tailCacheBytes, options.bufferScale)
     this.#rewrites = new CompactionRewrites(disk, (bytes) => this.#space.admitRewrite(bytes, 'compaction'))
     this.#repairs = new SegmentRepairs({
       disk,
       ensureDirectory: (path) => this.#segments.ensureDirectory(path),
       admit: (bytes) => this.#space.admitRewrite(bytes, 'repair'),
     })
-    const reader = new SegmentReader(env, this.#files, this.#indexes)
-    this.#reads = new LogReadPath(reader, new ReadAheadCache(timers, options.readAheadBytesMin))
+    const reader = new SegmentReader(env, this.#files, this.#indexes, options.bufferScale)
+    this.#reads = new LogReadPath(reader, new ReadAheadCache(timers, options.readAheadBytesMin, options.bufferScale))
     this.#space = new DiskSpaceManager({
       disk,
       timers,

@@ -37,6 +37,8 @@ export interface StoreOptions {
   readonly queuedBytesMax: number
   /** The size of the cache of recent batches. Dirty tails count against up to three quarters of it. */
   readonly tailCacheBytes: number
+  /** Scales the buffer pools and the read-ahead, which take `BUFFER_BYTES_MAX` at 1. */
+  readonly bufferScale: number
   /** The minimum read size for which a sequential reader gets read-ahead. */
   readonly readAheadBytesMin: number
   readonly maxOpenFiles: number
@@ -68,6 +70,9 @@ export interface StoreOptions {
 const KIB = 1024
 const MIB = 1024 * KIB
 
+/** The tail cache's two pools, the pool for reads, and the read-ahead. */
+export const BUFFER_BYTES_MAX = 112 * MIB
+
 export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   journalFileBytes: 32 * MIB,
   journalFirstFileBytes: 256 * KIB,
@@ -79,6 +84,7 @@ export const STORE_DEFAULTS: Omit<StoreOptions, 'directory'> = {
   dirtyBytesMax: 64 * MIB,
   queuedBytesMax: 256 * MIB,
   tailCacheBytes: 32 * MIB,
+  bufferScale: 1,
   readAheadBytesMin: 64 * KIB,
   maxOpenFiles: 2048,
   indexEntriesMax: 512 * 1024,

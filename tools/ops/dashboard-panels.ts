@@ -350,6 +350,15 @@ const processes: Row = {
       legend: '{{instance}} {{shard}}',
     }),
     chart(
+      'Memory shares',
+      'percentunit',
+      'How full each share of the memory budget is, on the node where it is fullest.',
+      {
+        expr: `max by (share) (chronik_memory_used_bytes{${at}} / chronik_memory_limit_bytes{${at}})`,
+        legend: '{{share}}',
+      },
+    ),
+    chart(
       'Event loop',
       's',
       'How long due work waits for the event loop.',

@@ -110,6 +110,7 @@ function failuresPart(seed: number): Part {
     ],
     soak: [
       kill(20),
+      node('bench/memory-budget.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
     ],

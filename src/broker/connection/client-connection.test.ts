@@ -336,14 +336,14 @@ test('an unexpected failure is returned and logged, and the connection stays ope
 })
 
 test('large requests are charged to the budget while they arrive, and wait for each other', async (t) => {
-  const rig = await rigFor(t, { configs: { 'chronik.inflight.bytes.max': '1000000' } })
+  const rig = await rigFor(t, { configs: { 'chronik.inflight.bytes.max': '2000000' } })
   await rig.createTopic('topic')
   const header = { correlationId: 1, clientId: 'large' }
   const request = produceRequest('topic', batchOf(['y'.repeat(600_000)]))
   const frame = Buffer.concat(encodeRequest(APIS.Produce, 9, header, request))
   const clients = await Promise.all(Array.from({ length: 6 }, () => rig.connect()))
   for (const client of clients) client.write(frame.subarray(0, 300_000))
-  // The budget admits two requests, because the request that crosses the limit is still admitted.
+  // First large requests may take half of the budget. That admits two, because the one that crosses the limit is still admitted.
   const two = 2 * (frame.length - 4)
   while (rig.broker.stats().requestBytes < two) await pause(1)
   await pause(30)

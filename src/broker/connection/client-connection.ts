@@ -9,9 +9,11 @@ import { ProtocolError } from '../../protocol/errors.ts'
 import { type ConnectionReply, EMPTY_CONNECTION_REPLY, type DispatchResult } from '../dispatcher.ts'
 import type { ConnectionMute } from '../quotas/mute.ts'
 import { Backpressure } from './backpressure.ts'
+import type { EvictionReason } from './client-memory.ts'
 import { ClientSession } from './client-session.ts'
 import { isUnacknowledgedProduce } from './closed-connection-backlog.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
+import type { InputHolder } from './input-memory.ts'
 import { MisroutedClientDetector } from './misrouted-client.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 import type { RequestBudget } from './request-budget.ts'
@@ -21,10 +23,13 @@ import { type QueuedResponse, ResponseQueue } from './response-queue.ts'
 /** The delay before closing the connection. A client that gets the error and the disconnect together misses the error, and retries. */
 const FAILED_AUTHENTICATION_DELAY_MS = 500
 
+/** A paused socket reads ahead by about `bytes`. It probably does if the connection already has `fromInputBytes` waiting. */
+const READ_AHEAD = { bytes: 64 * 1024, fromInputBytes: 16 * 1024 }
+
 const BACKLOG_FULL =
   'acks=0 requests were dropped: their connection closed, and too many requests from closed connections are already queued'
 
-export class ClientConnection {
+export class ClientConnection implements InputHolder {
   readonly remoteHost: string
   readonly session: ClientSession
   readonly #options: ClientConnectionOptions
@@ -45,6 +50,8 @@ export class ClientConnection {
   /** Set while the socket is closed and acks=0 requests are still queued. */
   #releaseBacklog: (() => void) | undefined
   #lastActiveMs: number
+  #inputBytes = 0
+  #hasProduced = false
 
   constructor(options: ClientConnectionOptions) {
     const { connection, clock, timers, limits } = options
@@ -53,7 +60,12 @@ export class ClientConnection {
     this.#lastActiveMs = clock.monotonicMs()
     const holdMsMax = limits.coalesceMsMax
     this.#coalescer = new ProduceCoalescer({ clock, timers, holdMsMax, onTimeout: this.#pump })
+    this.#responses = new ResponseQueue(options, {
+      resume: this.#pump,
+      onStalled: () => this.evict('unread_responses'),
+    })
     this.session = new ClientSession(options, {
+      responses: this.#responses.account,
       onKeyedProduce: this.#coalescer.onKeyedProduce,
       onAccepted: () => {
         this.#unaccepted = undefined
@@ -67,7 +79,6 @@ export class ClientConnection {
       },
     })
     this.#requests = new RequestQueue(options, this.session)
-    this.#responses = new ResponseQueue(connection, limits)
     this.#backpressure = new Backpressure(options)
     this.#mute = options.quotas?.mute(() => {
       this.#lastActiveMs = clock.monotonicMs()
@@ -116,6 +127,17 @@ export class ClientConnection {
     this.#options.connection.close()
   }
 
+  /** Closes the connection at once to free its memory. */
+  evict(reason: EvictionReason): void {
+    this.#options.onEvicted(this, reason)
+    this.#options.connection.destroy()
+    this.#end()
+  }
+
+  onInputEvicted(): void {
+    this.evict(this.#responses.hasBacklog ? 'unread_responses' : 'incomplete_request')
+  }
+
   /** Starts no more requests, and closes once the in-flight ones have completed. */
   finish(): void {
     this.#startHeldRequests()
@@ -160,6 +182,7 @@ export class ClientConnection {
     const requests = this.#requests
     for (let frame = requests.next; frame !== undefined; frame = requests.next) {
       if (this.#unaccepted !== undefined || !this.#hasCapacity) break
+      if (!this.#responses.admits(frame, requests.arrivedMs)) break
       const budget = requests.dequeue(frame)
       if (budget === undefined) break
       this.#start(frame, budget)
@@ -171,6 +194,19 @@ export class ClientConnection {
     else if (this.#releaseBacklog !== undefined) this.#end()
     else if (this.#hasCapacity && requests.reserveArriving()) this.#backpressure.resume()
     else this.#pause()
+    this.#chargeInput()
+  }
+
+  #chargeInput(): void {
+    const { isPaused } = this.#backpressure
+    // A producer that the node holds back is never closed for that, because backpressure must not cost it its connection.
+    const isHeldBack = isPaused && this.#hasProduced && !this.#responses.hasBacklog
+    const isExempt = isHeldBack || this.#state === 'closed' || this.#releaseBacklog !== undefined
+    let bytes = isExempt ? 0 : this.#requests.unbudgetedBytes
+    if (isPaused && bytes >= READ_AHEAD.fromInputBytes) bytes += READ_AHEAD.bytes
+    if (bytes === this.#inputBytes) return
+    this.#inputBytes = bytes
+    this.#options.memory.input.set(this, bytes)
   }
 
   #startHeldRequests(): void {
@@ -197,6 +233,8 @@ export class ClientConnection {
       return this.#rejectClient(error)
     }
     request.counted = started.counted
+    this.#hasProduced ||= request.isProduce
+    if (started.answer === undefined) this.#responses.chargeDecoded(request, started.elements)
     if (started.answer !== undefined) respond(started.answer)
     else if (!started.accepted) this.#unaccepted = request
   }
@@ -238,7 +276,7 @@ export class ClientConnection {
     if (!this.#isOpen || this.#intake === 'finishing') return this.#end()
     const backlog = this.#requests.queued.filter(isUnacknowledgedProduce)
     if (backlog.length === 0) return this.#end()
-    this.#releaseBacklog = this.#options.backlog.hold(backlog)
+    this.#releaseBacklog = this.#options.memory.backlog.hold(backlog)
     if (this.#releaseBacklog === undefined) {
       const fields = { client: this.remoteHost, listener: this.#options.listener }
       this.#options.quietLog.warn(BACKLOG_FULL, { ...fields, requests: backlog.length })
@@ -259,7 +297,8 @@ export class ClientConnection {
     this.#releaseBacklog?.()
     this.#backpressure.reportThrottledTime()
     this.#mute?.cancel()
-    for (const budget of Object.values(this.#options.budgets)) budget.forget(this.#pump)
+    for (const budget of Object.values(this.#options.memory.budgets)) budget.forget(this.#pump)
+    this.#chargeInput()
     this.#requests.retain([])
     this.#responses.clear()
     this.session.close()

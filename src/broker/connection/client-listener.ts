@@ -7,22 +7,31 @@ import type { QuietLog } from '../../env/quiet-log.ts'
 import { failedLoginFields } from '../../security/audit.ts'
 import { ANONYMOUS, type Principal } from '../../security/principal.ts'
 import { ClientConnection } from './client-connection.ts'
-import { ClosedConnectionBacklog } from './closed-connection-backlog.ts'
+import { type ClientMemory, CONNECTION_BYTES, type EvictionReason } from './client-memory.ts'
 import type { ConnectionLimits } from './connection-options.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { ListenerEncryption } from '../listener-encryption.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
 import type { ConnectionRateLimiter } from '../quotas/connection-rate-limiter.ts'
-import type { FramePool } from './frame-pool.ts'
-import type { RequestBudgets } from './request-budget.ts'
 
 /** The longest interval between checks for idle and stalled connections. */
 const IDLE_CHECK_MS_MAX = 5_000
 /** How long in-flight requests may take to be answered when the listener closes. */
 const FINISH_MS_MAX = 1_000
-/** How long a large request may stall while the request budget is exhausted. */
+/** The interval while requests wait for memory. */
+const CONTENDED_CHECK_MS = 1_000
+/** How long a large request may stall while others wait for the request budget. */
 const STALL_MS_MAX = 5_000
+/** A connection that was active more recently is not replaced by a new one. */
+const REPLACEABLE_IDLE_MS_MIN = 10_000
+
+const EVICTION_MESSAGES: Readonly<Record<EvictionReason, string>> = {
+  unread_responses: 'a connection was closed: the client did not read its responses while memory was short',
+  incomplete_request:
+    'a connection was closed: the client stalled in the middle of a request while other requests were waiting',
+  idle: 'a connection was closed: it had been idle for longest, and a new connection needed its memory',
+}
 
 /** How long a client may take to authenticate. */
 const AUTHENTICATION_MS_MAX = 60_000
@@ -46,8 +55,9 @@ export interface ClientListenerOptions {
   /** Absent: the listener has no SASL. */
   readonly beginLogin?: LoginFactory | undefined
   readonly limits: ConnectionLimits
-  readonly budgets: RequestBudgets
-  readonly framePool: FramePool
+  readonly memory: ClientMemory
+  /** Makes all waiting fetches of the node respond. */
+  readonly endLongPolls: () => void
   readonly quietLog: QuietLog
   /** Shared by the listeners of a node. */
   readonly counts: ConnectionCounts
@@ -65,7 +75,10 @@ export class ClientListener {
   readonly name: string
   readonly #options: ClientListenerOptions
   readonly #connections = new Set<ClientConnection>()
-  readonly #backlog = new ClosedConnectionBacklog()
+  readonly #evictions = new Map<EvictionReason, number>()
+  readonly #connectionBytes: number
+  /** The connections that were idle at `atMs`, the longest idle last. Reused, because sorting for each new connection is too slow. */
+  #replaceable = { atMs: -Infinity, connections: [] as ClientConnection[] }
   #listener: NetListener | undefined
   #watchTimer: Timer | undefined
   #serving = false
@@ -80,6 +93,7 @@ export class ClientListener {
   constructor(options: ClientListenerOptions) {
     this.name = options.name
     this.#options = options
+    this.#connectionBytes = CONNECTION_BYTES[options.encryption === undefined ? 'plaintext' : 'tls']
   }
 
   get connections(): Iterable<ClientConnection> {
@@ -108,6 +122,11 @@ export class ClientListener {
   /** Total time for which a memory limit paused reading from this listener's connections. */
   get throttledMs(): number {
     return this.#throttledMs
+  }
+
+  /** Connections closed to free memory. */
+  evictions(reason: EvictionReason): number {
+    return this.#evictions.get(reason) ?? 0
   }
 
   /** Binds the port. Connections are accepted from now on, but their requests wait for `serve`. */
@@ -185,14 +204,17 @@ export class ClientListener {
       return
     }
     if (rates?.admits(connection) === false) return
+    if (!this.#makeSpaceFor(host)) return connection.destroy()
+    this.#options.memory.countConnection(this.#connectionBytes)
     counts.total++
-    counts.byHost.set(host, ofHost + 1)
+    counts.byHost.set(host, (counts.byHost.get(host) ?? 0) + 1)
     const client = new ClientConnection({
       ...this.#options,
       connection,
       listener: this.name,
       principal,
-      backlog: this.#backlog,
+      isEncrypted: this.#options.encryption !== undefined,
+      onEvicted: this.#onEvicted,
       onThrottled: (ms) => (this.#throttledMs += ms),
       onAuthenticationFailed: () => this.#loginsRefused++,
       onClosed: (closed) => this.#forget(closed),
@@ -203,8 +225,42 @@ export class ClientListener {
     else rates.serveOrQueue(client)
   }
 
+  /** Closes the longest idle connection if memory is short. Returns false if none is idle. Connections of nodes always fit. */
+  #makeSpaceFor(host: string): boolean {
+    const { memory, bind, quietLog } = this.#options
+    if (bind === undefined || memory.fitsConnection) return true
+    const replaced = this.#longestIdle()
+    replaced?.evict('idle')
+    if (replaced !== undefined) return true
+    this.#refused++
+    const fields = { client: host, listener: this.name, setting: 'chronik.memory.bytes' }
+    quietLog.warn('a connection was refused: the memory budget is used up', fields)
+    return false
+  }
+
+  #longestIdle(): ClientConnection | undefined {
+    const nowMs = this.#options.clock.monotonicMs()
+    const isIdle = (one: ClientConnection): boolean =>
+      this.#connections.has(one) && nowMs - (one.idleSinceMs ?? nowMs) >= REPLACEABLE_IDLE_MS_MIN
+    if (nowMs - this.#replaceable.atMs >= CONTENDED_CHECK_MS) {
+      const connections = [...this.#connections].filter(isIdle).toSorted((a, b) => b.idleSinceMs! - a.idleSinceMs!)
+      this.#replaceable = { atMs: nowMs, connections }
+    }
+    for (;;) {
+      const oldest = this.#replaceable.connections.pop()
+      if (oldest === undefined || isIdle(oldest)) return oldest
+    }
+  }
+
+  readonly #onEvicted = ({ remoteHost }: ClientConnection, reason: EvictionReason): void => {
+    this.#evictions.set(reason, this.evictions(reason) + 1)
+    const fields = { client: remoteHost, listener: this.name, setting: 'chronik.memory.bytes' }
+    this.#options.quietLog.warn(EVICTION_MESSAGES[reason], fields)
+  }
+
   #forget(connection: ClientConnection): void {
     if (!this.#connections.delete(connection)) return
+    this.#options.memory.countConnection(-this.#connectionBytes)
     if (this.#connections.size === 0) this.#onEmpty?.()
     const { counts, rates } = this.#options
     rates?.forget(connection)
@@ -216,18 +272,23 @@ export class ClientListener {
   }
 
   #scheduleIdleCheck(): void {
-    const { idleMsMax, timers } = this.#options
+    const { idleMsMax, timers, memory } = this.#options
     if (this.#closed) return
     const quarterMs = idleMsMax < 0 ? IDLE_CHECK_MS_MAX : Math.ceil(idleMsMax / 4)
-    this.#watchTimer = timers.after(Math.max(1, Math.min(IDLE_CHECK_MS_MAX, quarterMs)), () => {
+    const isContended = memory.budgets.main.isContended || memory.decoded.exhausted
+    const delayMs = Math.min(isContended ? CONTENDED_CHECK_MS : IDLE_CHECK_MS_MAX, quarterMs)
+    this.#watchTimer = timers.after(Math.max(1, delayMs), () => {
+      // A fetch may wait for any time, and must not keep its memory from other requests meanwhile.
+      if (memory.decoded.exhausted) this.#options.endLongPolls()
       this.#closeIdle()
       this.#scheduleIdleCheck()
     })
   }
 
   #closeIdle(): void {
-    const { idleMsMax, clock, budgets, quietLog } = this.#options
+    const { idleMsMax, clock, memory } = this.#options
     const nowMs = clock.monotonicMs()
+    const stalled: ClientConnection[] = []
     for (const connection of this.#connections) {
       const idleSinceMs = connection.idleSinceMs
       if (idleMsMax >= 0 && idleSinceMs !== undefined && nowMs - idleSinceMs > idleMsMax) {
@@ -241,14 +302,9 @@ export class ClientListener {
       }
       // A stalled request must not hold its reservation while others wait for the budget.
       const arrivingSinceMs = connection.arrivingSinceMs
-      if (arrivingSinceMs === undefined) continue
-      if (!budgets.main.exhausted && !budgets.main.hugeShareTaken) continue
-      if (nowMs - arrivingSinceMs <= STALL_MS_MAX) continue
-      quietLog.warn(
-        'a connection was closed: the client stalled in the middle of a request while other requests were waiting',
-        { client: connection.remoteHost, listener: this.name },
-      )
-      connection.close()
+      if (arrivingSinceMs !== undefined && nowMs - arrivingSinceMs > STALL_MS_MAX) stalled.push(connection)
     }
+    // Close them only now, because their reservations pass to connections that were silent only while they were paused.
+    if (memory.budgets.main.isContended) for (const connection of stalled) connection.evict('incomplete_request')
   }
 }

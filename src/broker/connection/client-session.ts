@@ -6,7 +6,10 @@ import type { ConnectionReply, RequestOrigin, RequestDispatcher, DispatchResult 
 import type { SaslLogin } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 
-export interface ClientSessionCallbacks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted' | 'onKeyedProduce'> {
+export interface ClientSessionCallbacks extends Pick<
+  RequestOrigin,
+  'onAccepted' | 'responses' | 'isMisrouted' | 'onKeyedProduce'
+> {
   readonly onAuthenticationFailed: () => void
 }
 
@@ -41,6 +44,7 @@ export class ClientSession {
       onAccepted: hooks.onAccepted,
       onKeyedProduce: hooks.onKeyedProduce,
       isMisrouted: hooks.isMisrouted,
+      responses: hooks.responses,
       pendingFetches: new Bag(),
       onConnectionClosed: (callback) => {
         const placed = this.#closeListeners.add(callback)

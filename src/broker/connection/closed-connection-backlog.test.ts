@@ -8,7 +8,7 @@ import * as tls from 'node:tls'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
-import { BACKLOG_BYTES_MAX, ClosedConnectionBacklog } from './closed-connection-backlog.ts'
+import { ClosedConnectionBacklog } from './closed-connection-backlog.ts'
 import { batchOf, fetchRequest, produceRequest, openBrokerRigForTest } from '../testing/requests.ts'
 import type { RigOptions } from '../testing/rig.ts'
 
@@ -111,8 +111,8 @@ test('a long poll does not block the backlog, and requests that the client will 
 })
 
 test('the backlog of closed connections is bounded', () => {
-  const backlog = new ClosedConnectionBacklog()
-  const release = backlog.hold([{ length: BACKLOG_BYTES_MAX } as Uint8Array])
+  const backlog = new ClosedConnectionBacklog(1 << 20)
+  const release = backlog.hold([{ length: 1 << 20 } as Uint8Array])
   assert.equal(backlog.hold([frameOf('a')]), undefined)
   release?.()
   assert.notEqual(backlog.hold([frameOf('a')]), undefined)

@@ -8,8 +8,6 @@ import { readRequestHeader } from '../../protocol/headers.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { Reader } from '../../protocol/reader.ts'
 
-/** Per listener, the memory limit for queued requests of closed connections, which the connection limits no longer cover. */
-export const BACKLOG_BYTES_MAX = 128 * 1024 * 1024
 /** Extra bytes charged per closed connection, because even a small frame keeps its whole socket read buffer in memory. */
 const CONNECTION_BYTES = 128 * 1024
 
@@ -25,13 +23,18 @@ export function isUnacknowledgedProduce(frame: Uint8Array): boolean {
   }
 }
 
-/** The memory of acks=0 requests whose connections have closed and which have not started yet. */
+/** The memory of acks=0 requests whose connections have closed and which have not started yet. No other limit covers them. */
 export class ClosedConnectionBacklog {
+  readonly #bytesMax: number
   #bytes = 0
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax
+  }
 
   /** Reserves memory for the frames and returns a release function, or undefined if the limit was already reached. */
   hold(frames: readonly Uint8Array[]): (() => void) | undefined {
-    if (this.#bytes >= BACKLOG_BYTES_MAX) return undefined
+    if (this.#bytes >= this.#bytesMax) return undefined
     const bytes = frames.reduce((sum, frame) => sum + frame.length, CONNECTION_BYTES)
     this.#bytes += bytes
     return () => void (this.#bytes -= bytes)

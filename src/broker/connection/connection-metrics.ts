@@ -2,6 +2,7 @@
 
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { ClientListener } from './client-listener.ts'
+import { EVICTION_REASONS } from './client-memory.ts'
 
 export function declareConnectionMetrics(metrics: Metrics, listeners: readonly ClientListener[]): void {
   const each = (
@@ -42,5 +43,17 @@ export function declareConnectionMetrics(metrics: Metrics, listeners: readonly C
       help: 'Total time for which backpressure paused reading from client connections because an in-flight limit was reached',
     },
     (listener) => listener.throttledMs / 1000,
+  )
+  metrics.readEach(
+    'counter',
+    {
+      name: 'chronik_connections_evicted_total',
+      help: 'Connections closed to stay within the memory budget',
+      labels: ['listener', 'reason'],
+    },
+    () =>
+      listeners.flatMap((listener) =>
+        EVICTION_REASONS.map((reason) => ({ labels: [listener.name, reason], value: listener.evictions(reason) })),
+      ),
   )
 }

@@ -5,12 +5,10 @@ import type { Connection } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import type { Principal } from '../../security/principal.ts'
 import type { ClientConnection } from './client-connection.ts'
-import type { ClosedConnectionBacklog } from './closed-connection-backlog.ts'
+import type { ClientMemory, EvictionReason } from './client-memory.ts'
 import type { Dispatcher } from '../dispatcher.ts'
 import type { LoginFactory } from '../login/logins.ts'
 import type { ClientQuotas } from '../quotas/client-quotas.ts'
-import type { FramePool } from './frame-pool.ts'
-import type { RequestBudgets } from './request-budget.ts'
 
 export interface ConnectionLimits {
   /** socket.request.max.bytes */
@@ -34,9 +32,8 @@ export interface ClientConnectionOptions {
   readonly beginLogin?: LoginFactory | undefined
   readonly dispatcher: Dispatcher
   readonly limits: ConnectionLimits
-  readonly budgets: RequestBudgets
-  readonly framePool: FramePool
-  readonly backlog: ClosedConnectionBacklog
+  readonly memory: ClientMemory
+  readonly isEncrypted: boolean
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas | undefined
   readonly clock: Clock
@@ -45,5 +42,7 @@ export interface ClientConnectionOptions {
   /** Reports how long a memory limit kept the socket paused. */
   readonly onThrottled: (ms: number) => void
   readonly onAuthenticationFailed: () => void
+  /** Called before the connection is closed to free memory. */
+  readonly onEvicted: (connection: ClientConnection, reason: EvictionReason) => void
   readonly onClosed: (connection: ClientConnection) => void
 }

@@ -11,16 +11,19 @@ import { COPIED_APPEND_BYTES_MAX } from '../../storage/store.ts'
 /** A smaller frame is cheaper to leave in the chunk that it arrived in. */
 const FRAME_BYTES_MIN = 4 * 1024
 export const FRAME_POOL_LENT_BYTES_MAX = 16 * 1024 * 1024
-const KEPT_BYTES_MAX = 8 * 1024 * 1024
+/** Of the node's memory for requests. */
+const LENT_FRACTION_MAX = 1 / 4
 
 /** Shared by the connections of a node. */
 export class FramePool {
   readonly #memory: MemoryPool
   readonly #frameBytesMin: number
+  readonly #lentBytesMax: number
   #lentBytes = 0
 
-  constructor(host: PoolHost) {
-    this.#memory = new MemoryPool(host, KEPT_BYTES_MAX)
+  constructor(host: PoolHost, requestBytesMax = Infinity) {
+    this.#lentBytesMax = Math.min(FRAME_POOL_LENT_BYTES_MAX, requestBytesMax * LENT_FRACTION_MAX)
+    this.#memory = new MemoryPool(host, this.#lentBytesMax / 2)
     // Tests and simulations pool every Produce request, so that any use of a released frame meets poisoned memory.
     this.#frameBytesMin = host.poisonsReleasedMemory ? 0 : FRAME_BYTES_MIN
   }
@@ -28,7 +31,7 @@ export class FramePool {
   /** Returns at least `bytes` of memory with stale content, or undefined if this frame is not pooled. */
   take(apiKey: number, bytes: number): Uint8Array | undefined {
     if (apiKey !== PRODUCE_KEY || bytes < this.#frameBytesMin || bytes > COPIED_APPEND_BYTES_MAX) return undefined
-    if (this.#lentBytes + bytes > FRAME_POOL_LENT_BYTES_MAX) return undefined
+    if (this.#lentBytes + bytes > this.#lentBytesMax) return undefined
     const memory = this.#memory.take(bytes)
     this.#lentBytes += memory.length
     return memory

@@ -7,6 +7,8 @@ import { assert } from '../../base/assert.ts'
 /** Larger than what a client sends with default settings (about 1 MB a request). */
 const HUGE_BYTES_MIN = 2 * 1024 * 1024
 const HUGE_SHARE = 0.5
+/** The part that the first large requests of connections may hold while they arrive, because nothing shows that they ever will. */
+const UNTRUSTED_SHARE = 0.5
 /** The size of each additional budget, relative to the main one. */
 const ADDITIONAL_SHARE = 1 / 16
 
@@ -29,6 +31,8 @@ export class RequestBudget {
   #bytes = 0
   /** The part of `#bytes` that huge requests hold. */
   #hugeBytes = 0
+  /** The part of `#bytes` that is reserved for the first large requests of connections. */
+  #untrustedBytes = 0
   readonly #waiting = new Set<() => void>()
   #resuming = false
   /** True if bytes were released while waiters were being resumed. */
@@ -48,15 +52,26 @@ export class RequestBudget {
   }
 
   /** Whether to start receiving a request of this size. A huge one must be the only huge one, or fit in the huge share. */
-  admits(bytes: number): boolean {
+  admits(bytes: number, isTrusted = true): boolean {
     if (this.exhausted) return false
+    // Huge requests have their own share.
+    if (!isTrusted && bytes < HUGE_BYTES_MIN && this.#untrustedShareTaken) return false
     if (bytes < HUGE_BYTES_MIN || this.#hugeBytes === 0) return true
     return this.#hugeBytes + bytes <= this.#bytesMax * HUGE_SHARE
   }
 
-  /** True if huge requests hold at least half of their share of the budget, so that another one may have to wait. */
-  get hugeShareTaken(): boolean {
-    return this.#hugeBytes >= (this.#bytesMax * HUGE_SHARE) / 2
+  /** True if another large request may have to wait. */
+  get isContended(): boolean {
+    return this.exhausted || this.#untrustedShareTaken || this.#hugeBytes >= (this.#bytesMax * HUGE_SHARE) / 2
+  }
+
+  get #untrustedShareTaken(): boolean {
+    return this.#untrustedBytes >= this.#bytesMax * UNTRUSTED_SHARE
+  }
+
+  /** Adds (1) or subtracts (-1) a connection's first large request while it arrives. It is charged with `take` as well. */
+  countUntrusted(bytes: number, sign: 1 | -1): void {
+    if (bytes < HUGE_BYTES_MIN) this.#untrustedBytes += sign * bytes
   }
 
   /** Charges a request to the budget. Pass its full size here and to `refund`, because the size decides whether it counts as huge. */

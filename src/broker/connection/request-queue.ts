@@ -11,6 +11,8 @@ import type { RequestBudget, RequestBudgets } from './request-budget.ts'
 
 /** A frame is large once this much of it has arrived. Until then the frame splitter allocates only for what has arrived. */
 const LARGE_BYTES_MIN = 32 * 1024
+/** The memory of a queued frame's view. */
+const FRAME_OVERHEAD_BYTES = 100
 
 interface Reservation {
   readonly budget: RequestBudget
@@ -31,12 +33,14 @@ export class RequestQueue {
   /** Complete frames; those before `#head` have started. */
   #frames: (Uint8Array | undefined)[] = []
   #head = 0
+  /** The memory of the frames from `#head` on. */
+  #queuedBytes = 0
   #arrivedMs = 0
   #reservation: Reservation | undefined
   /** True once this client has sent a valid large request. Later ones are not examined before they are complete. */
   #isTrusted = false
 
-  constructor({ budgets, framePool, limits }: ClientConnectionOptions, session: ClientSession) {
+  constructor({ memory: { budgets, framePool }, limits }: ClientConnectionOptions, session: ClientSession) {
     this.#budgets = budgets
     this.#session = session
     this.#pool = framePool
@@ -55,6 +59,20 @@ export class RequestQueue {
   /** When the oldest queued frame was complete, by the monotonic clock. */
   get arrivedMs(): number {
     return this.#arrivedMs
+  }
+
+  /** The memory of the input that no request budget covers yet. */
+  get unbudgetedBytes(): number {
+    const reservation = this.#reservation
+    if (reservation === undefined) return this.#queuedBytes + this.#arrivingBytes
+    return reservation.frame === undefined
+      ? this.#queuedBytes
+      : this.#queuedBytes - reservation.bytes + this.#arrivingBytes
+  }
+
+  /** A buffer grows by doubling. The rest of a larger one is limited by the frame pool, or was never touched. */
+  get #arrivingBytes(): number {
+    return Math.min(this.#splitter.allocatedBytes, 2 * this.#splitter.bufferedBytes)
   }
 
   get hasReservation(): boolean {
@@ -78,6 +96,7 @@ export class RequestQueue {
     const frames = this.#splitter.push(chunk, isBorrowed)
     this.#examineArriving()
     if (this.#reservation !== undefined) this.#reservation.frame ??= frames[0]
+    for (const frame of frames) this.#queuedBytes += queuedBytesOf(frame)
     const isEmpty = this.next === undefined
     if (isEmpty) this.#arrivedMs = nowMs
     this.#frames = isEmpty ? frames : this.queued.concat(frames)
@@ -89,6 +108,7 @@ export class RequestQueue {
     const budget = this.#charge(frame)
     if (budget === undefined) return undefined
     this.#frames[this.#head++] = undefined
+    this.#queuedBytes -= queuedBytesOf(frame)
     this.#starting = frame
     return budget
   }
@@ -107,9 +127,10 @@ export class RequestQueue {
     const { bufferedBytes, announcedBytes: bytes } = this.#splitter
     if (this.#reservation !== undefined || bufferedBytes < LARGE_BYTES_MIN) return true
     const budget = this.#budget
-    if (!budget.admits(bytes)) return false
+    if (!budget.admits(bytes, this.#isTrusted)) return false
     this.#reservation = { budget, bytes, frame: undefined }
     budget.take(bytes)
+    if (!this.#isTrusted) budget.countUntrusted(bytes, 1)
     return true
   }
 
@@ -117,19 +138,20 @@ export class RequestQueue {
   awaitBudget(resume: () => void): void {
     const { small } = this.#budgets
     const { next } = this
-    if (!this.#budget.admits(this.#splitter.announcedBytes)) this.#budget.whenAvailable(resume)
+    if (!this.#budget.admits(this.#splitter.announcedBytes, this.#isTrusted)) this.#budget.whenAvailable(resume)
     if (small.exhausted && next !== undefined && isSmall(next)) small.whenAvailable(resume)
   }
 
   /** After the socket has closed, drops the incomplete frame and all queued frames except `frames`. */
   retain(frames: Uint8Array[]): void {
     this.#frames = frames
+    this.#queuedBytes = frames.reduce((sum, frame) => sum + queuedBytesOf(frame), 0)
     this.#head = 0
     this.#returnBorrowedExcept(new Set([...frames, this.#starting]))
     this.#splitter.discard()
     const reservation = this.#reservation
     if (reservation === undefined || frames.some((frame) => frame === reservation.frame)) return
-    this.#reservation = undefined
+    this.#endReservation(reservation)
     reservation.budget.refund(reservation.bytes)
   }
 
@@ -159,7 +181,7 @@ export class RequestQueue {
   #charge(frame: Uint8Array): RequestBudget | undefined {
     const reservation = this.#reservation
     if (reservation?.frame === frame) {
-      this.#reservation = undefined
+      this.#endReservation(reservation)
       // The client can be trusted before this request is validated, because an invalid request closes the connection anyway.
       this.#isTrusted = true
       return reservation.budget
@@ -169,6 +191,11 @@ export class RequestQueue {
     if (budget.exhausted) return undefined
     budget.take(frame.length)
     return budget
+  }
+
+  #endReservation({ budget, bytes }: Reservation): void {
+    this.#reservation = undefined
+    if (!this.#isTrusted) budget.countUntrusted(bytes, -1)
   }
 
   #examineArriving(): void {
@@ -182,11 +209,13 @@ export class RequestQueue {
   }
 }
 
-export function isProduce(frame: Uint8Array): boolean {
-  return (((frame[0] ?? 0) << 8) | (frame[1] ?? 0)) === PRODUCE_KEY
-}
+const queuedBytesOf = (frame: Uint8Array): number => frame.length + FRAME_OVERHEAD_BYTES
+
+export const apiKeyOf = (frame: Uint8Array): number => ((frame[0] ?? 0) << 8) | (frame[1] ?? 0)
+
+export const isProduce = (frame: Uint8Array): boolean => apiKeyOf(frame) === PRODUCE_KEY
 
 /** True for requests such as heartbeats, fetches and offset commits. */
-function isSmall(frame: Uint8Array): boolean {
+export function isSmall(frame: Uint8Array): boolean {
   return frame.length < LARGE_BYTES_MIN && !isProduce(frame)
 }

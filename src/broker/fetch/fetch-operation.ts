@@ -5,6 +5,7 @@
 //                    no → wait, and probe each entry that changes → enough, an error or the deadline → read pending → respond
 //
 // A read from tiered storage delays no other partition: its records are in this response if they arrive in time, or else in a later one.
+// A fetch that gets no memory for its records waits briefly for that instead, and responds without them if none becomes free.
 
 import type { Env, Timer } from '../../env/env.ts'
 import type { PartitionFetchResult } from '../../partition/fetch.ts'
@@ -18,6 +19,9 @@ import {
   type PendingFetchRead,
 } from './fetch-reader.ts'
 import type { ActiveFetch, FetchPartitionSet } from './fetch-set.ts'
+
+/** Short, because an empty response costs nothing, and a client that asks again has shown that it reads (`response-memory.ts`). */
+const MEMORY_WAIT_MS = 500
 
 export interface FetchLimits extends ReadLimits {
   readonly maxWaitMs: number
@@ -46,6 +50,8 @@ export class FetchOperation implements ActiveFetch {
   #waiting: PromiseWithResolvers<void> | undefined
   #deadline: PendingDeadline | undefined
   #probeTimer: Timer | undefined
+  /** Set while the fetch waits for memory. */
+  #cancelMemoryWait: (() => void) | undefined
   #isExpedited = false
   #state: 'running' | 'ended' | 'superseded' = 'running'
 
@@ -73,6 +79,7 @@ export class FetchOperation implements ActiveFetch {
   /** Call when the results are about to be sent. */
   commit(): void {
     this.#state = 'ended'
+    this.#reader.releaseMemory()
     this.#set.markSent(this.#limits.readCommitted)
     this.#set.detach()
   }
@@ -98,7 +105,7 @@ export class FetchOperation implements ActiveFetch {
   }
 
   onChanged(entry: FetchEntry): void {
-    if (this.#waiting === undefined) return
+    if (this.#waiting === undefined || this.#cancelMemoryWait !== undefined) return
     this.#changed.push(entry)
     // Defer the check for new data, so that one check covers all partitions that commit in this event loop turn.
     this.#probeTimer ??= this.#services.env.timers.soon(() => this.#probe())
@@ -122,13 +129,19 @@ export class FetchOperation implements ActiveFetch {
     const limits = this.#limits
     let bytesLeft = limits.maxBytes
     let sum = 0
+    let isStarved = false
     for (const entry of this.#set.pending) {
       const { answer } = entry
       if (answer === undefined) continue
       if (needsImmediateResponse(answer)) return undefined
+      isStarved ||= this.#reader.isStarved && entry.hasMoreAfter(answer, limits.readCommitted)
       entry.readableBytes = this.#countReadable(entry, answer, Math.min(entry.maxBytes, bytesLeft))
       sum += entry.readableBytes
       bytesLeft -= fetchedRecordByteCount(answer)
+    }
+    if (isStarved && !this.#isExpedited) {
+      this.#cancelMemoryWait = this.#source.memory.whenAvailable(this.#finish)
+      return this.#wait(MEMORY_WAIT_MS)
     }
     const awaitsRemote = this.#reader.remote?.isWaiting === true
     const waitMs = awaitsRemote ? limits.remoteWaitMs : limits.maxWaitMs
@@ -147,6 +160,7 @@ export class FetchOperation implements ActiveFetch {
       // The entry changed while another partition was read from disk.
       if (entry.hasChanged) this.onChanged(entry)
     }
+    this.#reader.keepOnlyRemoteMemory()
     return this.#waiting.promise
   }
 
@@ -155,6 +169,7 @@ export class FetchOperation implements ActiveFetch {
     this.#waiting = undefined
     if (this.#deadline !== undefined) this.#services.longPolls.cancel(this.#deadline)
     this.#probeTimer?.cancel()
+    this.#cancelMemoryWait?.()
     return waiting
   }
 

@@ -4,6 +4,7 @@ import { asOffset } from '../../base/brand.ts'
 import { failedFetch, type PartitionFetchResult, type FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ResponseReservation } from '../connection/response-memory.ts'
 import { type FetchEntry, fetchedRecordByteCount, releaseRecords } from './fetch-entry.ts'
 import type { FetchPartitionSet } from './fetch-set.ts'
 import { RemoteFetch } from './remote-fetch.ts'
@@ -25,6 +26,12 @@ export interface FetchPartitionResolver {
 export interface FetchSource {
   /** Undefined if only leaders serve this consumer. */
   readonly selector?: ReplicaSelector | undefined
+  readonly memory: ResponseReservation
+  /**
+   * For a fetch without a session: returns the position of the entry to read first, below `count`. It is asked when memory limits the
+   * response, because the last partitions would starve if the order stayed the same.
+   */
+  readonly chooseFirst?: ((count: number) => number) | undefined
   /** Marks all entries for rereading if something changed that partitions do not signal, such as the metadata or the consumer's rack. */
   revalidate(): void
   /** Returns an object that looks up and authorizes partitions. It is valid until the caller yields. */
@@ -40,6 +47,12 @@ export class FetchReader {
   readonly #source: FetchSource
   readonly #onRemoteArrived: () => void
   #remote: RemoteFetch | undefined
+  #budget: ResponseBudget | undefined
+  /** The position of the pending entry that is read first. */
+  #rotation = 0
+  /** The largest batch that a read without a byte limit may return. */
+  #firstBatchBytesMax = 0
+  #isReading = false
   #isCancelled = false
 
   constructor(set: FetchPartitionSet, limits: ReadLimits, source: FetchSource, onRemoteArrived: () => void) {
@@ -54,10 +67,30 @@ export class FetchReader {
     return this.#remote
   }
 
+  /** True if the last `readPending` had no memory for records. */
+  get isStarved(): boolean {
+    return this.#budget?.isStarved === true
+  }
+
   readPending(): PendingFetchRead {
     this.#source.revalidate()
     this.#set.sortPending()
-    return this.#readFrom(0, new ResponseBudget(this.#limits))
+    const { memory, chooseFirst } = this.#source
+    const count = this.#set.pending.length
+    const mayStarve = chooseFirst !== undefined && count > 1 && memory.allowance < this.#limits.maxBytes
+    this.#rotation = mayStarve ? chooseFirst(count) : 0
+    this.#budget = new ResponseBudget(this.#limits)
+    return this.#readFrom(0, this.#budget)
+  }
+
+  /** Call after discarding the local records. */
+  keepOnlyRemoteMemory(): void {
+    this.#reserve(0)
+  }
+
+  /** Call when the response is complete. Its connection then accounts for its memory. */
+  releaseMemory(): void {
+    this.#source.memory.set(0)
   }
 
   read(
@@ -88,6 +121,7 @@ export class FetchReader {
   cancel(): void {
     this.#isCancelled = true
     for (const entry of this.#set.pending) this.discard(entry)
+    if (!this.#isReading) this.releaseMemory()
   }
 
   /** Reads synchronously until it has to wait for a disk read. */
@@ -96,9 +130,10 @@ export class FetchReader {
     const finder = this.#source.finder()
     const inFlight: Promise<void>[] = []
     let next = first
+    budget.restrictTo(this.#source.memory.allowance)
     try {
       for (; next < pending.length; next++) {
-        const entry = pending[next]!
+        const entry = pending[(next + this.#rotation) % pending.length]!
         if (entry.isCaughtUp(this.#limits.readCommitted)) continue
         const limit = budget.limitFor(entry.maxBytes, this.#remote?.reservedBytes ?? 0)
         if (limit === undefined) break
@@ -109,11 +144,24 @@ export class FetchReader {
       // Await this error together with the in-flight reads. Throwing here would leave their rejections unhandled.
       inFlight.push(Promise.reject(error))
     }
-    return inFlight.length === 0 ? undefined : this.#resumeAfter(inFlight, next, budget)
+    this.#isReading = inFlight.length > 0
+    this.#reserve(budget.takenBytes, this.#isReading && budget.isEmpty)
+    return this.#isReading ? this.#resumeAfter(inFlight, next, budget) : undefined
+  }
+
+  #reserve(localBytes: number, awaitsFirstBatch = false): void {
+    const remote = this.#remote
+    const unknownBytes = awaitsFirstBatch || remote?.isWaiting === true ? this.#firstBatchBytesMax : 0
+    this.#source.memory.set(localBytes + (remote?.reservedBytes ?? 0), unknownBytes)
   }
 
   async #resumeAfter(reads: Promise<void>[], next: number, budget: ResponseBudget): Promise<void> {
-    await Promise.all(reads)
+    try {
+      await Promise.all(reads)
+    } finally {
+      this.#isReading = false
+      if (this.#isCancelled) this.releaseMemory()
+    }
     if (!this.#isCancelled) await this.#readFrom(next, budget)
   }
 
@@ -129,8 +177,8 @@ export class FetchReader {
     entry.answer = isFound ? this.#remote?.answerOf(entry) : failedFetch(partition)
     if (!isFound || entry.answer !== undefined) return undefined
     budget.beginRead(limit)
-    // KIP-74: the first batch is returned even if it exceeds the limits, so that it cannot block the consumer.
-    const answer = this.read(partition, entry, limit, budget.isEmpty)
+    if (budget.takesAnyBatch) this.#firstBatchBytesMax = partition.config['max.message.bytes']
+    const answer = this.read(partition, entry, limit, budget.takesAnyBatch)
     if (answer instanceof Promise) return answer.then(this.#accept.bind(this, entry, limit, budget))
     this.#accept(entry, limit, budget, answer)
     return undefined
@@ -141,7 +189,7 @@ export class FetchReader {
     entry.answer = answer
     budget.endRead(limit, fetchedRecordByteCount(answer))
     if (answer.readRemote !== undefined) {
-      this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#onRemoteArrived)
+      this.#remote ??= new RemoteFetch(budget.maxBytes, this.#onRemoteArrived)
       this.#remote.begin(entry, answer)
     } else if (limit < entry.maxBytes && answer.records === undefined && !budget.isEmpty) {
       if (entry.hasMoreAfter(answer, this.#limits.readCommitted)) budget.markFull()

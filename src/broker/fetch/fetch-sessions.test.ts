@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { divideMemory, MemoryBudget } from '../../base/memory-budget.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
@@ -16,7 +17,8 @@ function sessionsWith(slotsMax: number, partitionsMax = 100) {
   const { clock, timers } = time
   let next = 0
   const random = { float: () => 0, below: () => next++, bytes: () => new Uint8Array() }
-  return { time, sessions: new FetchSessions({ clock, timers, random, slotsMax, partitionsMax }) }
+  const memory = new MemoryBudget(2 ** 30, { ...divideMemory(2 ** 30), fetchSessions: partitionsMax * 256 })
+  return { time, sessions: new FetchSessions({ clock, timers, random, slotsMax, memory }) }
 }
 
 function request(changes: Partial<Request> = {}, indexes: readonly number[] = [0]): Request {

@@ -1,6 +1,7 @@
 // The cache of incremental fetch sessions (KIP-227), with the rules of Kafka's `FetchSession.scala`. The cache is bounded in sessions
 // and in partitions; a consumer that gets no session sends full requests.
 
+import type { MemoryBudget } from '../../base/memory-budget.ts'
 import type { Clock, Random, Timer, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
@@ -14,6 +15,8 @@ const EVICTION_MS = 120_000
 const SUSPEND_MS = 10_000
 /** Total over all sessions of a node. */
 const PARTITIONS_MAX = 1_000_000
+/** The memory of one partition in a session. */
+const PARTITION_BYTES = 256
 const TOPIC_IDS_SINCE = 13
 const EPOCH_MAX = 0x7fffffff
 const NO_SESSION = 0
@@ -38,11 +41,11 @@ export interface FetchSessionsOptions {
   readonly timers: Timers
   readonly random: Random
   readonly slotsMax: number
-  readonly partitionsMax?: number
+  readonly memory: MemoryBudget
 }
 
 export class FetchSessions {
-  readonly #options: Required<FetchSessionsOptions>
+  readonly #options: FetchSessionsOptions & { readonly partitionsMax: number }
   readonly #sessions = new Map<number, FetchContext>()
   #partitionCount = 0
   #metadataVersion = 0
@@ -52,7 +55,9 @@ export class FetchSessions {
   #isClosed = false
 
   constructor(options: FetchSessionsOptions) {
-    this.#options = { partitionsMax: PARTITIONS_MAX, ...options }
+    const partitionsMax = Math.min(PARTITIONS_MAX, options.memory.bytesOf('fetchSessions') / PARTITION_BYTES)
+    this.#options = { ...options, partitionsMax }
+    options.memory.track('fetchSessions', () => this.#partitionCount * PARTITION_BYTES)
   }
 
   get size(): number {

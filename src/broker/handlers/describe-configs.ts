@@ -8,6 +8,7 @@ import {
   ConfigSource,
   type DescribedConfig,
 } from '../../base/config/resolve.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { ResourceType } from '../../controller/commands.ts'
 import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
@@ -28,22 +29,33 @@ interface Refusal {
   readonly message: string
 }
 
+interface ConfigOwner {
+  /** What distinguishes its configs from those of other resources of its type. */
+  readonly overrides: Iterable<unknown>
+  /** Describes all configs if `names` is undefined. */
+  describe(names: readonly string[] | undefined): DescribedConfig[]
+}
+
 export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'DescribeConfigs describes topics, groups, the responding broker (by its id) and the cluster-wide defaults (by an empty ' +
     'name), with synonyms and documentation. Loggers and client metrics have no configs.'
 
   handle(context: RequestContext, request: Request): Response {
+    // Resources with the same overrides share one description. Any group id has configs, so there is no end to their number.
+    const descriptions = new Map<string, Result['configs']>()
     return {
       throttleTimeMs: 0,
       results: request.resources.map((resource) => {
-        const described = this.#describe(context, resource)
-        if (!Array.isArray(described)) return refused(resource, described)
-        return {
-          ...refused(resource, { error: ErrorCode.NONE, message: '' }),
-          errorMessage: null,
-          configs: described.map((config) => entryOf(request, config)),
-        }
+        const found = this.#find(context, resource)
+        if ('error' in found) return refused(resource, found)
+        const { resourceType, resourceName, configurationKeys: keys } = resource
+        const describe = (names?: readonly string[]) => found.describe(names).map((config) => entryOf(request, config))
+        const configs =
+          keys !== null && keys.length > 0
+            ? describe(keys)
+            : getOrInsert(descriptions, JSON.stringify([resourceType, ...found.overrides]), describe)
+        return { errorCode: ErrorCode.NONE, errorMessage: null, resourceType, resourceName, configs }
       }),
     }
   }
@@ -55,22 +67,21 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
     }
   }
 
-  #describe(context: RequestContext, resource: Asked): DescribedConfig[] | Refusal {
+  #find(context: RequestContext, resource: Asked): ConfigOwner | Refusal {
     const { authorizer } = this.services
     const error = configAuthorizationError(authorizer, context, AclOperation.describeConfigs, resource)
     if (error !== undefined) return { error, message: errorMessage(error) ?? '' }
-    const { resourceType, resourceName, configurationKeys } = resource
-    const names = configurationKeys === null || configurationKeys.length === 0 ? undefined : configurationKeys
-    if (resourceType === ResourceType.topic) return this.#describeTopic(resourceName, names)
-    if (resourceType === ResourceType.group) return this.#describeGroup(resourceName, names)
-    if (resourceType === ResourceType.broker) return this.#describeBroker(resourceName, names)
+    const { resourceType, resourceName } = resource
+    if (resourceType === ResourceType.topic) return this.#findTopic(resourceName)
+    if (resourceType === ResourceType.group) return this.#findGroup(resourceName)
+    if (resourceType === ResourceType.broker) return this.#findBroker(resourceName)
     return {
       error: ErrorCode.INVALID_REQUEST,
       message: `Resource type ${resourceType} has no configs; only topics (2), brokers (4) and groups (32) do.`,
     }
   }
 
-  #describeTopic(name: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
+  #findTopic(name: string): ConfigOwner | Refusal {
     const { controller } = this.services
     const problem = topicNameProblem(name)
     if (problem !== undefined) return { error: ErrorCode.INVALID_TOPIC_EXCEPTION, message: problem }
@@ -78,34 +89,37 @@ export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
     if (topic === undefined) {
       return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message: `There is no topic ${name}.` }
     }
-    return describeTopicConfigs(controller.topicConfigLayers(topic), names)
+    return {
+      overrides: topic.configs,
+      describe: (names) => describeTopicConfigs(controller.topicConfigLayers(topic), names),
+    }
   }
 
-  #describeGroup(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
+  #findGroup(id: string): ConfigOwner | Refusal {
     if (id === '') return { error: ErrorCode.INVALID_REQUEST, message: 'The group id is empty.' }
     const { controller } = this.services
     const group = controller.image.groupConfigs.get(id) ?? new Map<string, string>()
     const layers = { ...controller.brokerConfigLayers(), group }
-    return describeGroupConfigs(layers, controller.brokerConfigs(), names)
+    return { overrides: group, describe: (names) => describeGroupConfigs(layers, controller.brokerConfigs(), names) }
   }
 
-  #describeBroker(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
+  #findBroker(id: string): ConfigOwner | Refusal {
     const { controller, cluster } = this.services
-    const described = describeBrokerConfigs(controller.brokerConfigLayers(), names)
+    const describe: ConfigOwner['describe'] = (names) => describeBrokerConfigs(controller.brokerConfigLayers(), names)
     // An empty id means the cluster-wide broker defaults.
-    if (id === '') {
-      return described.flatMap((config) => {
-        const forAll = config.synonyms.filter(({ source }) => source === ConfigSource.dynamicDefaultBroker)
-        const [first] = forAll
-        return first === undefined ? [] : [{ ...config, value: first.value, source: first.source, synonyms: forAll }]
-      })
-    }
-    if (id === String(cluster.nodeId)) return described
+    if (id === '') return { overrides: [id], describe: (names) => describe(names).flatMap(clusterWideValueOf) }
+    if (id === String(cluster.nodeId)) return { overrides: [id], describe }
     return {
       error: ErrorCode.INVALID_REQUEST,
       message: `Broker ${id} was requested, but this is broker ${cluster.nodeId}; send the request to that broker.`,
     }
   }
+}
+
+function clusterWideValueOf(config: DescribedConfig): DescribedConfig[] {
+  const forAll = config.synonyms.filter(({ source }) => source === ConfigSource.dynamicDefaultBroker)
+  const [first] = forAll
+  return first === undefined ? [] : [{ ...config, value: first.value, source: first.source, synonyms: forAll }]
 }
 
 function entryOf(request: Request, config: DescribedConfig): Result['configs'][number] {

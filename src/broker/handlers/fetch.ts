@@ -4,6 +4,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/acl-operations.ts'
+import { ResponseReservation } from '../connection/response-memory.ts'
 import { fetchedRecordByteCount } from '../fetch/fetch-entry.ts'
 import { FetchOperation } from '../fetch/fetch-operation.ts'
 import type { FetchSource } from '../fetch/fetch-reader.ts'
@@ -41,8 +42,9 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
       'reports `OFFSET_OUT_OF_RANGE` or a diverging epoch. A follower that does not serve a consumer redirects it ' +
       'to the leader.',
     'Kafka brokers cannot replicate from a Chronik node.',
-    'The fetch sessions of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a ' +
-      'session.',
+    'The fetch sessions of a node hold at most 1,000,000 partitions, and fewer with a small memory budget; beyond that, ' +
+      'consumers fetch without a session.',
+    'A response is smaller than requested, or empty, while the node is short of [memory](../operations/memory.md).',
     'A response in a session takes records from no further partition once it has both 8 MiB and ' +
       '`fetch.min.bytes`.',
     'A fetch stops waiting when a FindCoordinator request arrives on its connection.',
@@ -73,6 +75,8 @@ export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
 /** Connects one request's operation with its session, its connection and its quota. */
 class FetchCall implements FetchSource {
   readonly selector: ReplicaSelector | undefined
+  readonly memory: ResponseReservation
+  readonly chooseFirst: FetchSource['chooseFirst']
   readonly #services: Services
   readonly #context: RequestContext
   readonly #consumer: FetchConsumer
@@ -97,6 +101,8 @@ class FetchCall implements FetchSource {
     this.#consumer = { principal, clientHost, listener, rack: request.rackId, readCommitted }
     this.#session = session
     this.selector = ReplicaSelector.of(services, this.#consumer)
+    this.memory = new ResponseReservation(context.responses)
+    this.chooseFirst = session.state === 'sessionless' ? (count) => services.env.random.below(count) : undefined
     this.#operation = new FetchOperation({ services, set: session.set, limits, source: this })
   }
 

@@ -33,7 +33,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
       'otherwise.',
     '**`acks=1`** waits for a majority of the replicas like `acks=all`, but does not check `min.insync.replicas`.',
     '**`acks=0`:** requests that arrived before the producer closed its connection are still stored, up to a ' +
-      'limit of 128 MiB of such pending requests per listener.',
+      'limit of half of `chronik.inflight.bytes.max` of such pending requests per node.',
     '**`timeoutMs`** limits the wait for followers. With `acks=1` or a single replica, the effective timeout is ' +
       'at least 5 s.',
     '**Late retries:** if a producer retries a batch that is already in the log after it has written more than ' +

@@ -14,6 +14,7 @@ import type { ShareClientConnection } from '../../share/fetch/share-fetch-operat
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
 import { SHARE_SUCCESS, type ShareErrorStatus } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
+import { ResponseReservation } from '../connection/response-memory.ts'
 import { AcceptedRequest, type SyncOrAsyncHandlerOutcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
@@ -53,11 +54,10 @@ export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse
   handle(context: RequestContext, request: FetchRequest): SyncOrAsyncHandlerOutcome<FetchResponse> {
     const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
-    const result = this.services.share.requests.fetch(
-      { ...request, ...member },
-      callerOf(this.services, context, member),
-    )
-    return accepted(result.then((settled) => this.#respond(context, member, settled)))
+    const memory = new ResponseReservation(context.responses)
+    const caller = callerOf(this.services, context, member, memory)
+    const result = this.services.share.requests.fetch({ ...request, ...member }, caller)
+    return accepted(result.then((settled) => this.#respond(context, member, settled)).finally(() => memory.set(0)))
   }
 
   onceSent({ release }: FetchResponse): (() => void) | undefined {
@@ -151,7 +151,12 @@ function identify(
   return { groupId, memberId }
 }
 
-function callerOf(services: Services, context: RequestContext, { groupId }: Member): ShareClientConnection {
+function callerOf(
+  services: Services,
+  context: RequestContext,
+  { groupId }: Member,
+  memory?: ResponseReservation,
+): ShareClientConnection {
   const { accessRules } = services.controller.image
   return {
     principal: principalText(context.principal),
@@ -165,6 +170,11 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
       if (isRevoked) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
       const found = findPartition(services, context, AclOperation.read, { topic: '', topicId, index })
       return typeof found === 'number' ? found : new PartitionShareSource(found, services)
+    },
+    reserveResponse(bytes, isFirstBatch) {
+      const fits = memory !== undefined && memory.allowance >= (isFirstBatch ? 1 : bytes)
+      if (fits) memory.set(bytes)
+      return fits
     },
     mayFetch: (bytes) => context.charge?.mayFetch(bytes) !== false,
     onConnectionClosed: context.onConnectionClosed,

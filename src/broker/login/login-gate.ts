@@ -43,7 +43,7 @@ export class LoginGate implements RequestDispatcher {
     if (this.#login.expectsRawTokens) {
       // Copy the token, because one that looks like a Produce request is in borrowed memory.
       void this.#login.authenticate(new Uint8Array(frame)).then((answer) => respond(rawTokenReply(answer)))
-      return { answer: undefined, accepted: false, counted: undefined }
+      return { answer: undefined, accepted: false, counted: undefined, elements: 0 }
     }
     this.#checkApi(frame)
     return this.#dispatcher.start(frame, from, respond)

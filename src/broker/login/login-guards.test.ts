@@ -77,7 +77,7 @@ test('before authentication, only the requests needed for it reach the dispatche
     examine: () => {},
     start: (frame) => {
       started.push((frame[0]! << 8) | frame[1]!)
-      return { answer: undefined, accepted: true, counted: undefined }
+      return { answer: undefined, accepted: true, counted: undefined, elements: 0 }
     },
   }
   const gate = new LoginGate({ login, dispatcher, bytesMax: 1_000 })

@@ -3,6 +3,7 @@
 import type { TestContext } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import type { Partition } from '../../partition/partition.ts'
+import { ResponseAccount, ResponseMemory, ResponseReservation } from '../connection/response-memory.ts'
 import { RequestDeadlineTimer } from '../deadlines.ts'
 import { type FetchLimits, FetchOperation } from '../fetch/fetch-operation.ts'
 import { FetchPartitionSet } from '../fetch/fetch-set.ts'
@@ -28,12 +29,18 @@ export function createSessionlessTestFetch(
   const position = { fetchOffset: 0, partitionMaxBytes, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
   const set = new FetchPartitionSet()
   partitions.forEach((topic, partition) => set.add(topic, { ...position, partition }))
+  const sink = { takenBytes: () => 0, onStalled: () => {} }
+  const account = new ResponseAccount(new ResponseMemory(env.timers, 2 ** 30), env.clock, sink)
   const begin = () =>
     new FetchOperation({
       services: { env, longPolls },
       set,
       limits: { ...LIMITS, ...limits },
-      source: { revalidate: () => {}, finder: () => ({ find: ({ index }) => partitions[index]! }) },
+      source: {
+        memory: new ResponseReservation(account),
+        revalidate: () => {},
+        finder: () => ({ find: ({ index }) => partitions[index]! }),
+      },
     })
   const operation = begin()
   const answers = () => set.pending.flatMap(({ answer }) => answer ?? [])

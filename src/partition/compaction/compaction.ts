@@ -49,7 +49,7 @@ export interface CompactionOptions {
   /** Absent only for a log without transactional batches. */
   readonly transactions?: CompactionTransactionState
   /** The approximate memory limit for the keys of one pass. */
-  readonly keyBytesMax?: number
+  readonly keyBytesMax?: number | undefined
   /** Awaited after each 128 KiB read, so that the caller can throttle compaction. It may throw to abort the pass. */
   readonly pause?: () => Promise<void>
   /** Checked before segments are replaced. Returns false if the log has changed since it was read. */

@@ -76,6 +76,7 @@ export class Compactor {
     pause: () => Promise<void>,
     isWanted: () => boolean = () => true,
     allow: (due: Offset) => Offset = (due) => due,
+    keyBytesMax?: number,
   ): Promise<CompactionResult | undefined> {
     const log = this.#log
     const now = this.#env.clock.nowMs()
@@ -101,6 +102,7 @@ export class Compactor {
       tombstonesUpTo: this.#tombstonesUpTo(),
       transactions: this.#transactions,
       pause,
+      keyBytesMax,
       isCurrent: () => this.#resets === resets && isWanted(),
     })
     if (this.#resets !== resets) return result

@@ -83,6 +83,10 @@ export class PostHandshakeConnection implements Connection {
     return this.#connection.pendingBytes
   }
 
+  get takenBytes(): number | undefined {
+    return this.#connection.takenBytes
+  }
+
   pause(): void {
     this.#paused = true
     this.#connection.pause()

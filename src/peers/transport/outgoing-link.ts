@@ -24,6 +24,8 @@ export const HANDSHAKE_MS_MAX = 5_000
  * bytes themselves.
  */
 export const LANE_PENDING_BYTES_MAX = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
+/** A small memory budget lowers the data lane's limit, but not below what keeps the socket busy. */
+const DATA_PENDING_BYTES_MIN = 2 << 20
 
 /**
  * Why a dial failed: a handshake refusal or a connection error. `unencrypted` is also used when this node closes a plaintext
@@ -211,10 +213,11 @@ export class OutgoingLink {
     assert(this.#identity !== undefined, 'accepted before verified')
     this.#timeout?.cancel()
     this.#handshake = undefined
+    const budgetBytes = lane === 'data' ? Math.max(DATA_PENDING_BYTES_MIN, context.dataBytesPerPeer()) : Infinity
     this.#queue = new SendQueue({
       connection,
       timers: context.env.timers,
-      highMarkBytes: LANE_PENDING_BYTES_MAX[lane],
+      highMarkBytes: Math.min(LANE_PENDING_BYTES_MAX[lane], budgetBytes),
       onDrain: () => owner.onRoom(this),
     })
     owner.onStanding(this, this.#identity)

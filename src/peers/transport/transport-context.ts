@@ -11,6 +11,8 @@ export interface TransportContext {
   readonly secret: Uint8Array | undefined
   readonly encryption: TransportEncryption | undefined
   readonly frameBytesMax: number
+  /** One peer's part of the memory for queued batches. */
+  dataBytesPerPeer(): number
   readonly handlers: TransportHandlers
   readonly quietLog: QuietLog
   /** Returns a fresh nonce for one handshake. */

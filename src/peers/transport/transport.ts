@@ -8,6 +8,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { assert } from '../../base/assert.ts'
 import { hostPort } from '../../base/hosts.ts'
+import type { MemoryBudget } from '../../base/memory-budget.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError, type NetListener, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -55,6 +56,8 @@ export interface TransportOptions {
   readonly clusterId?: () => string | undefined
   /** The largest frame that is sent or accepted. */
   readonly frameBytesMax: number
+  /** The peers split its share for replication. Absent: each data lane has its default limit. */
+  readonly memory?: MemoryBudget | undefined
   readonly handlers: TransportHandlers
 }
 
@@ -144,6 +147,7 @@ export class Transport {
       secret,
       encryption: transportEncryption(encryption, secret),
       frameBytesMax,
+      dataBytesPerPeer: () => (options.memory?.bytesOf('replication') ?? Infinity) / this.#peers.size,
       handlers,
       nonce: () => withClusterMark(env.random.bytes(NONCE_BYTES), options.clusterId?.()),
       quietLog: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
@@ -153,6 +157,9 @@ export class Transport {
       gone: (connection) => this.#gone(connection),
     }
     this.#peers = new Map(peers.map((peer) => [peer.nodeId, new PeerLinks(this.#context, peer)]))
+    options.memory?.track('replication', () =>
+      [...this.#peers.values()].reduce((sum, peer) => sum + peer.pendingBytes('data'), 0),
+    )
   }
 
   /** Resolves once the port is listening. Fails with TransportConfigError for invalid settings, or NetError if the port is in use. */

@@ -32,6 +32,8 @@ export interface ShareClientConnection {
   readonly principal: string
   /** Returns the local replica if there is one and the caller may read it for the group, otherwise an error code. */
   access(partition: ShareTopicPartition): ShareSourceReplica | ErrorCode
+  /** Reserves memory for a response of `bytes` in all. Returns false if there is none; a first batch of any size needs only some. */
+  reserveResponse(bytes: number, isFirstBatch: boolean): boolean
   /** Charges the bytes to the caller's quota. Returns false if the quota is exhausted. */
   mayFetch(bytes: number): boolean
   onConnectionClosed(callback: () => void): () => void
@@ -218,6 +220,7 @@ export class ShareFetchOperation implements WaitingShareFetch {
     const admit = (batchBytes: number): boolean => {
       // KIP-74: the first batch goes out even if it exceeds the limit.
       if (bytes > 0 && bytes + batchBytes > limits.maxBytes) return false
+      if (!caller.reserveResponse(bytes + batchBytes, bytes === 0)) return false
       if (!caller.mayFetch(batchBytes)) {
         this.#isDue = true
         return false

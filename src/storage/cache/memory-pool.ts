@@ -15,7 +15,7 @@ export interface PooledBuffer {
   readonly release: () => void
 }
 
-const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
+export const DEFAULT_KEPT_BYTES_MAX = 16 * 1024 * 1024
 /**
  * As a batch's length field, four of these exceed every buffer, so no parser accepts poisoned memory. A negative length would make the
  * loops over trusted batches endless.

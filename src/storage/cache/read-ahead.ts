@@ -34,13 +34,15 @@ interface StartedReadAhead {
 export class ReadAheadCache {
   readonly #timers: Pick<Timers, 'after'>
   readonly #bytesMin: number
+  readonly #bytesMax: number
   /** Started reads, keyed by their start position. */
   readonly #waiting = new Map<SequentialReadPosition, StartedReadAhead>()
   #bytes = 0
   #closed = false
 
   /** Requests for fewer than `bytesMin` bytes get no read-ahead. */
-  constructor(timers: Pick<Timers, 'after'>, bytesMin: number) {
+  constructor(timers: Pick<Timers, 'after'>, bytesMin: number, scale = 1) {
+    this.#bytesMax = WAITING_BYTES_MAX * scale
     this.#timers = timers
     this.#bytesMin = bytesMin
   }
@@ -48,7 +50,7 @@ export class ReadAheadCache {
   /** Starts a read-ahead, unless it would exceed the memory limit. */
   begin(at: SequentialReadPosition, next: ReadAheadTask): void {
     if (this.#closed || next.request.maxBytes < this.#bytesMin) return
-    if (this.#bytes + next.bytes > WAITING_BYTES_MAX) return
+    if (this.#bytes + next.bytes > this.#bytesMax) return
     const started: StartedReadAhead = {
       task: next,
       // Ignore errors. The reader repeats the read itself, and gets the error then.

@@ -66,9 +66,9 @@ export class TailCache {
   /** The part of `#heldBytes` that is the memory of large chunks. */
   #heldLargeBytes = 0
 
-  constructor(host: PoolHost, bytesMax: number) {
-    this.#smallPool = new MemoryPool(host, POOLED_BYTES_MAX.small)
-    this.#largePool = new MemoryPool(host, POOLED_BYTES_MAX.large)
+  constructor(host: PoolHost, bytesMax: number, poolScale = 1) {
+    this.#smallPool = new MemoryPool(host, POOLED_BYTES_MAX.small * poolScale)
+    this.#largePool = new MemoryPool(host, POOLED_BYTES_MAX.large * poolScale)
     this.#bytesMax = bytesMax
   }
 

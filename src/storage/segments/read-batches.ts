@@ -13,6 +13,8 @@ import { StoreError, type ReadRequest, type LogReadResult } from '../store.ts'
 
 const READ_BYTES_MIN = 64 * 1024
 const READ_BYTES_MAX = 8 * 1024 * 1024
+/** Batches that fill less of a read are copied, because responses are limited by their size and not by the buffers that they keep. */
+const FILLED_FRACTION_MIN = 1 / 8
 
 /** The offset and file position at which a sequential reader will continue. */
 export interface SequentialReadPosition {
@@ -72,7 +74,12 @@ export async function readBatches(
       const batches = buffer.subarray(0, bytes)
       checkCrcs(batches)
       const hint = { segment: segment.base, offset: next, position: position + bytes }
-      return { read: { chunks: [batches], bytes, next, release }, hint, epochs }
+      if (bytes >= room.length * FILLED_FRACTION_MIN)
+        return { read: { chunks: [batches], bytes, next, release }, hint, epochs }
+      const copy = buffers.lend(bytes)
+      copy.bytes.set(batches)
+      release()
+      return { read: { chunks: [copy.bytes], bytes, next, release: copy.release }, hint, epochs }
     }
     // The first batch is returned whole, however large it is.
     const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }

@@ -15,7 +15,7 @@ import {
 } from '../recovery/find-damage.ts'
 import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
 import { type SegmentReadResult, readBatches, type SequentialReadPosition } from './read-batches.ts'
-import { MemoryPool, type PoolHost } from '../cache/memory-pool.ts'
+import { DEFAULT_KEPT_BYTES_MAX, MemoryPool, type PoolHost } from '../cache/memory-pool.ts'
 import type { SegmentScanStart } from '../indexes/segment-index.ts'
 import { segmentFile } from './segment-files.ts'
 import { StoreError, type ReadRequest } from '../store.ts'
@@ -28,8 +28,13 @@ export class SegmentReader {
   readonly #indexes: IndexStore
   readonly #buffers: MemoryPool
 
-  constructor({ host, disk }: { readonly host: PoolHost; readonly disk: Disk }, files: FileCache, indexes: IndexStore) {
-    this.#buffers = new MemoryPool(host)
+  constructor(
+    { host, disk }: { readonly host: PoolHost; readonly disk: Disk },
+    files: FileCache,
+    indexes: IndexStore,
+    poolScale = 1,
+  ) {
+    this.#buffers = new MemoryPool(host, DEFAULT_KEPT_BYTES_MAX * poolScale)
     this.#disk = disk
     this.#files = files
     this.#indexes = indexes

@@ -151,6 +151,10 @@ export class ObjectCache {
     void this.#options.files.remove(key)
   }
 
+  get memoryBytes(): number {
+    return this.#keptBytes + this.#pendingBytes
+  }
+
   close(): void {
     this.#options.files.close()
   }

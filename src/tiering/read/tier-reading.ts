@@ -6,7 +6,7 @@ import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
-import { MemoryPool } from '../../storage/cache/memory-pool.ts'
+import { DEFAULT_KEPT_BYTES_MAX, MemoryPool } from '../../storage/cache/memory-pool.ts'
 import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
 import { TieredIndexCache } from './read-indexes.ts'
@@ -67,9 +67,16 @@ export class TierReadService {
       cache,
       lists,
       indexes: new TieredIndexCache(cache),
-      buffers: new MemoryPool(env.host),
+      buffers: new MemoryPool(
+        env.host,
+        Math.min(DEFAULT_KEPT_BYTES_MAX, atStart['chronik.object.cache.memory.bytes'] / 4),
+      ),
       partBytes: options.partBytes ?? CACHED_PART_BYTES,
     }
+  }
+
+  get cachedBytes(): number {
+    return this.#shared.cache.memoryBytes
   }
 
   recordsOf(log: TieredLog): RemoteLog {

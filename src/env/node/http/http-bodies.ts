@@ -17,9 +17,20 @@ export class RequestBodies {
   /** The buffered bytes beyond HTTP_BODY_BYTES_MAX, per request and in total. */
   readonly #held = new Map<IncomingMessage, number>()
   #heldBytes = 0
+  readonly #heldBytesMax: number
 
-  constructor(large: LargeBodies | undefined) {
+  constructor(large: LargeBodies | undefined, heldBytesMax = Infinity) {
     this.#large = large
+    this.#heldBytesMax = Math.min(HTTP_LARGE_BODIES_BYTES_MAX, Math.max(heldBytesMax, large?.bytesMax ?? 0))
+  }
+
+  get bytes(): number {
+    return this.#heldBytes
+  }
+
+  /** The size limit and the error format of a path. */
+  rulesOf(path: string): Omit<LargeBodies, 'applies'> {
+    return this.#large?.applies(path) === true ? this.#large : SMALL
   }
 
   /**
@@ -27,7 +38,7 @@ export class RequestBodies {
    * afterwards.
    */
   read(request: IncomingMessage, path: string): Promise<{ text: string } | HttpResponse | 'gone'> {
-    const { bytesMax, refusal } = this.#large?.applies(path) === true ? this.#large : SMALL
+    const { bytesMax, refusal } = this.rulesOf(path)
     return new Promise((resolve) => {
       const chunks: Uint8Array[] = []
       let bytes = 0
@@ -59,6 +70,6 @@ export class RequestBodies {
     if (bytes <= 0) return true
     this.#heldBytes += bytes - (this.#held.get(request) ?? 0)
     this.#held.set(request, bytes)
-    return this.#heldBytes <= HTTP_LARGE_BODIES_BYTES_MAX
+    return this.#heldBytes <= this.#heldBytesMax
   }
 }

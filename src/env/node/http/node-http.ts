@@ -14,6 +14,7 @@ import {
 import type { NetAddress, NetListener } from '../../network.ts'
 import { otherSideOf } from '../tls/handshakes.ts'
 import { RequestBodies } from './http-bodies.ts'
+import { UnsentBodies } from './unsent-bodies.ts'
 import { listening } from '../network/node-sockets.ts'
 import { plainHost } from '../network/plain-host.ts'
 
@@ -25,6 +26,8 @@ const LIMITS = {
   /** Large, because the paging cursor in a URL holds one offset per partition, and a topic may have thousands of partitions. */
   maxHeaderSize: 128 * 1024,
 } as const
+/** A connection with more unanswered requests is closed, because Node starts them all at once. */
+const PIPELINED_REQUESTS_MAX = 32
 /** The number of overflow connections beyond HTTP_CONNECTIONS_MAX. Further ones are closed immediately. */
 const OVERFLOW_CONNECTIONS_MAX = 32
 /** The idle timeout of overflow connections. It is short so that they are freed quickly. */
@@ -36,14 +39,22 @@ export class NodeHttp implements Http {
   async listen(
     address: NetAddress,
     answer: AnswerHttp,
-    { tls, largeBodies }: HttpListenOptions = {},
+    { tls, largeBodies, memory }: HttpListenOptions = {},
   ): Promise<NetListener> {
     // Use `getBuiltinModule`, because an `import` would also load Node's WebSocket client, which costs 10 MB of memory.
     const { createServer } = process.getBuiltinModule('node:http')
-    const bodies = new RequestBodies(largeBodies)
+    const bodies = new RequestBodies(largeBodies, memory?.bytesMax)
+    const unsent = memory && new UnsentBodies(memory)
+    memory?.track(() => bodies.bytes + (unsent?.bytes ?? 0))
+    const pipelined = new WeakMap<Socket, number>()
     const server = createServer(LIMITS, (request, response) => {
+      const { socket } = request
+      const count = (change: number) => pipelined.set(socket, (pipelined.get(socket) ?? 0) + change)
+      if (pipelined.get(socket) === PIPELINED_REQUESTS_MAX) return void socket.destroy()
+      count(1)
+      response.once('close', () => count(-1))
       const crowded = crowd.has(otherSideOf(request.socket))
-      void serve(request, response, { answer, crowded, bodies }).finally(() => bodies.release(request))
+      void serve(request, response, { answer, crowded, bodies, unsent }).finally(() => bodies.release(request))
     })
     server.setTimeout(IDLE_TIMEOUT_MS)
     const crowd = boundConnections(server)
@@ -91,7 +102,13 @@ async function serve(
     answer,
     crowded,
     bodies,
-  }: { readonly answer: AnswerHttp; readonly crowded: boolean; readonly bodies: RequestBodies },
+    unsent,
+  }: {
+    readonly answer: AnswerHttp
+    readonly crowded: boolean
+    readonly bodies: RequestBodies
+    readonly unsent: UnsentBodies | undefined
+  },
 ): Promise<void> {
   const { method = 'GET', url = '/' } = request
   if (crowded) response.shouldKeepAlive = false
@@ -105,7 +122,10 @@ async function serve(
   const watch = new ExchangeWatch(request.socket, response)
   const answered = await answer({ ...asked, ...overTls(request), crowded, watchExchange: () => watch.start() })
   watch.restoreIdleTimeout()
-  await send(response, method, answered)
+  const { body: sent } = answered
+  const bytes = typeof sent === 'string' || sent instanceof Uint8Array ? sent.length : 0
+  if (unsent?.admit(request.socket, response, bytes) !== false) return await send(response, method, answered)
+  await send(response, method, bodies.rulesOf(path).refusal(503, 'too many large responses are being sent; try again'))
 }
 
 /** Implements `HttpRequest.watchExchange`. It does nothing until it is started. */

@@ -9,6 +9,7 @@ import { acceptBursts } from './accept-bursts.ts'
 import { dropBytes } from '../disk/node-file.ts'
 import { plainHost } from './plain-host.ts'
 import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
+import { streamedBytesOf } from './streamed-bytes.ts'
 
 const HIGH_MARK_BYTES = 1 << 20
 export const LOW_MARK_BYTES = 256 << 10
@@ -32,6 +33,8 @@ export class NodeConnection implements Connection {
   #chunksBytes = 0
   /** The `onTaken` callbacks for `#chunks`. */
   #awaiting: (() => void)[] | undefined
+  /** The bytes that `#tryWrite` has written. */
+  #directBytes = 0
   #wantsDrain = false
   #paused = false
   /** True once `close` or `destroy` was called or the peer closed. No more data is delivered or accepted. */
@@ -92,6 +95,11 @@ export class NodeConnection implements Connection {
     return this.#socket.writableLength + this.#chunksBytes
   }
 
+  get takenBytes(): number | undefined {
+    const streamedBytes = streamedBytesOf(this.#socket)
+    return streamedBytes === undefined ? undefined : this.#directBytes + streamedBytes
+  }
+
   write(chunks: readonly Uint8Array[], onTaken?: () => void): boolean {
     if (this.#ending || this.#socket.destroyed) return true
     for (const chunk of chunks) {
@@ -123,7 +131,9 @@ export class NodeConnection implements Connection {
     if (all.length === 0 || this.#socket.destroyed) return
     const awaiting = this.#awaiting
     this.#awaiting = undefined
-    const chunks = dropBytes(all, this.#tryWrite(all))
+    const directBytes = this.#tryWrite(all)
+    this.#directBytes += directBytes
+    const chunks = dropBytes(all, directBytes)
     if (chunks.length === 0) return this.#onTaken(awaiting)
     const onWritten = awaiting === undefined ? this.#onWritten : this.#writeCallbackFor(awaiting)
     if (chunks.length === 1) return void this.#socket.write(chunks[0]!, onWritten)
