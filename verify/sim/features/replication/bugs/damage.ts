@@ -5,6 +5,7 @@ import { DurableStateTracker } from '../../../../../src/raft/durability.ts'
 import { RaftLeader } from '../../../../../src/raft/leader.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
+import { RepairPacing } from '../../../../../src/replication/loss/repair-pacing.ts'
 import type { SimNode } from '../../../cluster/node.ts'
 import { damageSegments } from '../../../faults/cluster-faults.ts'
 import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
@@ -50,10 +51,17 @@ export const DAMAGE_BUGS: readonly Bug[] = [
       storage: { writebackBytes: 2048, idleWritebackMs: 100, tailCacheBytes: 0 },
     },
     provoke: damageWhatAFollowerLacks,
-    plant: () =>
-      replaceMethod(RaftLeader.prototype, 'transfer', (_self, original, [event]) =>
+    plant: () => {
+      const patient = replaceMethod(RaftLeader.prototype, 'transfer', (_self, original, [event]) =>
         original({ ...event, urgent: false }),
-      ),
+      )
+      // Otherwise the leader would repair itself from a follower, which hides the bug.
+      const alone = replaceMethod(RepairPacing.prototype, 'takeWiderSearch', () => false)
+      return () => {
+        patient()
+        alone()
+      }
+    },
   },
 ]
 
