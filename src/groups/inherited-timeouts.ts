@@ -42,7 +42,8 @@ export class InheritedTimeouts {
     return Math.ceil(Math.min(timeoutMs, remainingMs))
   }
 
-  heard(groupId: string, timer: string): void {
+  /** The member was heard from, or has left the group. */
+  forget(groupId: string, timer: string): void {
     if (this.#silences.size > 0) this.#silences.delete(keyOf(groupId, timer))
   }
 

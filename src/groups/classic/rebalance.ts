@@ -154,7 +154,7 @@ export class Rebalancer {
 
   /** Restarts the member's session timeout. */
   touch(group: ClassicGroup, member: ClassicMember): void {
-    this.#context.inherited.heard(group.groupId, member.memberId)
+    this.#context.inherited.forget(group.groupId, member.memberId)
     this.#expireAfter(group, member, member.sessionTimeoutMs)
   }
 

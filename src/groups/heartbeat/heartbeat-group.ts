@@ -126,7 +126,7 @@ export abstract class HeartbeatGroup<
 
   /** Restarts the member's session. Call it from `batch.onAppended`. */
   touch(memberId: string): void {
-    this.host.inherited.heard(this.groupId, memberId)
+    this.host.inherited.forget(this.groupId, memberId)
     this.#sessions.set(memberId, this.sessionTimeoutMs(memberId))
   }
 
@@ -187,6 +187,8 @@ export abstract class HeartbeatGroup<
     batch.put(this.table, member, memberId, null)
     batch.onAppended(() => {
       for (const timers of this.#timers) timers.cancel(memberId)
+      // The member may rejoin under the same id at another coordinator.
+      this.host.inherited.forget(this.groupId, memberId)
     })
   }
 
