@@ -185,7 +185,7 @@ const RECOVERY_PATHS: ReadonlySet<string> = new Set([
 /** Why this node must not serve the path now, if its metadata is stale (law R8). */
 function stalenessFor(path: string, api: HttpApiOptions): Staleness | undefined {
   const staleness = api.staleness?.()
-  if (staleness?.kind === 'unconfirmed') return RECOVERY_PATHS.has(path) ? undefined : staleness
+  if (staleness?.isLeaderless === true && RECOVERY_PATHS.has(path)) return undefined
   // The status names the cause, and without ACLs it takes no authorization.
   return api.authorizer === ALLOWS_ALL && (path === STATUS_PATH || path === SESSION_PATH) ? undefined : staleness
 }

@@ -71,7 +71,7 @@ export function servedApis(services: Services): readonly ServedApi[] {
   const table: ApiTable = {
     ApiVersions: defineServedApi(APIS.ApiVersions, versions, 'nothing'),
     SaslHandshake: defineServedApi(APIS.SaslHandshake, new SaslHandshakeHandler(), 'nothing'),
-    SaslAuthenticate: defineServedApi(APIS.SaslAuthenticate, new SaslAuthenticateHandler(), 'nothing'),
+    SaslAuthenticate: defineServedApi(APIS.SaslAuthenticate, new SaslAuthenticateHandler(services), 'nothing'),
     ...recordApis(services),
     ...groupApis(services),
     ...topicApis(services),

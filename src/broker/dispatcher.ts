@@ -38,6 +38,8 @@ export interface ConnectionReply {
   readonly throttleMs: number
   /** True if the response redirects the client to another node, for some or all of the request. */
   readonly redirects?: boolean
+  /** True if the connection closes once this response and the others in flight have been sent. */
+  readonly isLast?: boolean
   /** Called once the chunks have been sent. May never be called. */
   readonly onSent?: (() => void) | undefined
 }
@@ -337,7 +339,8 @@ export class Dispatcher {
     const header = readRequestHeader(reader)
     const { clientId, correlationId } = header
     const api = this.#find(header, frame.length)
-    if (this.#isStale() && !SERVED_WHILE_STALE.has(header.apiKey)) {
+    const isStale = this.#isStale()
+    if (isStale && !SERVED_WHILE_STALE.has(header.apiKey)) {
       return { answer: CLOSE, accepted: true, counted: undefined, elements: 0 }
     }
     const known = api !== undefined
@@ -371,7 +374,9 @@ export class Dispatcher {
     }
     const { answer, accepted } = served.start(context, correlationId, known ? reader : new Reader(NO_BYTES), listening)
     counted?.accepted()
-    return { answer, accepted, counted, elements: reader.elements }
+    // Clients prefer an open connection for their next Metadata request, so they would never ask another node.
+    const isLast = isStale && header.apiKey === API_KEYS.Metadata.key && answer !== undefined
+    return { answer: isLast ? { ...answer, isLast } : answer, accepted, counted, elements: reader.elements }
   }
 
   /** Undefined for ApiVersions in a version that is not served. */

@@ -7,9 +7,10 @@ import type { Env } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { Demotion } from './demotion.ts'
 import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport } from './health-rpc.ts'
-import { type SignalLimits, signalLimits, symptomsOf } from './judge.ts'
+import { type SignalLimits, signalLimits, symptomsOf, Urgency } from './judge.ts'
 import { type LoopSample, LoopWatch } from './loop-watch.ts'
 import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.ts'
+import { MovingBacklog } from './moving-backlog.ts'
 import { PeerLink } from './peer-link.ts'
 import { PeerOutages } from './peer-outages.ts'
 import { ReadProbe } from './read-probe.ts'
@@ -49,6 +50,7 @@ export class HealthMonitor implements NodeHealthView {
   readonly #limits: SignalLimits
   readonly #meter = new SignalMeter()
   readonly #outages = new PeerOutages()
+  readonly #backlog = new MovingBacklog()
   readonly #demotion: Demotion
   readonly #freshness: MetadataFreshness
   readonly #probe: ReadProbe
@@ -152,7 +154,8 @@ export class HealthMonitor implements NodeHealthView {
     const { count: outages, backOffMs } = this.#outages.of(caller, this.#nowMs)
     return {
       signals: this.#meter.signals,
-      urgency: this.#demotion.urgency,
+      // A request that is never acted on would keep the place from a peer.
+      urgency: this.#options.mayDemote ? this.#demotion.urgency : Urgency.NONE,
       verdict: this.#demotion.verdict,
       isStale: this.staleness()?.kind === 'behind',
       metadataOffset: Math.min(applied, committed),
@@ -186,8 +189,16 @@ export class HealthMonitor implements NodeHealthView {
     // A node of an older version would hand the leaderships straight back.
     const hasOlderPeer = cluster.peers.some((peer) => cluster.buildOf(peer) !== undefined && !this.#reports(peer))
     const before = this.#demotion.verdict
+    const isLoad = this.#backlog.check({
+      hasBacklog: (meter.signals['link-backlog'] ?? 0) >= this.#limits['link-backlog'].floor,
+      own: before,
+      peers: peers.map(({ verdict }) => verdict),
+      nowMs,
+    })
     this.#demotion.check({
-      symptoms: symptoms.filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0),
+      symptoms: symptoms
+        .filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0)
+        .filter(({ cause }) => cause !== 'link-backlog' || !isLoad),
       isCurrent: (cause) => (meter.current[cause] ?? 0) >= this.#limits[cause].floor,
       describe: (symptom) => meter.describe(symptom),
       peers: mayDemote && !hasOlderPeer ? peers : [],

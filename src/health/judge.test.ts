@@ -33,7 +33,7 @@ test('a lack of CPU hides the slowness that follows from it', () => {
 })
 
 test('whatever the nodes ask for, at most a minority is demoted, and the most urgent in the end', () => {
-  const random = new Prng(1)
+  const random = new Prng('demotion')
   for (let run = 0; run < 200; run++) {
     const count = 1 + (run % 8)
     const nodes = Array.from({ length: count }, (_, i) => ({ nodeId: asNodeId(i + 1), urgency: 0, isDemoted: false }))

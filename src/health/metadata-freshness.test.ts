@@ -4,7 +4,7 @@ import type { Clock } from '../env/env.ts'
 import { MetadataFreshness } from './metadata-freshness.ts'
 
 function rig({ enforcesAcls = false } = {}) {
-  const state = { nowMs: 0, applied: 10 }
+  const state = { nowMs: 0, applied: 10, knowsController: true }
   const freshness = new MetadataFreshness({
     clock: { monotonicMs: () => state.nowMs } as Clock,
     appliedOffset: () => state.applied,
@@ -21,7 +21,7 @@ function rig({ enforcesAcls = false } = {}) {
   const report = (metadataOffset: number, { isController = false, askedMs = state.nowMs } = {}): void =>
     freshness.reported({ metadataOffset, isController }, askedMs)
   check()
-  return { state, check, pass, report, kind: () => freshness.staleness()?.kind }
+  return { freshness, state, check, pass, report, kind: () => freshness.staleness()?.kind }
 }
 
 test('a node is stale after lacking one change for 10 s, but not while it trails a stream of changes', () => {
@@ -54,4 +54,14 @@ test('after a long pause, a node with ACLs waits for a report that it asked for 
   assert.equal(kind(), 'behind', 'the change may be as old as the pause')
   state.applied = 11
   assert.equal(kind(), undefined)
+})
+
+test('a node that is behind says whether there is a controller to catch up with', () => {
+  const { freshness, state, pass, report } = rig()
+  report(11)
+  pass(10)
+  assert.equal(freshness.staleness()?.isLeaderless, false)
+  state.knowsController = false
+  pass(1)
+  assert.equal(freshness.staleness()?.isLeaderless, true)
 })

@@ -16,6 +16,7 @@ export interface MetadataProgress {
   /** This node knows that the metadata below this offset is committed. */
   readonly committed: number
   readonly isController: boolean
+  readonly knowsController: boolean
   /** True if no controller is known, and the nodes that this one cannot reach could have elected one. */
   readonly isCutOff: boolean
 }
@@ -33,6 +34,7 @@ export class MetadataFreshness {
   #missing: { readonly offset: number; readonly sinceMs: number }[] = []
   #checkedMs: number | undefined
   #cutOffSinceMs: number | undefined
+  #isLeaderless = false
   /** Set after a long pause of the process, until a peer has reported. */
   #pause: { readonly fromMs: number; readonly untilMs: number } | undefined
 
@@ -41,12 +43,13 @@ export class MetadataFreshness {
   }
 
   /** Must be called about once a second. */
-  check({ committed, isController, isCutOff, applied }: MetadataProgress): void {
+  check({ committed, isController, knowsController, isCutOff, applied }: MetadataProgress): void {
     const nowMs = this.#options.clock.monotonicMs()
     const fromMs = this.#checkedMs ?? nowMs
     if (nowMs - fromMs >= STALE_MS) this.#pause = { fromMs, untilMs: nowMs }
     else if (nowMs - (this.#pause?.untilMs ?? nowMs) >= CONFIRM_MS_MAX) this.#pause = undefined
     this.#checkedMs = nowMs
+    this.#isLeaderless = !knowsController
     this.#cutOffSinceMs = isCutOff ? (this.#cutOffSinceMs ?? this.#pause?.fromMs ?? nowMs) : undefined
     if (isController && applied >= committed && this.#pause === undefined) this.#missing = []
     this.#learn(committed, nowMs)
@@ -72,16 +75,25 @@ export class MetadataFreshness {
   /** Evaluated for each request, because after a pause the requests in the sockets are read before any timer fires. */
   staleness(): Staleness | undefined {
     const { lagMs } = this
+    const isLeaderless = this.#isLeaderless
     if (lagMs >= STALE_MS) {
-      return { kind: 'behind', reason: `its metadata is ${Math.round(lagMs / 1000)} s behind the controller's` }
+      return {
+        kind: 'behind',
+        reason: `its metadata is ${Math.round(lagMs / 1000)} s behind the controller's`,
+        isLeaderless,
+      }
     }
     if (this.#checkedMs === undefined || !this.#options.needsConfirmation()) return undefined
     const nowMs = this.#options.clock.monotonicMs()
     if (nowMs - (this.#cutOffSinceMs ?? nowMs) >= STALE_MS) {
-      return { kind: 'unconfirmed', reason: 'it cannot reach a majority of the nodes, so its ACLs may be out of date' }
+      return {
+        kind: 'unconfirmed',
+        reason: 'it cannot reach a majority of the nodes, so its ACLs may be out of date',
+        isLeaderless,
+      }
     }
     if (this.#pause === undefined && nowMs - this.#checkedMs < STALE_MS) return undefined
-    return { kind: 'unconfirmed', reason: 'its process was paused, so its ACLs may be out of date' }
+    return { kind: 'unconfirmed', reason: 'its process was paused, so its ACLs may be out of date', isLeaderless }
   }
 
   #forgetApplied(): void {

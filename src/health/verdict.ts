@@ -43,6 +43,8 @@ export interface Staleness {
   /** `behind`: it lacks committed changes. `unconfirmed`: it enforces ACLs, and cannot rule out that they have changed. */
   readonly kind: 'behind' | 'unconfirmed'
   readonly reason: string
+  /** True if no controller is known, so that the node cannot catch up, and may be needed to accept a loss. */
+  readonly isLeaderless: boolean
 }
 
 /** What the modules that serve clients need to know. */

@@ -104,3 +104,25 @@ test("in a new group that lost its leader, the other voters' timeouts count from
   timer.leaderLost(asNodeId(1), 10 * firstStepMs)
   assert.equal(timer.deadlineMs, 11 * firstStepMs)
 })
+
+test('a handicap delays every election, except that of a sole voter', () => {
+  const deadlines = (handicapMs: number, { isNew = false, count = 3 } = {}): number[] => {
+    const timer = new ElectionTimer({
+      self: asNodeId(1),
+      voters: () => voters.slice(0, count),
+      timing: { ...TIMING, handicapMs },
+      random: () => 0.5,
+      isNew: () => isNew,
+      isExpected: () => true,
+    })
+    timer.wait(0)
+    const firstMs = timer.deadlineMs
+    timer.retry(0)
+    return [firstMs, timer.deadlineMs]
+  }
+  assert.deepEqual(deadlines(0), [0, retryMs])
+  assert.deepEqual(deadlines(2_000), [2_000, 2_000 + retryMs])
+  assert.deepEqual(deadlines(2_000, { isNew: true }), [2_000, 2_000 + retryMs])
+  assert.deepEqual(deadlines(2_000, { count: 1 }), [0, retryMs])
+  assert.deepEqual(deadlines(2_000, { count: 2 }), [2_000, 2_000 + retryMs])
+})

@@ -163,3 +163,15 @@ test('6.2: a late message from a follower that is down does not make it reachabl
   single.tick()
   assert.equal(single.raft.role, 'follower')
 })
+
+test('a forced transfer sends TimeoutNow at once and only once, and accepts no appends until its timeout', () => {
+  const single = leader()
+  const force = (to: number) => single.step({ kind: 'transfer', to: asNodeId(to), forced: true, nowMs: NOW })
+  goes(single, 3)
+  assert.deepEqual([sentMessageKinds(force(3)), sentMessageKinds(force(4)), single.raft.acceptsAppends], [[], [], true])
+  assert.deepEqual(sentMessageKinds(force(2)), ['timeout-now to 2'], 'it does not hold the start of the epoch')
+  assert.deepEqual(sentMessageKinds(single.receive(2, ACK)), [])
+  assert.equal(single.raft.acceptsAppends, false)
+  tickAt(single, NOW + TIMING.transferMs)
+  assert.equal(single.raft.acceptsAppends, true)
+})

@@ -57,6 +57,7 @@ function metadataProgress(controller: MetadataView, log: ReplicatedLog, cluster:
     applied: controller.image.offset,
     committed: highWatermark,
     isController: role.kind === 'leader' && role.established,
+    knowsController: controller.controllerId !== undefined,
     isCutOff: controller.controllerId === undefined && !reachesMajority && couldOthersDecide,
   }
 }

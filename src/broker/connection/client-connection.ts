@@ -249,9 +249,8 @@ export class ClientConnection implements InputHolder {
     if (!this.#isOpen) return
     const nowMs = this.#options.clock.monotonicMs()
     this.#lastActiveMs = nowMs
-    if (answer.redirects === true && this.#misrouted.onRedirect(nowMs) === 'disconnect') {
-      this.#intake = 'finishing'
-    }
+    const isMisrouted = answer.redirects === true && this.#misrouted.onRedirect(nowMs) === 'disconnect'
+    if (isMisrouted || answer.isLast === true) this.#intake = 'finishing'
     if (this.#responses.flush(nowMs) === 'close') return this.close()
     if (this.#intake === 'finishing' && this.#responses.isEmpty) return this.close()
     this.#pump()

@@ -32,7 +32,9 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
   handle(context: RequestContext, request: Request): SyncOrAsyncHandlerOutcome<Response> {
     const { topics } = request
     const all = topics === null || (context.version === 0 && topics.length === 0)
-    if (this.services.cluster.isStale) return all ? CLOSE_CONNECTION : this.#redirect(context, topics)
+    if (this.services.cluster.isStale) {
+      return all || topics.some(({ name }) => !name) ? CLOSE_CONNECTION : this.#redirect(context, topics)
+    }
     if (all) {
       return this.#respondAfterElections(() => this.#respond(context, request, this.#allTopics(context, request)))
     }
@@ -54,17 +56,17 @@ export class MetadataHandler extends BrokerHandler<Request, Response> {
 
   /**
    * The response of a node whose metadata is stale: the brokers to ask instead, and a retriable error for each topic. A request for
-   * all topics has no such response, because clients would take an empty list for the truth.
+   * all topics has no such response, because clients would take an empty list for the truth. Neither has one by topic id,
+   * because the Java client throws at a topic without a name.
    */
   #redirect(context: RequestContext, asked: readonly TopicAsked[]): Response {
     const { cluster, controller } = this.services
-    const unnamed = context.version < 12 ? '' : null
     return {
       throttleTimeMs: 0,
       brokers: cluster.advertised(context.listener),
       clusterId: controller.image.clusterId,
       controllerId: cluster.controllerId,
-      topics: asked.map(({ name, topicId }) => refused(name ?? unnamed, topicId, ErrorCode.LEADER_NOT_AVAILABLE)),
+      topics: asked.map(({ name, topicId }) => refused(name, topicId, ErrorCode.LEADER_NOT_AVAILABLE)),
       clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
       errorCode: ErrorCode.NONE,
     }

@@ -23,6 +23,7 @@ class Node {
   readonly time = new FakeClock()
   readonly groups: RaftGroupHarness[]
   readonly unfit = new Set<number>()
+  readonly demoted = new Set<number>()
   readonly asked: string[] = []
   readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(Uint8Array.of(0))
@@ -54,7 +55,7 @@ class Node {
         return this.leader
       },
       isLeaderEligible: (node) => !this.unfit.has(node),
-      isDemoted: () => false,
+      isDemoted: (node) => this.demoted.has(node),
     })
   }
 
@@ -333,4 +334,65 @@ test('a follower that came back without its log is not a target, whatever it had
   await node.time.advance(50)
   assert.deepEqual([timeoutsNow(group), moving.outcome], [[], 'target-unfit'])
   assert.ok(group.raft.acceptsAppends)
+})
+
+test('a demoted node is refused as a requested target, and is the last choice of a handover', async () => {
+  const node = leading()
+  node.demoted.add(2)
+  assert.equal(await node.transfers.transfer(node.group.group.id, two), 'target-unfit')
+  assert.deepEqual(await node.serve(2), Uint8Array.of(2))
+  const target = () => node.transfers.targetOf(node.group.group, () => true)
+  assert.equal(target(), 3)
+  node.unfit.add(3)
+  assert.equal(target(), 2)
+  node.transfers.evacuate({ isForced: true })
+  assert.deepEqual(timeoutsNow(node.group), [], 'an evacuation would gain nothing')
+})
+
+/** A leader whose followers have been behind for too long for an ordinary transfer. Node 3 has more of the log than node 2. */
+function stuck(): Node {
+  const node = leading()
+  const { group } = node
+  group.write()
+  group.sync()
+  group.group.pump()
+  group.ack(3)
+  group.write()
+  group.nowMs += 1_001
+  return node
+}
+
+test('a forced evacuation picks the most advanced follower, and is not repeated within 30 s', async () => {
+  const node = stuck()
+  const evacuate = (isForced: boolean): number[] => {
+    node.transfers.evacuate({ isForced })
+    return timeoutsNow(node.group)
+  }
+  assert.deepEqual([evacuate(false), evacuate(true)], [[], [3]])
+  await node.time.advance(29_999)
+  assert.deepEqual(evacuate(true), [])
+  await node.time.advance(1)
+  assert.deepEqual(evacuate(true), [3])
+})
+
+const NO_MAJORITY: Readonly<Record<string, (node: Node) => void>> = {
+  down: (node) => node.group.goesDown(2),
+  demoted: (node) => node.demoted.add(2),
+  'not eligible': (node) => node.unfit.add(2),
+  suspect: (node) => node.group.ack(2, { suspect: true, durable: at(0, 0) }),
+}
+for (const [why, happens] of Object.entries(NO_MAJORITY)) {
+  test(`no transfer is forced unless the followers can elect one of them: one is ${why}`, () => {
+    const node = stuck()
+    happens(node)
+    node.transfers.evacuate({ isForced: true })
+    assert.deepEqual([timeoutsNow(node.group), node.group.raft.acceptsAppends], [[], true])
+  })
+}
+
+test('a forced evacuation is an ordinary transfer while a follower is caught up', () => {
+  const node = leading()
+  node.group.write()
+  node.transfers.evacuate({ isForced: true })
+  assert.deepEqual([timeoutsNow(node.group), node.group.raft.acceptsAppends], [[], false])
 })

@@ -153,6 +153,7 @@ export class LeaderTransfers {
    * have timed out, starts again with the first. Demoted nodes come last. Undefined if no voter can take over, or this node does not lead.
    */
   targetOf(group: RaftGroup, allowed: (node: NodeId) => boolean): NodeId | undefined {
+    if (group.raft.role !== 'leader') return undefined
     const able = group.voters.map(({ nodeId }) => nodeId).filter((node) => allowed(node) && this.#canTake(group, node))
     able.sort((a, b) => Number(this.#node.isDemoted(a)) - Number(this.#node.isDemoted(b)))
     const next = able.find((node) => this.#declined.get(group)?.has(node) !== true)
@@ -164,7 +165,7 @@ export class LeaderTransfers {
   transferableCount(): number {
     let count = 0
     for (const group of this.#node.groups()) {
-      if (group.raft.role === 'leader' && this.targetOf(group, () => true)) count++
+      if (this.targetOf(group, () => true) !== undefined) count++
     }
     return count
   }

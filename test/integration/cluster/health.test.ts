@@ -3,7 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
+import { authenticatePlain } from '../../../src/broker/testing/logins.ts'
+import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { batchOf, fetchRequest, produce } from '../../../src/broker/testing/requests.ts'
 import type { Sickness } from '../../../src/env/sickness.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
@@ -11,7 +12,7 @@ import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
-import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+import { SIM_SASL_PORT, SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
 
 const ACLS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -119,6 +120,28 @@ test('with demotion switched off, the cause is named and the node keeps leading'
   cluster.sicken(1, 'slow-links')
   await cluster.pass(15_000)
   assert.deepEqual([demoted(cluster), causesOf(cluster, 1, 2), cluster.leaderOf('t')], [[], ['link-latency'], 1])
+})
+
+test('a node with demotion switched off does not keep a sick peer from being demoted', async () => {
+  const cluster = SimCluster.off()
+  cluster.configs.set(1, { 'chronik.health.demotion.enable': 'false' })
+  await cluster.boot(...cluster.ids)
+  for (const id of [1, 3]) cluster.sicken(id, id === 1 ? 'slow-links' : 'slow-cpu')
+  await cluster.until('node 3 is demoted', () => demoted(cluster).includes(3), 20_000)
+  await cluster.pass(10_000)
+  assert.deepEqual([demoted(cluster), causesOf(cluster, 1)], [[3], ['link-latency']])
+})
+
+test('if all links are too narrow for the load, the leaders are not demoted in turn', async () => {
+  const cluster = await start()
+  for (const id of cluster.ids) cluster.sicken(id, 'narrow-links')
+  const seen = new Set<number>()
+  for (let second = 0; second < 36; second++) {
+    await load(cluster, { ms: 1_000, bytes: 7_000 })
+    for (const id of demoted(cluster)) seen.add(id)
+  }
+  // The first leader cannot know that its idle peers would do no better.
+  assert.deepEqual([...seen], [1])
 })
 
 test('a fetch that hangs in a read ends when the node is demoted', async () => {
@@ -229,4 +252,23 @@ test('a node without a majority refuses clients only if it enforces ACLs', async
     await cluster.pass(2_000)
     assert.deepEqual((await metadataFrom(cluster, 1, ['t'])).errors, [0])
   }
+})
+
+test('a stale node sends its clients elsewhere, and gives them no error that they take for final', async () => {
+  const cluster = await start({ asksForLogin: true, config: { ...ACLS, 'sasl.enabled.mechanisms': 'PLAIN' } })
+  const { network } = cluster.simulation.host('program').boot()
+  const logIn = async () =>
+    authenticatePlain(await RawClient.connect(network, SIM_SASL_PORT, { host: 'node-1' }), 'new', 'secret')
+  await assert.rejects(cluster.settle(logIn()), { actual: ErrorCode.SASL_AUTHENTICATION_FAILED })
+  cluster.kill(2)
+  cluster.kill(3)
+  await cluster.pass(14_000)
+  await assert.rejects(cluster.settle(logIn()), /closed/)
+
+  const client = await cluster.connect(1)
+  const ask = () => cluster.settle(client.send(metadata, 12, { topics: [{ name: 't' }] }))
+  assert.equal((await ask()).brokers.length, 3)
+  await assert.rejects(ask(), /closed/)
+  const byId = { topics: [{ name: null, topicId: 'AAAAAAAAAAAAAAAAAAAAAg' }] }
+  await assert.rejects(cluster.settle((await cluster.connect(1)).send(metadata, 12, byId)), /closed/)
 })
