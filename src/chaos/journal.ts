@@ -3,7 +3,7 @@
 
 import type { NodeFaultName } from './node-faults.ts'
 import type { PhaseSpan } from './phases.ts'
-import type { MetricSample } from './report-data.ts'
+import type { MetricSample, SicknessResult } from './report-data.ts'
 
 export interface InjectedFault {
   readonly how: NodeFaultName
@@ -32,6 +32,7 @@ export class RunJournal {
   readonly totalOutages: Pick<PhaseSpan, 'fromMs' | 'toMs'>[] = []
   /** Violations that belong to no phase, as sentences. */
   readonly problems: string[] = []
+  readonly sicknesses: SicknessResult[] = []
   /** A scenario's own timings, in addition to the failover times of every run. */
   readonly timings: { readonly name: string; readonly ms: number }[] = []
 

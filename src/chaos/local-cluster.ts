@@ -8,6 +8,7 @@ import { nowMs } from './clients/load.ts'
 import { ClusterProcesses, type ClusterProcessesOptions } from './processes/nodes.ts'
 import type { NodeFaultName, RepairName } from './node-faults.ts'
 import { corruptDataFiles, corruptJournal } from './damage.ts'
+import { sickenProcess } from './sick/sicken-process.ts'
 import { SmallDisk } from './small-disk.ts'
 import type { ChaosCluster } from './chaos-cluster.ts'
 
@@ -28,6 +29,8 @@ export class LocalChaosCluster implements ChaosCluster {
   readonly #smallDisks: LocalChaosClusterOptions['smallDisks']
   readonly #recordsBytes: number
   readonly #chance: Prng
+  /** For each sick node, the function that heals it. */
+  readonly #cures = new Map<number, () => void>()
 
   constructor(options: LocalChaosClusterOptions) {
     this.#smallDisks = options.smallDisks
@@ -105,6 +108,15 @@ export class LocalChaosCluster implements ChaosCluster {
         await this.processes.kill(node)
         rmSync(this.processes.dataOf(node), { recursive: true })
         return
+      case 'hung-writes':
+      case 'hung-reads':
+      case 'read-errors':
+      case 'slow-cpu':
+      case 'slow-links':
+      case 'narrow-links':
+      case 'flapping':
+        this.#cures.set(node, sickenProcess(this.processes, node, how))
+        return
     }
   }
 
@@ -119,7 +131,14 @@ export class LocalChaosCluster implements ChaosCluster {
         return this.processes.links?.rejoin(node)
       case 'free-disk':
         return this.#diskOf(node).free()
+      case 'cure':
+        return this.#cure(node)
     }
+  }
+
+  #cure(node: number): void {
+    this.#cures.get(node)?.()
+    this.#cures.delete(node)
   }
 
   #diskOf(node: number): SmallDisk {
@@ -133,6 +152,7 @@ export class LocalChaosCluster implements ChaosCluster {
   }
 
   async close(): Promise<void> {
+    for (const node of this.#cures.keys()) this.#cure(node)
     await this.processes.close()
     for (const disk of this.disks.values()) await disk.unmount()
   }

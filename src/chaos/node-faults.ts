@@ -14,7 +14,7 @@ interface Kind {
   readonly deposed?: boolean
 }
 
-export type RepairName = 'restart' | 'resume' | 'heal' | 'free-disk'
+export type RepairName = 'restart' | 'resume' | 'heal' | 'free-disk' | 'cure'
 
 const table = {
   /** SIGKILL. */
@@ -39,6 +39,14 @@ const table = {
   rot: { kind: 'corruption', text: 'has corrupted files', mend: null, down: null },
   /** SIGKILL, then deletes the node's files permanently. */
   destroy: { kind: 'destruction', text: 'destroyed', mend: null, down: 'killed' },
+  // The sicknesses of `env/sickness.ts`, which only a cluster that the run starts itself can have.
+  'hung-writes': { kind: 'sickness', text: 'has hung writes', mend: 'cure', down: null },
+  'hung-reads': { kind: 'sickness', text: 'has hung reads', mend: 'cure', down: null },
+  'read-errors': { kind: 'sickness', text: 'has read errors', mend: 'cure', down: null },
+  'slow-cpu': { kind: 'sickness', text: 'has a tenth of a CPU', mend: 'cure', down: null },
+  'slow-links': { kind: 'sickness', text: 'has slow links', mend: 'cure', down: null },
+  'narrow-links': { kind: 'sickness', text: 'has narrow links', mend: 'cure', down: null },
+  flapping: { kind: 'sickness', text: 'is flapping', mend: 'cure', down: null },
 } as const satisfies Readonly<Record<string, Kind>>
 
 export type NodeFaultName = keyof typeof table

@@ -4,12 +4,14 @@ import { Failure, usageError } from '../base/failure.ts'
 import { parseWholeNumber, parseAddresses } from '../base/parse-options.ts'
 import { nearestName } from '../base/nearest.ts'
 import { thisProgram } from '../env/node/processes/this-program.ts'
+import { SICKNESSES } from '../env/sickness.ts'
 import { loadClientNames, loadClients, type NamedLoadClient } from './clients/load-clients.ts'
 import { NODES_MAX, PORTS_PER_CLUSTER } from './processes/nodes.ts'
 import type { ChaosOptions } from './options.ts'
 import { SCALING_EXTRA_NODES_MAX, type Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { loadOnlyScenario } from './scenarios/load.ts'
+import { sickNodeScenario } from './scenarios/sick-node.ts'
 
 /** The raw option values from commander. */
 export interface ChaosArguments {
@@ -20,6 +22,7 @@ export interface ChaosArguments {
   readonly client: string
   readonly repeat: string
   readonly minutes?: string
+  readonly sickness?: string
   readonly seed?: string
   readonly report?: string
   readonly json?: boolean
@@ -37,7 +40,7 @@ const PORT_HIGHEST = 65_536 - PORTS_PER_CLUSTER
 export type ParsedChaosOptions = Omit<ChaosOptions, 'directory'>
 
 export async function parseChaosOptions(name: string | undefined, given: ChaosArguments): Promise<ParsedChaosOptions> {
-  const scenario = timed(scenarioOf(name, given), given)
+  const scenario = withSicknesses(timed(scenarioOf(name, given), given), given)
   const nodes = parseWholeNumber(given.nodes, '--nodes')
   if (!NODES.includes(nodes)) throw usageError(`--nodes: ${nodes} is not 3, 5 or 7`)
   const replicas = given.replicas === undefined ? nodes : parseWholeNumber(given.replicas, '--replicas', 1)
@@ -45,6 +48,7 @@ export async function parseChaosOptions(name: string | undefined, given: ChaosAr
     throw usageError(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
   }
   if (scenario.founders !== undefined) checkScalable(scenario, { nodes, replicas })
+  if (scenario.sickDisks === true) checkSickNode(scenario, given, replicas)
   if (given.acks !== 'all' && given.acks !== '1') throw usageError(`--acks: ${given.acks} is not all or 1`)
   const client = await clientOf(given.client)
   const seed = given.seed === undefined ? Math.floor(Math.random() * 1e6) : parseWholeNumber(given.seed, '--seed')
@@ -104,6 +108,25 @@ function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<ParsedChaos
   }
 }
 
+function checkSickNode({ name }: Scenario, { bootstrap, client }: ChaosArguments, replicas: number): void {
+  if (bootstrap !== undefined) {
+    throw usageError(`${name} injects faults inside the nodes, so it starts its own cluster: omit --bootstrap`)
+  }
+  if (replicas < 3) throw usageError(`--replicas: ${name} needs a majority without the sick node; give at least 3`)
+  if (client === 'kcat') throw usageError(`--client: kcat sends too few records for ${name} to measure a p99`)
+}
+
+function withSicknesses(scenario: Scenario, { sickness }: ChaosArguments): Scenario {
+  if (sickness === undefined) return scenario
+  if (scenario.sickDisks !== true) throw usageError('--sickness applies only to sick-node')
+  const chosen = sickness.split(',').map((name) => {
+    const known = SICKNESSES.find((one) => one === name)
+    if (known !== undefined) return known
+    throw usageError(`--sickness: unknown sickness "${name}"; choose from ${SICKNESSES.join(', ')}`)
+  })
+  return sickNodeScenario(chosen)
+}
+
 function timed(scenario: Scenario, { minutes }: ChaosArguments): Scenario {
   if (minutes === undefined) return scenario
   if (scenario.lasts !== true) throw usageError(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
@@ -133,6 +156,7 @@ function commandLine(program: string, name: string | undefined, given: ChaosArgu
     ['--client', given.client, 'chronik'],
     ['--repeat', given.repeat, '1'],
     ['--minutes', given.minutes],
+    ['--sickness', given.sickness],
     ['--bootstrap', given.bootstrap],
     ['--fault-command', given.faultCommand],
     ['--seed', given.seed],

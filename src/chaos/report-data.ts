@@ -2,6 +2,7 @@
 // alone. The data must be JSON-serializable, so it holds no Infinity, undefined or class instances. Fields named `…Ms` are durations
 // or times since the start of the run, except `startedMs`, which is Unix time.
 
+import type { Sickness } from '../env/sickness.ts'
 import type { AnomalyName, AnomalyRecord } from './history/anomaly.ts'
 
 export interface ChaosReport {
@@ -54,6 +55,32 @@ export interface ChaosReport {
   readonly metrics: readonly MetricSample[]
   /** Present only for the `exactly-once` scenario. */
   readonly pipeline?: PipelineStats
+  /** Present only for the `sick-node` scenario, in chronological order. */
+  readonly sicknesses?: readonly SicknessResult[]
+}
+
+/** How the cluster coped with one sickness, once it had had time to react. `problems` lists the requirements that it did not meet. */
+export interface SicknessResult {
+  readonly sickness: Sickness
+  readonly node: number
+  /** Whether another node's status showed the node as demoted, with these causes and this number of leaderships. */
+  readonly isDemoted: boolean
+  readonly causes: readonly string[]
+  readonly leaders: number
+  /** The time from the onset until a status first showed the demotion, or null if none did. */
+  readonly demotedMs: number | null
+  /** The HTTP status of the node's `/readyz`, or null if it did not respond. */
+  readonly readyStatus: number | null
+  /** The produce latency just before the onset, and with the sick node. `limitMs` is the most that the second may be. */
+  readonly healthyP99Ms: number
+  readonly p99Ms: number
+  readonly limitMs: number
+  /** The time that a new producer process took to start and write to every partition, or null if it did not finish in time. */
+  readonly newClientMs: number | null
+  /** The time that a new client took to fetch the oldest records of every partition, or null if it did not finish in time. */
+  readonly backlogMs: number | null
+  /** The time from the end of the sickness until the node led again, or null if it never did. */
+  readonly recoveredMs: number | null
 }
 
 export interface PipelineStats {
@@ -160,6 +187,8 @@ export type FaultKind =
   /** A network partition between the node and its peers. */
   | 'partition'
   | 'disk-full'
+  /** The node kept running with a hung or failing disk, a slow CPU, bad links or repeated freezes. */
+  | 'sickness'
   /** Bytes on disk were changed. */
   | 'corruption'
   /** The node was killed and its disk was lost. */

@@ -27,10 +27,10 @@ const DELIVERY_MS = 120_000
 
 type PlaceOfCluster = Pick<LocalChaosClusterOptions, 'nodes' | 'firstId'>
 
-/** A listener that requires authentication, and the files with the credentials (`LoadDriverOptions.accessFiles`). */
-export interface AuthenticatedAccess {
+/** The addresses that a driver starts from and, if they require authentication, its credentials (`LoadDriverOptions.accessFiles`). */
+export interface DriverAccess {
   readonly bootstrap: string
-  readonly files: string
+  readonly files?: string
 }
 
 /** Opens and owns a run's resources. `close` releases everything opened so far, even after a partial setup. */
@@ -103,7 +103,7 @@ export class RunResources {
   async openDriver(
     subject: ChaosCluster,
     client = this.#options.clients[0],
-    access?: AuthenticatedAccess,
+    access?: DriverAccess,
   ): Promise<LoadDriver> {
     const driver = this.#makeDriver(subject, client, access)
     this.#drivers.push(driver)
@@ -162,6 +162,7 @@ export class RunResources {
       portBase: this.#ports.first + (this.#subjects.length % 2) * (PORTS_PER_CLUSTER / 2),
       nodes: scenario.founders?.(place.nodes) ?? place.nodes,
       proxied: scenario.proxied === true,
+      sickDisks: scenario.sickDisks === true,
       taps: scenario.taps,
       onCrash: (node, how) => {
         const last = cluster.lastWords(node).trim().split('\n').at(-1)
@@ -204,7 +205,7 @@ export class RunResources {
     return scenario.smallDisks === undefined ? wanted : recordSizeForSmallDisk(wanted, this.#records)
   }
 
-  #makeDriver(subject: ChaosCluster, client: NamedLoadClient, access: AuthenticatedAccess | undefined): LoadDriver {
+  #makeDriver(subject: ChaosCluster, client: NamedLoadClient, access: DriverAccess | undefined): LoadDriver {
     const { acks, topic, partitions, scenario } = this.#options
     const kept = acks === 'all' ? {} : { acks, idempotent: false, ordered: false }
     return new LoadDriver(

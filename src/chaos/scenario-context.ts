@@ -16,10 +16,10 @@ import type { InjectedFault, RunJournal } from './journal.ts'
 import { LocalChaosCluster } from './local-cluster.ts'
 import type { ChaosOptions } from './options.ts'
 import type { Pipeline } from './pipeline/pipeline.ts'
-import type { LiveView, MetricSample } from './report-data.ts'
+import type { LiveView, MetricSample, SicknessResult } from './report-data.ts'
 import { asSentence, joinWithAnd } from './report/words.ts'
 import { NotRecovered, type RunErrors } from './run-errors.ts'
-import type { AuthenticatedAccess, RunResources } from './run-resources.ts'
+import type { DriverAccess, RunResources } from './run-resources.ts'
 import type { ClusterScaler } from './scaling/cluster-scaler.ts'
 import { scrapeNodeMetrics } from './scrape.ts'
 import { connectStaleClient } from './stale-client.ts'
@@ -59,6 +59,7 @@ const mended: Readonly<Record<RepairName, string>> = {
   resume: 'resumed',
   heal: 'reconnected',
   'free-disk': 'has free disk space again',
+  cure: 'healed',
 }
 
 const RECOVERY_MS_MAX = 60_000
@@ -151,13 +152,22 @@ export class ScenarioContext {
     this.#parts.journal.timings.push({ name, ms })
   }
 
+  recordSickness(result: SicknessResult): void {
+    this.#parts.journal.sicknesses.push(result)
+  }
+
+  /** Aborted when the run is interrupted. */
+  get signal(): AbortSignal {
+    return this.#parts.stopping.signal
+  }
+
   /** A client name that is unique within the run, as the history requires. */
   uniqueName(role: string): string {
     return `${role}-${++this.#names}`
   }
 
   /** Starts another load driver of the first client, which sends nothing until it is told to. */
-  openDriver(access: AuthenticatedAccess): Promise<LoadDriver> {
+  openDriver(access: DriverAccess): Promise<LoadDriver> {
     return this.#parts.resources.openDriver(this.#parts.subject, this.options.clients[0], access)
   }
 

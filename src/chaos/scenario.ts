@@ -28,6 +28,8 @@ export interface Scenario {
   readonly lasts?: boolean
   /** True if the scenario cuts links between nodes, which requires proxies. */
   readonly proxied?: boolean
+  /** True if the scenario makes the nodes' disks hang or fail, which only a cluster that the run starts itself allows. */
+  readonly sickDisks?: boolean
   /** True if the cluster is backed up, destroyed and restored (`stage.disaster`). */
   readonly backedUp?: boolean
   /** True if a transactional pipeline copies the load to another topic (`stage.pipeline`). */

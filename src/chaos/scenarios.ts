@@ -15,6 +15,7 @@ import { reassignScenario } from './scenarios/reassign.ts'
 import { restartStormScenario } from './scenarios/restart-storm.ts'
 import { rollingScenario } from './scenarios/rolling.ts'
 import { shrinkScenario } from './scenarios/shrink.ts'
+import { sickNodeScenario } from './scenarios/sick-node.ts'
 import { simultaneousKillScenario } from './scenarios/simultaneous.ts'
 
 export const scenarios: readonly Scenario[] = [
@@ -25,6 +26,7 @@ export const scenarios: readonly Scenario[] = [
   pauseScenario,
   leaderIsolationScenario,
   diskFullScenario,
+  sickNodeScenario(),
   corruptionScenario,
   restartStormScenario,
   disasterScenario,

@@ -33,3 +33,14 @@ export const LINK_SHAPES = {
   'slow-links': { delayMs: 200, bytesPerMs: Infinity },
   'narrow-links': { delayMs: 0, bytesPerMs: 50 },
 } as const satisfies Partial<Record<Sickness, LinkShape>>
+
+/** The cause that a node's health verdict must name for each sickness. */
+export const SICKNESS_CAUSES = {
+  'hung-writes': 'disk-writes',
+  'hung-reads': 'disk-reads',
+  'read-errors': 'disk-reads',
+  'slow-cpu': 'pauses',
+  'slow-links': 'link-latency',
+  'narrow-links': 'link-backlog',
+  flapping: 'flapping',
+} as const satisfies Record<Sickness, string>

@@ -39,6 +39,7 @@ export async function bundle(outDir) {
       { in: `${CLIENTS}/chronik.ts`, out: 'load/chronik' },
       { in: `${CLIENTS}/kcat.ts`, out: 'load/kcat' },
       { in: `${CLIENTS}/pipeline-worker.ts`, out: 'load/pipeline-worker' },
+      { in: `${CLIENTS}/sick-disk.ts`, out: 'load/sick-disk' },
     ],
     outdir: outDir,
     // Chunks are at the same depth as the sources, so that paths relative to `import.meta.url` still resolve.

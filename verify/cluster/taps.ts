@@ -3,7 +3,7 @@
 
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
-import type { Receiver, SlowNetworkLink } from './slow-line.ts'
+import type { Receiver, SlowNetworkLink } from '../../src/chaos/processes/slow-line.ts'
 
 /** A WAN-like delay, which keeps several batches in flight even at a low record rate. */
 const DELAY_MS = 40

@@ -1,5 +1,6 @@
 // The parts of `npm run verify` that run real nodes: under faults, and with foreign clients and engines.
 
+import { SICKNESSES } from '../../src/env/sickness.ts'
 import { type Command, node, type Part, scenarios, shares, slot, task, whole } from '../runner/part.ts'
 
 const chaos = (args: string): Command => ['bin/chronik', 'chaos', ...args.split(' ')]
@@ -120,6 +121,10 @@ function failuresPart(seed: number): Part {
 
 function chaosPart(seed: number): Part {
   const seeded = (args: string): Command => chaos(`${args} --seed ${seed}`)
+  // A flapping node backs off for minutes, so only the soak has it.
+  const sickNode = SICKNESSES.filter((name) => name !== 'flapping').map((name) =>
+    seeded(`sick-node --sickness ${name}`),
+  )
   return {
     name: 'chaos',
     what: '`chronik chaos` finds no loss, and finds every planted bug',
@@ -129,9 +134,11 @@ function chaosPart(seed: number): Part {
       slot(30, seeded('disaster')),
       slot(30, seeded('exactly-once')),
       slot(400, task('chaos-bugs')),
+      slot(115, ...sickNode),
     ],
     soak: [
-      ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10'].map(seeded),
+      ...['mixed --minutes 5', 'disk-full', 'disaster', 'exactly-once --repeat 10', 'sick-node'].map(seeded),
+      node('verify/cluster/healthy-load.ts --minutes 10'),
       task('chaos-bugs'),
     ],
     sample: [chaos('mixed --minutes 0.5 --seed 1'), chaos('disaster --seed 3')],

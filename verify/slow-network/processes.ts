@@ -25,7 +25,7 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { forEachPipelined } from '../../src/restore/pipelined.ts'
 import { readLog } from '../../src/server/testing/restored.ts'
-import { type NetworkLinkQuality, SlowNetworkLink } from '../cluster/slow-line.ts'
+import { type NetworkLinkQuality, SlowNetworkLink } from '../../src/chaos/processes/slow-line.ts'
 import { TcpProxies } from '../cluster/taps.ts'
 
 const SLOW: NetworkLinkQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }

@@ -72,6 +72,36 @@ test('bytes are held in the cut direction and delivered after the link heals', a
   late.destroy()
 })
 
+test('a shaped link holds bytes back, and delivers them in order once it is healed', async (t) => {
+  const ports = await portsByName()
+  const links = new RaftLinkProxies([1, 2], {
+    raftPort: (id) => ports.get(String(id)) ?? 0,
+    linkPort: (from, to) => ports.get(`${from} ${to}`) ?? 0,
+  })
+  await links.open()
+  const server = createServer().listen(ports.get('2'), '127.0.0.1')
+  await once(server, 'listening')
+  const near = connect(links.portOf(1, 2), '127.0.0.1')
+  const [far] = (await once(server, 'connection')) as [Socket]
+  t.after(async () => {
+    near.destroy()
+    far.destroy()
+    server.close()
+    await links.close()
+  })
+  const atFar = collect(far)
+  const text = Array.from({ length: 2_000 }, (_, i) => i).join()
+
+  const heal = links.shape(2, { delayMs: HELD_MS / 2, bytesPerMs: 1 })
+  near.write(text)
+  await eventually(() => atFar() !== '')
+  assert.ok(atFar().length < text.length)
+  heal()
+  near.write('end')
+  await eventually(() => atFar().endsWith('end'))
+  assert.equal(atFar(), `${text}end`)
+})
+
 test('closing one side closes the other, but on a cut link only after it heals', async (t) => {
   const ports = await portsByName()
   const links = new RaftLinkProxies([1, 2], {

@@ -1,9 +1,12 @@
-// TCP proxies between the nodes' Raft ports, for simulating network partitions. Each ordered pair of nodes has its own proxy port,
-// which identifies both ends of a connection. A cut direction buffers bytes until it is restored, as packet loss appears to TCP. New
-// connections stall while either direction is cut.
+// TCP proxies between the nodes' Raft ports, for simulating network partitions and slow links. Each ordered pair of nodes has its own
+// proxy port, which identifies both ends of a connection. A cut direction buffers bytes until it is restored, as packet loss appears to
+// TCP. New connections stall while either direction is cut.
 
 import { connect, createServer } from 'node:net'
 import type { Server, Socket } from 'node:net'
+import { Writable } from 'node:stream'
+import type { LinkShape } from '../../env/sickness.ts'
+import { type Receiver, SlowNetworkLink } from './slow-line.ts'
 
 export interface RaftLinkProxyPorts {
   raftPort(id: number): number
@@ -25,6 +28,10 @@ export class RaftLinkProxies {
   readonly #pairs = new Set<Pair>()
   /** The blocked directions, as `<from> <to>`. */
   readonly #cut = new Set<string>()
+  /** The slow directions, keyed like `#cut`. */
+  readonly #slow = new Map<string, SlowNetworkLink>()
+  /** A slow link keeps the order of bytes for each receiver, so a socket must always have the same one. */
+  readonly #receivers = new WeakMap<Socket, Receiver>()
 
   constructor(ids: readonly number[], ports: RaftLinkProxyPorts) {
     this.#ids = ids
@@ -62,6 +69,21 @@ export class RaftLinkProxies {
   rejoin(id: number): void {
     for (const cut of this.#cut) if (cut.split(' ').includes(String(id))) this.#cut.delete(cut)
     this.#apply()
+  }
+
+  /** Shapes both directions between the node and all others, until the returned function is called. */
+  shape(id: number, { delayMs, bytesPerMs }: LinkShape): () => void {
+    const directions = this.#ids.flatMap((other) => (other === id ? [] : [`${id} ${other}`, `${other} ${id}`]))
+    const quality = { latencyMs: delayMs, bitsPerSecond: bytesPerMs * 8_000 }
+    for (const direction of directions) this.#slow.set(direction, new SlowNetworkLink(quality))
+    this.#apply()
+    return () => {
+      for (const direction of directions) {
+        this.#slow.get(direction)?.flush()
+        this.#slow.delete(direction)
+      }
+      this.#apply()
+    }
   }
 
   async close(): Promise<void> {
@@ -110,8 +132,27 @@ export class RaftLinkProxies {
       if (outward || inward) return
       pair.there = this.#dial(pair)
     }
-    flow(here, pair.there, !outward)
-    flow(pair.there, here, !inward)
+    this.#flow(here, pair.there, `${dialler} ${target}`)
+    this.#flow(pair.there, here, `${target} ${dialler}`)
+  }
+
+  #flow(from: Socket, to: Socket, direction: string): void {
+    from.unpipe()
+    const slow = this.#slow.get(direction)
+    if (this.#cut.has(direction)) from.pause()
+    else from.pipe(slow === undefined ? to : this.#intakeOf(slow, to))
+  }
+
+  /** A stream that sends its bytes over the slow link to the socket. */
+  #intakeOf(link: SlowNetworkLink, to: Socket): Writable {
+    const receiver = this.#receivers.get(to) ?? ((bytes): void => void (bytes === null ? to.end() : to.write(bytes)))
+    this.#receivers.set(to, receiver)
+    return new Writable({
+      write(bytes: Buffer, _encoding, done) {
+        link.send(receiver, bytes)
+        done()
+      },
+    })
   }
 
   #dial(pair: Pair): Socket {
@@ -129,10 +170,4 @@ export class RaftLinkProxies {
     pair.here.destroy()
     pair.there?.destroy()
   }
-}
-
-function flow(from: Socket, to: Socket, open: boolean): void {
-  from.unpipe(to)
-  if (open) from.pipe(to)
-  else from.pause()
 }

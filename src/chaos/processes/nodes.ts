@@ -3,7 +3,9 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
+import { pathToFileURL } from 'node:url'
 import type { NetAddress } from '../../env/network.ts'
+import { nodeJsLoadDriverCommand } from '../clients/load-clients.ts'
 import { ChronikServer, type ServerOptions } from './server.ts'
 import { waitUntilSettled } from './settled.ts'
 import { RaftLinkProxies } from './links.ts'
@@ -16,6 +18,8 @@ export interface ClusterProcessesOptions {
   /** The first of the 120 ports that the cluster uses. */
   readonly portBase: number
   readonly proxied?: boolean
+  /** Whether the nodes' disks can be made sick. `program` must then begin with Node.js. */
+  readonly sickDisks?: boolean
   /** Creates proxies through which clients reach the nodes. */
   readonly taps?: ((cluster: ClusterProcesses) => ClientProxies) | undefined
   /** Called if a node exits by itself after it has started. `how` is its exit code or signal. */
@@ -146,10 +150,11 @@ export class ClusterProcesses {
 
   /** Where the node keeps its data. */
   dataOf(id: number): string {
-    return path.join(this.#directoryOf(id), 'data')
+    return path.join(this.directoryOf(id), 'data')
   }
 
-  #directoryOf(id: number): string {
+  /** The node's working directory, which holds its log and its data directory. */
+  directoryOf(id: number): string {
     return path.join(this.#options.directory, `node-${id}`)
   }
 
@@ -201,7 +206,7 @@ export class ClusterProcesses {
   }
 
   #makeServer(id: number, direct: boolean): ChronikServer {
-    const { settings = [] } = this.#options
+    const { settings = [], sickDisks = false } = this.#options
     const program = this.#installed.get(id) ?? this.#options.program
     const seeds = this.ids.filter((to) => to !== id).map((to) => `127.0.0.1:${this.raftPort(to)}`)
     const peers = this.#founders.map((to) => {
@@ -209,13 +214,14 @@ export class ClusterProcesses {
       return `${to}@127.0.0.1:${port}`
     })
     return new ChronikServer({
-      directory: this.#directoryOf(id),
+      directory: this.directoryOf(id),
       port: this.kafkaPort(id),
       nodeId: id,
       checkout: this.#options.checkout,
       httpPort: this.httpPort(id),
       onCrash: (how) => this.#options.onCrash?.(id, how),
-      ...(program === undefined ? {} : { program }),
+      ...(program === undefined ? {} : { program: sickDisks ? withSickDisk(program) : program }),
+      hasEcho: sickDisks,
       settings: [
         '--raft',
         `127.0.0.1:${this.raftPort(id)}`,
@@ -254,6 +260,11 @@ export class ClusterProcesses {
     this.#servers.get(id)?.signal('SIGCONT')
   }
 
+  /** Sends a signal, without recording the node as paused or stopped. */
+  signal(id: number, name: NodeJS.Signals): void {
+    this.#servers.get(id)?.signal(name)
+  }
+
   /** Kills all nodes when the harness exits, so that none is left behind. */
   readonly #killAll = (): void => {
     for (const server of this.#servers.values()) server.signal('SIGKILL')
@@ -269,4 +280,9 @@ export class ClusterProcesses {
     await this.links?.close()
     await this.taps?.close()
   }
+}
+
+function withSickDisk([node, ...args]: readonly [string, ...string[]]): [string, ...string[]] {
+  const [, preload] = nodeJsLoadDriverCommand('sick-disk')
+  return [node, '--import', pathToFileURL(preload).href, ...args]
 }

@@ -6,9 +6,11 @@ import type { ChildProcess } from 'node:child_process'
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, readdirSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
+import type { Duplex } from 'node:stream'
 import { packageRoot } from '../../env/node/files/package-files.ts'
 import { isFree } from '../../env/node/network/free-port.ts'
 import { RetryLoop } from '../../env/retry.ts'
+import { ECHO_FD } from './disk-sickness.ts'
 import { waitForProcessExit, realClockAndTimers } from './process.ts'
 
 export interface Server {
@@ -43,6 +45,8 @@ export interface ServerOptions {
   readonly program?: readonly [program: string, ...args: string[]]
   /** The checkout whose `bin/chronik` runs if `program` is not set. Default: this checkout. */
   readonly checkout?: string | undefined
+  /** Whether the server gets the descriptor `ECHO_FD`, which `clients/sick-disk.ts` needs. */
+  readonly hasEcho?: boolean
   /** Called if the server exits by itself after it has started. `how` is its exit code or signal. */
   readonly onCrash?: (how: string) => void
 }
@@ -85,13 +89,20 @@ export abstract class ProcessServer {
     const out = openSync(this.logFile, 'a')
     const startedMs = performance.now()
     const child = spawn(command, args, {
-      stdio: [this.endsWithUs ? 'pipe' : 'ignore', out, out],
+      stdio: [
+        this.endsWithUs ? 'pipe' : 'ignore',
+        out,
+        out,
+        ...(this.options.hasEcho === true ? ['pipe' as const] : []),
+      ],
       env,
       cwd: this.options.directory,
       // Detach the server so that Ctrl-C does not reach it. The harness decides when it stops.
       detached: this.endsWithUs,
     })
     child.stdin?.on('error', () => undefined) // the server has exited, which the `exit` event also reports
+    const echo = child.stdio[ECHO_FD] as Duplex | undefined
+    echo?.on('error', () => undefined).pipe(echo) // likewise
     closeSync(out)
     this.child = child
     let hasStarted = false

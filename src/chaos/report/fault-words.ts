@@ -11,6 +11,7 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
   pause: { one: 'was paused', many: 'were paused' },
   partition: { one: 'was isolated', many: 'were isolated' },
   'disk-full': { one: 'had a full disk', many: 'had a full disk' },
+  sickness: { one: 'was sick', many: 'were sick' },
   destruction: { one: 'was destroyed', many: 'were destroyed' },
   corruption: { one: 'had its files corrupted', many: 'had their files corrupted' },
 }

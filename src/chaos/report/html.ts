@@ -6,7 +6,7 @@ import type { ChaosReport, LogReadBackResult } from '../report-data.ts'
 import { distributionOf } from './distribution.ts'
 import { describeVerdictCaveats } from './limits.ts'
 import { html, type Markup } from './markup.ts'
-import { failoversSection, faultList, metricsSection, phasesSection } from './page-figures.ts'
+import { failoversSection, faultList, metricsSection, phasesSection, sicknessesSection } from './page-figures.ts'
 import { pageStyle } from './page-style.ts'
 import { timelineSvg } from './timeline.ts'
 import { groupAnomalies, summarizeLocations, type AnomalyGroup } from './verdict-anomalies.ts'
@@ -27,6 +27,7 @@ export function renderHtml(report: ChaosReport): string {
       <p>${what} ${setting(report)}</p>
     </section>`,
     timelineSection(report),
+    sicknessesSection(report),
     failoversSection(report),
     phasesSection(report),
     metricsSection(report),

@@ -6,6 +6,7 @@ import { html, type Markup } from './markup.ts'
 import { metricRows } from './metrics.ts'
 import { smallTable, tableOf, type HtmlTableCell } from './page-table.ts'
 import { rectanglesPath, formatElapsed, roundCoordinate, label, line } from './plot.ts'
+import { describeNamedCauses, SICKNESS_COLUMNS, sicknessRow } from './sickness-table.ts'
 import { formatCountWithNoun, formatThousands, formatPreciseDuration } from './words.ts'
 
 export function phasesSection({ phases }: ChaosReport): Markup | undefined {
@@ -42,6 +43,23 @@ function phaseCells(phase: Phase): HtmlTableCell[] {
     ...(latencyMs === null ? ['–', '–', '–'] : times.map(formatPreciseDuration)).map((said) => ({ said })),
     { said: formatPreciseDuration(unavailableMs) },
   ]
+}
+
+export function sicknessesSection({ sicknesses }: ChaosReport): Markup | undefined {
+  if (sicknesses === undefined) return undefined
+  const columns = SICKNESS_COLUMNS.map((title) => ({ title }))
+  const rows = sicknesses.map((result) => sicknessRow(result).map((said) => ({ said })))
+  return html`<section>
+    <h2>Sick nodes</h2>
+    <p>
+      The time until each node was demoted, the produce latency before and during its sickness, the time that new
+      clients took, and the time from the end of the sickness until the node led again.
+    </p>
+    ${tableOf(columns, rows)}
+    <ul>
+      ${sicknesses.map((result) => html`<li>${describeNamedCauses(result)}</li>`)}
+    </ul>
+  </section>`
 }
 
 const spreads: { readonly [K in FailoverKind]: readonly [title: string, meaning: string] } = {

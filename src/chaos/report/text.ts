@@ -2,6 +2,7 @@
 
 import type { ChaosReport, FailoverKind, Phase } from '../report-data.ts'
 import { histogramCounts, distributionOf, sparkline } from './distribution.ts'
+import { describeNamedCauses, SICKNESS_COLUMNS, sicknessRow } from './sickness-table.ts'
 import {
   alignTableRows,
   truncateToWidth,
@@ -32,6 +33,7 @@ export function renderText(report: ChaosReport, options: TextOptions): string {
     ofRun(report, width, paint),
     ofPhases(report.phases, width, paint),
     ofFailovers(report, width, paint),
+    ofSicknesses(report, width, paint),
     ...groupAnomalies(report.anomalies).map((group) => ofAnomaly(group, width, paint)),
     ofVerdict(report, width, paint),
   ]
@@ -145,6 +147,14 @@ function ofFailovers({ failovers }: ChaosReport, width: number, paint: TextStyle
   })
   const scale = room < 8 ? '' : paint('dim', `   0${'max'.padStart(room - 1)}`)
   return [paint('bold', head.padEnd(widest)) + scale, ...drawn]
+}
+
+function ofSicknesses({ sicknesses }: ChaosReport, width: number, paint: TextStyler): string[] {
+  if (sicknesses === undefined) return []
+  const rows = alignTableRows([[...SICKNESS_COLUMNS], ...sicknesses.map(sicknessRow)])
+  const [head = '', ...lines] = rows.map((line) => truncateToWidth(line, width))
+  const causes = sicknesses.flatMap((result) => wrapToWidth(describeNamedCauses(result), width, '  '))
+  return [paint('bold', head), ...lines, ...causes.map((line) => paint('dim', line))]
 }
 
 const findingsMax = 5

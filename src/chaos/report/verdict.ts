@@ -2,6 +2,7 @@
 // complete read of the log.
 
 import type { ChaosFindings, ChaosRecordTotals, ChaosVerdict } from '../report-data.ts'
+import { describeNoise } from '../sick/judge.ts'
 import { anomalySentences, headlineOfAnomalies } from './verdict-anomalies.ts'
 import { describeInjectedFaults } from './fault-words.ts'
 import { formatCountWithNoun, formatThousands, joinWithAnd, formatPreciseDuration } from './words.ts'
@@ -23,7 +24,8 @@ export function chaosVerdict(findings: ChaosFindings): ChaosVerdict {
 }
 
 /** The headline of a passed run. After a disaster, the headline states how far the backup lagged. */
-function goodHeadline({ failovers, pipeline }: ChaosFindings): string {
+function goodHeadline({ failovers, pipeline, sicknesses }: ChaosFindings): string {
+  if (sicknesses !== undefined) return 'Each sick node was demoted, and nothing was lost.'
   if (pipeline !== undefined) return 'The output is exact, and nothing was lost.'
   const behind = failovers.filter(({ what }) => what === 'not in the backup')
   if (behind.length === 0) return 'Nothing was lost.'
@@ -97,7 +99,8 @@ export function isConclusive({ totals, readBack }: ChaosFindings): boolean {
 }
 
 function whatIsKnown(findings: ChaosFindings): string[] {
-  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings)]
+  const noise = describeNoise(findings.sicknesses ?? [])
+  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings), ...noise]
 }
 
 function ofPipeline({ pipeline, anomalies }: ChaosFindings): string[] {

@@ -6,6 +6,7 @@ import { usageError } from '../../base/failure.ts'
 import { parseChaosOptions, type ChaosArguments } from '../../chaos/parse-options.ts'
 import { runChaosCommand } from '../../chaos/run-command.ts'
 import { scenarios } from '../../chaos/scenarios.ts'
+import { SICKNESSES } from '../../env/sickness.ts'
 
 const scenarioLines = scenarios.map(({ name, what }) => `  ${name.padEnd(14)} ${what}`).join('\n')
 
@@ -19,6 +20,7 @@ Try this first; it takes about 15 seconds, needs no setup and cleans up after it
 More:
   chronik chaos cascade --report chaos-reports  (writes an HTML report; the console of "chronik dev" also shows it)
   chronik chaos exactly-once --repeat 3
+  chronik chaos sick-node --sickness hung-reads,slow-links
   chronik chaos mixed --minutes 5 --nodes 5 --seed 7
   chronik chaos leader-kill --client java --repeat 20
   chronik chaos --bootstrap 127.0.0.1:9092      (writes and verifies, injects no faults)
@@ -42,6 +44,7 @@ export function command(): Command {
     .option('--client <name>', 'the producer: chronik, kcat, librdkafka or java', 'chronik')
     .option('--repeat <count>', 'run the scenario this many times on the same cluster', '1')
     .option('--minutes <minutes>', 'duration of the mixed scenario (default: 1)')
+    .option('--sickness <name,...>', `for sick-node: some of ${SICKNESSES.join(', ')} (default: all)`)
     .option('--seed <number>', 'seed for all random choices (default: random)')
     .option('--report <directory>', 'write report.json and report.html into a new subdirectory of this directory')
     .option('--json', 'print the report as JSON')

@@ -8,7 +8,7 @@ import { ADMIN_USER, CONFIG_FILE, nodeFiles, SECRET_FILE } from '../../../src/cl
 import { SecureDirectory } from '../../../src/cli/secure/secure-directory.ts'
 import { everythingAcknowledged } from '../../../src/chaos/expectations.ts'
 import type { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
-import type { AuthenticatedAccess } from '../../../src/chaos/run-resources.ts'
+import type { DriverAccess } from '../../../src/chaos/run-resources.ts'
 import type { ScenarioContext } from '../../../src/chaos/scenario-context.ts'
 import { finishLoad } from '../checks.ts'
 import { CURRENT_EXECUTABLE, restart, SPREAD_TOPIC, type AdminClientSettings } from '../restarting.ts'
@@ -108,7 +108,7 @@ function restartAll(
   })
 }
 
-async function addUser({ local: { processes }, options }: ScenarioContext): Promise<AuthenticatedAccess> {
+async function addUser({ local: { processes }, options }: ScenarioContext): Promise<DriverAccess> {
   const directory = secureDirectory(processes)
   const acls = ['--allow', 'write', '--topic', options.topic, '--client-files', directory]
   await runOrThrow(CURRENT_EXECUTABLE, ['user', 'add', USER, ...acls, '--command-config', adminFile(processes)])

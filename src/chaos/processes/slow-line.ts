@@ -13,10 +13,14 @@ export interface NetworkLinkQuality {
 /** Receives the bytes of one connection. Null signals the end of the stream. */
 export type Receiver = (bytes: Uint8Array | null) => void
 
+type Packet = readonly [Receiver, Uint8Array | null]
+
 export class SlowNetworkLink {
   readonly #quality: NetworkLinkQuality
   /** A queue per connection, in round-robin order. */
   readonly #queues = new Map<Receiver, (Uint8Array | null)[]>()
+  /** The packets that have left the queues and not yet arrived, oldest first. */
+  readonly #travelling = new Set<readonly Packet[]>()
   #isRunning = false
 
   constructor(quality: NetworkLinkQuality) {
@@ -30,6 +34,16 @@ export class SlowNetworkLink {
     if (!this.#isRunning) this.#run(performance.now())
   }
 
+  /** Delivers all bytes at once, in order. */
+  flush(): void {
+    for (const packets of this.#travelling) this.#deliver(packets)
+    for (const [receiver, bytes] of this.#take(Infinity)) receiver(bytes)
+  }
+
+  #deliver(packets: readonly Packet[]): void {
+    if (this.#travelling.delete(packets)) for (const [receiver, bytes] of packets) receiver(bytes)
+  }
+
   close(): void {
     this.#queues.clear()
   }
@@ -41,14 +55,15 @@ export class SlowNetworkLink {
     setTimeout(() => {
       const nowMs = performance.now()
       const packets = this.#take(((nowMs - sinceMs) * quality.bitsPerSecond) / 8000)
-      setTimeout(() => packets.forEach(([receiver, bytes]) => receiver(bytes)), quality.latencyMs)
+      this.#travelling.add(packets)
+      setTimeout(() => this.#deliver(packets), quality.latencyMs)
       this.#run(nowMs)
     }, TICK_MS)
   }
 
   /** Takes up to `bytesMax`, one packet from each connection in turn. */
-  #take(bytesMax: number): (readonly [Receiver, Uint8Array | null])[] {
-    const packets: (readonly [Receiver, Uint8Array | null])[] = []
+  #take(bytesMax: number): Packet[] {
+    const packets: Packet[] = []
     let left = Math.floor(bytesMax)
     for (const [receiver, queue] of this.#queues) {
       if (left <= 0) break

@@ -1,0 +1,26 @@
+// The table of a `sick-node` run, with one row for each sickness. The text report and `report.html` both show it.
+
+import type { SicknessResult } from '../report-data.ts'
+import { formatPreciseDuration } from './words.ts'
+
+export const SICKNESS_COLUMNS = [
+  'Sickness',
+  'node',
+  'demoted',
+  'p99 before',
+  'p99',
+  'limit',
+  'new client',
+  'backlog',
+  'recovered',
+] as const
+
+export function sicknessRow(result: SicknessResult): string[] {
+  const { sickness, node, demotedMs, healthyP99Ms, p99Ms, limitMs, newClientMs, backlogMs, recoveredMs } = result
+  const times = [demotedMs, healthyP99Ms, p99Ms, limitMs, newClientMs, backlogMs, recoveredMs]
+  return [sickness, String(node), ...times.map((ms) => (ms === null ? '–' : formatPreciseDuration(ms)))]
+}
+
+export function describeNamedCauses({ sickness, node, causes }: SicknessResult): string {
+  return `${sickness}: the status of node ${node} named ${causes.length === 0 ? 'no cause' : causes.join(', ')}`
+}
