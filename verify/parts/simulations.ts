@@ -113,6 +113,14 @@ const PROFILES: readonly Profile[] = [
     fixed: [slot(35, sim('--mode iceberg --bugs')), slot(40, node('verify/sim/features/iceberg/cases.ts'))],
   },
   {
+    name: 'sick',
+    what: 'nodes that hang, crawl or flap in the simulation: they are demoted, and clients are served meanwhile',
+    // Twelve consecutive seeds run every scenario.
+    seeds: { gate: 12, soak: 300 },
+    budgetSeconds: 35,
+    fixed: [slot(25, sim('--mode sick --bugs --seeds 5'))],
+  },
+  {
     name: 'combined',
     what: 'transactions, groups, queues, replica moves, tiering, the registry, backup, Iceberg and a link in one simulated cluster',
     seeds: { gate: 24, soak: 300 },

@@ -13,6 +13,7 @@ import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
 import { shards } from './features/shards/feature.ts'
+import { sick } from './features/sick/feature.ts'
 import { tiering } from './features/tiering/feature.ts'
 import { transactions } from './features/transactions/feature.ts'
 import type { Bug } from './world/bug.ts'
@@ -36,6 +37,7 @@ export const FEATURES: readonly Feature[] = [
   tiering,
   shards,
   scrub,
+  sick,
 ]
 
 export interface Profile {
@@ -91,6 +93,7 @@ export const PROFILES = {
   shards: { faults: 'own', features: [shards] },
   scrub: { faults: 'own', features: [scrub] },
   iceberg: { faults: 'own', features: [iceberg] },
+  sick: { faults: 'short', features: [sick] },
   combined: {
     faults: 'aimed',
     features: COMBINED,

@@ -9,6 +9,7 @@ import { SINGLE_NODE_FAULTS, makePlan, type Plan } from './cluster/plan.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
 import { runSeed } from './runner/run.ts'
 import { STORE_FAULTS } from './faults/store-faults.ts'
+import { READ_FAULTS } from './faults/read-faults.ts'
 import { SHUTDOWN_FAULTS } from './faults/shutdown-faults.ts'
 import { UPGRADE_FAULTS } from './faults/upgrades.ts'
 import type { World } from './world/world.ts'
@@ -58,6 +59,7 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
       ...STORE_FAULTS,
       ...UPGRADE_FAULTS,
       ...SHUTDOWN_FAULTS,
+      ...READ_FAULTS,
     ].toSorted(),
   )
   for (const { faults, builds } of plans) {
@@ -65,15 +67,17 @@ test('plans cover every fault, no faults, and clusters of one, three and five no
   }
 })
 
-test('plans: a third of the clusters have two builds, which changes nothing else', () => {
+test('plans: a third of the clusters have two builds, which changes nothing else but the read faults', () => {
   const planOf = (i: number, builds?: BuildMix): Plan => makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
   const upgrades: readonly string[] = UPGRADE_FAULTS
+  const ofReads: readonly string[] = READ_FAULTS
   let drawn = 0
   for (let i = 0; i < 300; i++) {
     const two = planOf(i, 'two')
     const faults = two.faults.filter(({ name }) => !upgrades.includes(name))
     const one = { ...two, builds: undefined, release: undefined, upgrade: undefined, upgradeDelayMs: undefined, faults }
-    assert.deepEqual(one, planOf(i, 'one'))
+    const alone = planOf(i, 'one')
+    assert.deepEqual(one, { ...alone, faults: alone.faults.filter(({ name }) => !ofReads.includes(name)) })
     assert.ok(two.faults.length > faults.length)
     if (planOf(i).builds !== undefined) drawn += 1
   }

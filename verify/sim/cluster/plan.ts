@@ -13,6 +13,7 @@ import type { Build, BuildMix } from './builds.ts'
 import { CLUSTER_FAULTS, type ClusterFaultName, type DamageFaultName } from '../faults/cluster-faults.ts'
 import type { ImitatedClient } from '../features/replication/clients/pipeline.ts'
 import { planStoreFaults, type StoreFaultName } from '../faults/store-faults.ts'
+import { planReadFaults, type ReadFaultName } from '../faults/read-faults.ts'
 import { SHUTDOWN_FAULTS, type ShutdownFaultName } from '../faults/shutdown-faults.ts'
 import type { UpgradeFaultName } from '../faults/upgrades.ts'
 
@@ -55,6 +56,7 @@ export type AnyFaultName =
   | StoreFaultName
   | UpgradeFaultName
   | ShutdownFaultName
+  | ReadFaultName
 const ALL_FAULTS: readonly AnyFaultName[] = [...SINGLE_NODE_FAULTS, ...CLUSTER_FAULTS]
 
 /** Settings that the user asked for, which override the seed's random choices. */
@@ -217,7 +219,10 @@ export function makePlan(
   // If specific faults were requested, no graceful stops are added to them.
   const stopWaitMs = conditions.stopWaitMs ?? (conditions.faults === undefined ? drawnWaitMs : 0)
   const stops = nodes > 1 && stopWaitMs > 0 && others.length > 0 ? planStops(chance.split('stops'), full) : []
-  const faults = [...others, ...damages, ...upgrades, ...ofStore, ...stops]
+  // The released builds take a read error for corruption.
+  const hasReadFaults = full && builds === undefined && others.length > 0 && conditions.faults === undefined
+  const ofReads = hasReadFaults ? planReadFaults(chance.split('reads'), durationMs) : []
+  const faults = [...others, ...damages, ...upgrades, ...ofStore, ...stops, ...ofReads]
   const drawnDelayMs = chance.split('delay').pick([-1, -1, 0, 1_000, 5_000])
   const drawn = chance.split('victim').between(1, nodes)
   const manner = chance.split('manner').pick(['librdkafka', 'java'] as const)

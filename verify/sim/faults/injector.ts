@@ -7,6 +7,7 @@ import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import type { SimNode } from '../cluster/node.ts'
 import type { FaultName, PlannedFault, AnyFaultName } from '../cluster/plan.ts'
 import { clearStoreFaults, STORE_FAULT_ACTIONS } from './store-faults.ts'
+import { READ_FAULT_ACTIONS } from './read-faults.ts'
 import { SHUTDOWN_FAULT_ACTIONS } from './shutdown-faults.ts'
 import { UPGRADE_FAULT_ACTIONS } from './upgrades.ts'
 
@@ -131,6 +132,7 @@ const STRIKES: Readonly<Record<AnyFaultName, FaultAction>> = {
   ...STORE_FAULT_ACTIONS,
   ...UPGRADE_FAULT_ACTIONS,
   ...SHUTDOWN_FAULT_ACTIONS,
+  ...READ_FAULT_ACTIONS,
 }
 
 export const isDamageFault = (name: AnyFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_FAULT_ACTIONS, name)
