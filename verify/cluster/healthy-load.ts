@@ -7,11 +7,13 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseProgramArguments } from '../../harness/command-line.ts'
 import { buildLoadDriver } from '../../harness/install/compile.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { reservePortRange } from '../../src/chaos/processes/port-range.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { watchDemotions } from '../../src/chaos/sick/demotion-watch.ts'
+import { fetchNodeStatuses } from '../../src/chaos/sick/health.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 
@@ -25,6 +27,8 @@ const LOADS = [
   ['bytes=10000', 'producers=2'],
   ['bytes=100', 'producers=6', 'producer.linger.ms=0', 'producer.batch.num.messages=1'],
 ]
+/** Enough to keep the nodes saturated. A longer queue would only take minutes to drain. */
+const QUEUE = 'producer.queue.buffering.max.messages=2000'
 /** Retention bounds the disk space, and its deletions are part of the load. */
 const TOPIC = {
   name: 'load',
@@ -47,11 +51,17 @@ const cluster = new ClusterProcesses({
 try {
   await cluster.open()
   await withClusterAt(nodeEnv(), cluster.bootstrap(), (client) => createTopic(client, TOPIC))
+  for (const [id, address] of cluster.http) {
+    await waitFor(`node ${id} knows the leaders`, 60_000, async () => {
+      const nodes = (await fetchNodeStatuses(address)) ?? []
+      return nodes.reduce((sum, { leaders }) => sum + leaders, 0) >= PARTITIONS
+    })
+  }
   const seconds = Math.ceil((Number(values.minutes) * 60) / LOADS.length)
   await watchDemotions({ healthy: cluster.http, onProblem: (text) => problems.push(text) }, async () => {
     for (const load of LOADS) {
       const args = [cluster.bootstrap(), TOPIC.name, `partitions=${PARTITIONS}`, `seconds=${seconds}`, 'consumers=2']
-      const { stdout } = await runOrThrow(driver, [...args, ...load], { timeoutMs: (seconds + 300) * 1000 })
+      const { stdout } = await runOrThrow(driver, [...args, QUEUE, ...load], { timeoutMs: (seconds + 300) * 1000 })
       console.log(`${load.join(' ')}: ${stdout.toString().trim()}`)
     }
   })
