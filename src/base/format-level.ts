@@ -73,7 +73,7 @@ export const FeatureLevel = {
   /** Every build that supports this level shortens a log's folder name that is too long (decision 0088). */
   LONG_TOPIC_NAMES: 17,
   /** Producer snapshots may hold packed entries, and the id ranges of evicted producers (decision 0092). */
-  PACKED_PRODUCERS: 19,
+  PACKED_PRODUCERS: 18,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {

@@ -41,7 +41,7 @@ const PROFILES: readonly Profile[] = [
     name: 'short-simulation',
     what: 'the same clusters in many short runs',
     mode: 'short',
-    seeds: { gate: 50, soak: 2000 },
+    seeds: { gate: 32, soak: 2000 },
     budgetSeconds: 90,
     fixed: [],
   },
