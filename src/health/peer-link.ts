@@ -57,7 +57,7 @@ export interface PeerLinkOptions {
 export class PeerLink {
   /** The round-trip time of the control lane. */
   readonly latency = new RecentSamples()
-  /** How much longer a round trip takes through the data lane, while that lane is slow. */
+  /** How much longer a round trip takes through the data lane, while that lane is slow. An idle lane has no samples. */
   readonly backlog = new RecentSamples()
   /** The latest report, which is kept while the peer is down. */
   report: HealthReport | undefined
@@ -88,10 +88,11 @@ export class PeerLink {
 
     const turnsMs = TURNS_PER_ROUND_TRIP * (loopLagMs + (this.report?.loopLagMs ?? 0))
     const controlMs = this.#control.take()
-    const dataMs = this.#data.take() ?? 0
-    const queuedMs = Math.max(0, dataMs - (controlMs ?? 0) - turnsMs)
+    const dataMs = this.#data.take()
+    const queuedMs = Math.max(0, (dataMs ?? 0) - (controlMs ?? 0) - turnsMs)
     this.latency.add(controlMs === undefined ? undefined : Math.max(0, controlMs - turnsMs))
-    this.backlog.add(this.bytesPerSecond < narrowBytesPerSecond ? queuedMs : 0)
+    const backlogMs = this.bytesPerSecond < narrowBytesPerSecond ? queuedMs : 0
+    this.backlog.add(dataMs === undefined ? undefined : backlogMs)
 
     void this.#control.measure(() => this.#fetchReport())
     // The OS may hold seconds of data, so a lane that was slow is probed again even if it has taken no bytes since.

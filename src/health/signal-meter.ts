@@ -88,15 +88,17 @@ export class SignalMeter {
     const inboundMs = Math.max(0, ...reports.map(({ caller }) => caller.backlogMs))
     const flapping = this.#countIncidents(reports, nowMs)
     const signalsBy = (read: (samples: RecentSamples) => number | undefined): HealthSignals => {
-      // One slow link may be the peer's fault, so a node's own value is the one that most of its links reach.
-      const ofLinks = (kind: 'latency' | 'backlog') => lowerMedian(all.flatMap((link) => read(link[kind]) ?? []))
+      // One slow link may be the peer's fault, so a node's own value is the one that most of its used links reach.
+      const latencies = all.flatMap((link) => read(link.latency) ?? [])
+      const backlogs = all.flatMap(({ backlog }) => (backlog.sustained === undefined ? [] : (read(backlog) ?? [])))
+      const outboundMs = backlogs.length < 2 ? 0 : lowerMedian(backlogs)!
       return measured({
         'disk-writes': read(this.#writes),
         'disk-reads': read(this.#reads),
         'metadata-lag': metadataLagMs,
         pauses: read(this.#pauses),
-        'link-latency': ofLinks('latency'),
-        'link-backlog': Math.max(ofLinks('backlog') ?? 0, inboundMs),
+        'link-latency': lowerMedian(latencies),
+        'link-backlog': Math.max(outboundMs, inboundMs),
         flapping,
       })
     }

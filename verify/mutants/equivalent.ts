@@ -59,8 +59,6 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   'formation.ts /ClusterFormation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
   "group.ts /RaftGroup/receive always: message.kind === 'append'": 'no other message has bytes',
   'group.ts /RaftGroup/applyInstall never: this.#closed': 'a replica that has closed releases nothing',
-  "leader-transfers.ts /LeaderTransfers/transferableCount always: group.raft.role === 'leader'":
-    'only a leader knows of anybody who has caught up',
   ['group.ts /RaftGroup/applyEffects exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:
     'what is settled is looked at once a snapshot was written, in a later turn',

@@ -30,9 +30,7 @@ export const sickScenarioOf = ({ seed, needs }: SeedSpec): SickScenario =>
 
 export const isSickness = (scenario: SickScenario): scenario is Sickness => SICKNESSES.some((one) => one === scenario)
 
-/** Narrow links get three nodes, because the verdict misses them if the load uses only half of a node's links, as it does with five. */
-export const clusterSizeOf = (spec: SeedSpec): number =>
-  spec.seed % 5 === 0 && sickScenarioOf(spec) !== 'narrow-links' ? 5 : 3
+export const clusterSizeOf = ({ seed }: SeedSpec): number => (seed % 5 === 0 ? 5 : 3)
 
 const KIB = 1024
 
