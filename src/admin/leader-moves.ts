@@ -54,7 +54,7 @@ export class ClusterLeaderMover implements LeaderMover {
       case 'target-unfit':
         return failed(
           'TARGET_UNFIT',
-          `node ${to} can't lead ${name} now: it is down, demoted or lagging, or its disk is full or stalled`,
+          `node ${to} can't lead ${name} now: it is down, demoted, damaged or lagging, or its disk is full or stalled`,
         )
       case 'not-leader':
         return failed('NO_LEADER', `node ${leader.nodeId} lost the leadership of ${name} in the meantime; try again`)

@@ -15,11 +15,15 @@ export interface FollowerTrackerOptions {
   readonly raft: Raft<WireBatch>
 }
 
+/** How long a request for a damaged range counts. A damaged replica repeats it every 500 ms, unless it waits for other repairs. */
+const REPAIRING_MS = 30_000
+
 export class FollowerTracker {
   readonly #node: FollowerTrackerOptions['node']
   readonly #stored: FollowerTrackerOptions['stored']
   readonly #raft: Raft<WireBatch>
   #lags: FollowerLags
+  #askedForRepairMs: Map<NodeId, number> | undefined
 
   constructor({ node, stored, raft }: FollowerTrackerOptions) {
     this.#node = node
@@ -54,6 +58,16 @@ export class FollowerTracker {
 
   down(node: NodeId): void {
     this.#lags.down(node)
+  }
+
+  askedForRepair(node: NodeId): void {
+    this.#askedForRepairMs ??= new Map()
+    this.#askedForRepairMs.set(node, this.#now())
+  }
+
+  /** Whether the node has recently asked for a damaged range. It may then be in sync and yet refuse to campaign (law R5). */
+  mayBeDamaged(node: NodeId): boolean {
+    return this.#now() - (this.#askedForRepairMs?.get(node) ?? -Infinity) < REPAIRING_MS
   }
 
   /** Followers that are reachable and not in sync. */

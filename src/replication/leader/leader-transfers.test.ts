@@ -116,6 +116,21 @@ test('a transfer does not wait for a target that has begun to stop', async () =>
   assert.equal(moving.outcome, 'timed-out')
 })
 
+test('R5: a transfer to a damaged replica that has declined one is refused, and pauses no appends', async () => {
+  const node = leading()
+  node.group.group.followers.askedForRepair(two)
+  const first = node.transfer(two)
+  node.group.tick()
+  await node.time.advance(10)
+  assert.deepEqual([first.outcome, timeoutsNow(node.group)], ['timed-out', [2]])
+  const second = node.transfer(two)
+  await flushPromises()
+  assert.deepEqual([second.outcome, node.group.raft.acceptsAppends], ['target-unfit', true])
+  node.group.nowMs += 30_000
+  node.transfer(two)
+  assert.deepEqual(timeoutsNow(node.group), [2])
+})
+
 test('a transfer to the current leader is done at once, and one without a leader fails', async () => {
   const node = leading()
   assert.equal(await node.transfers.transfer(node.group.group.id, one), 'done')

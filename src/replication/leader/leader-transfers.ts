@@ -18,7 +18,7 @@ import { readGroupId } from '../group/group-id.ts'
  * The result of a leadership transfer.
  * - `done`: the target leads.
  * - `not-leader`: no leader is known, or another node took over meanwhile.
- * - `target-unfit`: the target is not a voter, or is down, demoted, suspect or behind, or its disk is stalled or full.
+ * - `target-unfit`: the target is not a voter, or is down, demoted, damaged, suspect or behind, or its disk is stalled or full.
  * - `timed-out`: the target has not taken over, but it still might.
  */
 export type TransferOutcome = 'done' | 'not-leader' | 'target-unfit' | 'timed-out'
@@ -183,9 +183,15 @@ export class LeaderTransfers {
     return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
   }
 
-  /** A transfer that an operator or the balancer wants. A demoted target would hand the leadership straight back. */
+  /**
+   * A transfer that an operator or the balancer wants. A demoted target would hand the leadership straight back, and a damaged
+   * one that has declined before would only pause appends again.
+   */
   #transferAsAsked(id: LogId, to: NodeId): Promise<TransferOutcome> {
-    const isRefused = to !== this.#node.nodeId && this.#node.get(id)?.raft.role === 'leader' && this.#node.isDemoted(to)
+    const group = this.#node.get(id)
+    if (to === this.#node.nodeId || group?.raft.role !== 'leader') return this.#transferLocal(id, to)
+    const isStuck = this.#declined.get(group)?.has(to) === true && group.followers.mayBeDamaged(to)
+    const isRefused = isStuck || this.#node.isDemoted(to)
     return isRefused ? Promise.resolve('target-unfit') : this.#transferLocal(id, to)
   }
 

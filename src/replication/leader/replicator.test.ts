@@ -289,6 +289,23 @@ test('damage stops a read, which resumes after the repair', async () => {
   assert.equal(group.log.reads.length, 1)
 })
 
+test('R5: a damaged leader resets no voter for missed tombstones until it is repaired', async () => {
+  const group = new RaftGroupHarness().established()
+  group.write()
+  group.sync()
+  group.log.tombstonesRemovedBelow = group.raft.end.offset
+  group.log.damaged(2, 4)
+  const pumped = async (): Promise<string[]> => {
+    group.group.pump()
+    await turn()
+    group.group.pump()
+    return takeSentTo(group, 2)
+  }
+  assert.deepEqual(await pumped(), [])
+  group.log.damage = undefined
+  assert.deepEqual(await pumped(), ['install'])
+})
+
 test('a read that fails for any other reason ends the process', async () => {
   const group = onDisk(3)
   group.group.pump()

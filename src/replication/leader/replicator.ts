@@ -156,13 +156,21 @@ export class Replicator {
       const plan = this.#next(node)
       if (plan === undefined) return
       if (plan.kind === 'install') {
-        if (!this.#sendInstall(node, plan)) return
+        if (this.#risksLastCopy(node, plan) || !this.#sendInstall(node, plan)) return
       } else if (commitWaits !== undefined && this.#isCommitAlone(node, plan)) {
         return commitWaits()
       } else if (!this.#throttleAndSend(node, peer, plan)) {
         return
       }
     }
+  }
+
+  /**
+   * Whether the install would reset a voter for missed tombstones while this log is damaged (law R5). The voter may hold the last
+   * intact copy of the damaged range, and could not replicate past that range anyway.
+   */
+  #risksLastCopy(node: NodeId, { keep, begin }: NextInstallSnapshot): boolean {
+    return this.#stored.damage !== undefined && keep.offset > begin && this.#raft.voters.has(node)
   }
 
   #isCommitAlone(node: NodeId, { from, below, starts, probe }: AppendPlan): boolean {

@@ -45,7 +45,7 @@ interface TermPermits {
   readonly term: LeaderEpoch
   verification: { isPassed: boolean } | undefined
   /** The last permit. It is outstanding until its holder has recovered, because the leader can't know when the holder uses it. */
-  permit?: { readonly holder: NodeId; readonly progress: Progress; readonly recoveries: number; refusals: number }
+  permit?: { readonly holder: NodeId; readonly progress: Progress; readonly recoveredAt: number; refusals: number }
 }
 
 export class DiscardPermits {
@@ -73,7 +73,9 @@ export class DiscardPermits {
     }
     if (verifiesLog && permits.verification === undefined) this.#verify(stored, permits).catch(this.#options.failed)
     if (verifiesLog && permits.verification?.isPassed !== true) return 'verifying'
-    permits.permit = { holder: from, progress, recoveries: progress.recoveries, refusals: 0 }
+    // A holder that is a suspect already may complete that recovery before it uses the permit.
+    const recoveredAt = progress.recoveries + (progress.suspect ? 2 : 1)
+    permits.permit = { holder: from, progress, recoveredAt, refusals: 0 }
     return 'granted'
   }
 
@@ -82,7 +84,7 @@ export class DiscardPermits {
     const { permit } = this.#permitsOf(group)
     if (permit === undefined || permit.holder === node) return false
     const progress = group.raft.followers.get(permit.holder)
-    return progress === permit.progress && progress.recoveries === permit.recoveries
+    return progress === permit.progress && progress.recoveries < permit.recoveredAt
   }
 
   #permitsOf(group: RaftGroup): TermPermits {

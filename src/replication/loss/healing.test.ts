@@ -271,6 +271,24 @@ test('R10: if either side removed tombstones in the range, the log is reset, pro
   assert.ok(here.group.raft.suspect)
 })
 
+test('R5: a replica that acknowledges despite its damage stops that, and asks again, before it discards its log', async () => {
+  const ward = sick()
+  const acknowledges = (): boolean => ward.healing.toleratesDamage(ward.group.group, 'acknowledging')
+  const retryWith = async (spared: boolean): Promise<boolean[]> => {
+    ward.spared = spared
+    await ward.retry()
+    return [acknowledges(), ward.group.raft.suspect]
+  }
+  ward.tombstonesRemovedBelow = 5
+  await ward.heal()
+  for (let i = 0; i < 10; i++) await ward.retry()
+  assert.ok(acknowledges())
+  assert.deepEqual(await retryWith(true), [false, false])
+  assert.deepEqual(await retryWith(false), [true, false])
+  assert.deepEqual(await retryWith(true), [false, false])
+  assert.deepEqual(await retryWith(true), [false, true])
+})
+
 test('R5: a range that is only unreadable is fetched after 30 s, and resets the log after 5 minutes', async () => {
   const ward = sick()
   ward.group.log.isUnreadable = true
@@ -388,6 +406,13 @@ test('a response says which tombstones were removed, and whether the replica can
   assert.deepEqual(await said(), [5, 0])
   ward.present = undefined
   assert.deepEqual(await said(), [0, 0])
+})
+
+test('a leader notes which follower has asked for a range', async () => {
+  const ward = leading()
+  await ward.head()
+  const damaged = [2, 3].filter((node) => ward.group.group.followers.mayBeDamaged(asNodeId(node)))
+  assert.deepEqual(damaged, [3])
 })
 
 test('a response says whether the leader has released the range to tiered storage', async () => {

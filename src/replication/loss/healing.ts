@@ -98,6 +98,7 @@ export class ReplicaRepairer {
     })
     FETCH_RANGE_RPC.serve(options.calls, async (range, from) => {
       const groupOf = (): RaftGroup | undefined => options.groupOf(range.log)
+      groupOf()?.followers.askedForRepair(from)
       return { ...(await serveRange(groupOf, range)), spared: this.#sparesOlderBuild(groupOf(), from) }
     })
     REQUEST_LEADER_SNAPSHOT_RPC.serve(options.calls, (id, from) => {
@@ -154,7 +155,9 @@ export class ReplicaRepairer {
       const leader = group.raft.role === 'leader' ? undefined : group.raft.leader
       const lacksSnapshot = group.needsSnapshot || hasLogStartPassedDamage(group)
       if (leader !== undefined && lacksSnapshot) await this.#askForSnapshot(group, leader)
+      const { withholdsAcks } = repair
       const further = pacing.mayFetch && (await this.#fetchFromAny(group, repair, leader))
+      if (withholdsAcks) this.#setWithholdsAcks(group, repair, false)
       if (further) pacing.progressed()
       if (further && !group.needsSnapshot) continue
       await sleepFor(this.#options.env.timers, RETRY_MS, this.#closing.signal)
@@ -276,8 +279,20 @@ export class ReplicaRepairer {
         'will replicate its whole log again once the other replicas can form a majority without it'
       env.log?.warn(what, { log: id, permit, voters: group.voters.length })
     }
-    if (permit === 'granted') group.distrust()
-    return permit === 'granted'
+    if (permit !== 'granted') return false
+    // Records may have been committed with this replica's acknowledgement since the leader checked that the others hold the commit
+    // position. So stop acknowledging, and have the leader check again in the next attempt.
+    if (repair.allows('acknowledging')) {
+      this.#setWithholdsAcks(group, repair, true)
+      return false
+    }
+    group.distrust()
+    return true
+  }
+
+  #setWithholdsAcks(group: RaftGroup, repair: ReplicaRepair, withholdsAcks: boolean): void {
+    repair.withholdsAcks = withholdsAcks
+    if (this.#isUnderRepair(group)) group.repairChanged()
   }
 
   /**

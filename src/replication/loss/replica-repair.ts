@@ -31,6 +31,8 @@ export class ReplicaRepair {
   #permit: DiscardAnswer | undefined
   #wasStuck = false
   #wasStranded = false
+  /** Set while the replica is about to discard its log, so that no new commit relies on its copy. */
+  withholdsAcks = false
 
   constructor(group: Pick<RaftGroup, 'raft' | 'stored'>) {
     this.#group = group
@@ -68,6 +70,7 @@ export class ReplicaRepair {
   }
 
   allows(activity: DamagedActivity): boolean {
+    if (this.withholdsAcks) return false
     if (this.#isStranded) return true
     const { raft, stored } = this.#group
     if (activity === 'leading' || !this.#wasStuck || stored.isUnreadable) return false

@@ -166,6 +166,7 @@ const healings: Conversation = {
         id,
         voters,
         raft: { role: 'leader', term, commit: end, followers, voters: voterSet },
+        followers: { askedForRepair: () => undefined },
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
           end: { offset: damage.to },
