@@ -9,6 +9,7 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../../base/format-level.ts'
 import { setBatchOffsetAndEpoch } from '../../records/batch-header.ts'
 import { batchOf, NOW_MS } from '../testing/fixture.ts'
+import { dataBatch, markerBatch } from '../testing/transactional.ts'
 import { entriesOf } from './entry-page.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
 import { endOfBatch, ProducerState } from './producer-state.ts'
@@ -198,4 +199,33 @@ test('producer-snapshot-v4 stays readable, and matches what its feature level wr
   assert.deepEqual([...entries], [state.get(11)])
   assert.deepEqual(packed!.pages.flatMap(entriesOf), [...fixtureState(NOW_MS).entries()])
   assert.deepEqual(packed!.evicted, [{ firstId: 3, lastId: 3, producerEpochMax: 2, evictedMs: NOW_MS }])
+})
+
+test('producer-snapshot-v4-transactions stays readable, and matches what its feature level writes', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  // The first entry that is packed sets the page's base, so lower ids have negative differences.
+  append(markerBatch(9, false, 3))
+  for (let i = 0; i < 7; i++) append(batch((0x7fff_fffb + i * 2) % 2 ** 31, 2, 0x7fff, Number.MAX_SAFE_INTEGER), 2, 3)
+  for (const bytes of [dataBatch(2, 'ended'), markerBatch(2, true), dataBatch(1, 'open')]) append(bytes, 1, 3)
+  const expected = structuredClone([...state.entries()]).sort((a, b) => a.producerId - b.producerId)
+  assert.deepEqual(
+    expected.map(({ marker, earlierRecords }) => [marker?.isSequenceUnknown, earlierRecords]),
+    [
+      [undefined, 0],
+      [false, 0],
+      [true, 0],
+      [undefined, 4],
+    ],
+  )
+  state.pack(4)
+  for (const bytes of [dataBatch(5, 'unpacked'), markerBatch(5, false)]) append(bytes, 1, 3)
+  const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
+  const name = 'producer-snapshot-v4-transactions'
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === name) writeFileSync(fileOf(name), written, { flag: 'wx' })
+  const { entries, packed, ledger } = decodeProducerSnapshot(readFileSync(fileOf(name)))!
+  assert.deepEqual(packed!.pages.flatMap(entriesOf), expected)
+  assert.deepEqual([...entries], [state.get(5)])
+  assert.deepEqual(ledger, state.ledger.image())
+  assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
 })
