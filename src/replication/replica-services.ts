@@ -2,6 +2,7 @@
 // to the peers.
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import type { RepairState } from '../base/scrub-terms.ts'
 import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
@@ -19,7 +20,7 @@ import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { RaftGroupServices } from './group/group-services.ts'
 import { ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
-import type { DamagedActivity, RepairState } from './loss/replica-repair.ts'
+import type { DamagedActivity } from './loss/replica-repair.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'

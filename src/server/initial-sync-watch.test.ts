@@ -10,7 +10,8 @@ const isReady = (cluster: SimCluster, id: number, inSync: boolean): boolean =>
   cluster.node(id).readiness({ inSync }).ready
 
 test('a restarted node is ready before it catches up, is in sync once it has, and then stays in sync', async () => {
-  const cluster = await SimCluster.start()
+  // Without demotion, because a node behind such a narrow link would not be ready for that reason.
+  const cluster = await SimCluster.start({ config: { 'chronik.health.demotion.enable': 'false' } })
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   await cluster.create('elsewhere', { assignments: [[1, 2]] })
   await cluster.until('all are in sync', () => cluster.ids.every((id) => isReady(cluster, id, true)))

@@ -14,6 +14,7 @@
 // If the leader has the range only in tiered storage, the replica deletes its local copy too.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
+import type { RepairState } from '../../base/scrub-terms.ts'
 import type { Position } from '../../base/position.ts'
 import type { Env, Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
@@ -29,7 +30,7 @@ import type { RaftGroup } from '../group/group.ts'
 import { readGroupId } from '../group/group-id.ts'
 import { DISCARD_PERMIT_RPC, type DiscardAnswer, DiscardPermits } from './discard-permits.ts'
 import { FETCH_RANGE_RPC, type FetchRangeResponse, serveRange } from './fetch-range.ts'
-import { type DamagedActivity, type RepairState, ReplicaRepair } from './replica-repair.ts'
+import { type DamagedActivity, ReplicaRepair } from './replica-repair.ts'
 
 const CALL_MS_MAX = 5_000
 const RETRY_MS = 500

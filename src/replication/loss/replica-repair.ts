@@ -2,18 +2,11 @@
 // that nobody has noticed stops nothing, so noticing it must not stop a partition for good either.
 
 import type { NodeId } from '../../base/brand.ts'
+import type { RepairState } from '../../base/scrub-terms.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { DiscardAnswer } from './discard-permits.ts'
 import type { FetchRangeResponse } from './fetch-range.ts'
 import { RepairPacing } from './repair-pacing.ts'
-
-/**
- * - `repairing`: the repair has begun recently, or makes progress.
- * - `waiting`: it needs something that is missing now, such as a replica that is down.
- * - `unrepairable`: no replica can supply the records.
- */
-export const REPAIR_STATES = ['repairing', 'waiting', 'unrepairable'] as const
-export type RepairState = (typeof REPAIR_STATES)[number]
 
 export type DamagedActivity = 'acknowledging' | 'leading'
 

@@ -4,15 +4,13 @@
 // Format: {"format": "chronik-scrub", "version": 1, "state": …, "crc": the CRC-32C of the state's JSON text}.
 
 import { crc32c } from '../../base/crc32c.ts'
+import { SCRUB_FINDING_KINDS, type ScrubFindingKind } from '../../base/scrub-terms.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { json } from '../../protocol/json.ts'
 
 export const SCRUB_STATE_FILE = 'scrub.json'
 const FORMAT = 'chronik-scrub'
 const VERSION = 1
-
-export const SCRUB_FINDING_KINDS = ['segment', 'index', 'transaction-index', 'snapshot', 'node-file'] as const
-export type ScrubFindingKind = (typeof SCRUB_FINDING_KINDS)[number]
 
 export interface ScrubFinding {
   readonly kind: ScrubFindingKind

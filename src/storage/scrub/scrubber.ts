@@ -18,7 +18,8 @@ import { ScrubProgressFile } from './scrub-progress.ts'
 import { ScrubReader } from './scrub-reader.ts'
 import { isPassDue, passBytesPerSecond, type ScrubSettings, scrubTickMs } from './scrub-schedule.ts'
 import { SegmentScrub } from './scrub-segments.ts'
-import type { DamagedPlace, ScrubFindingKind, ScrubPass, ScrubState } from './scrub-state.ts'
+import type { ScrubFindingKind } from '../../base/scrub-terms.ts'
+import type { DamagedPlace, ScrubPass, ScrubState } from './scrub-state.ts'
 import type { CheckedFile, ScrubContext, ScrubTarget, UnrepairedFile } from './scrub-target.ts'
 
 /** The most findings that a pass lists, and the most damaged places that are saved. */

@@ -89,7 +89,8 @@ test('a retry of a deleted batch is deduplicated by a replica that was down when
 })
 
 test('a snapshot ahead of the log start waits for the log, and takes effect despite crashes', async () => {
-  const cluster = await SimCluster.start()
+  // Without demotion, which would keep a node that has crashed twice from leading.
+  const cluster = await SimCluster.start({ config: { 'chronik.health.demotion.enable': 'false' } })
   await cluster.create('t', { assignments: ALL })
   await passBy(cluster, 4, 1)
   const slow = cluster.host(3)

@@ -1,9 +1,8 @@
 // Scrubbing: starting a pass on all nodes, and their progress and findings.
 
 import * as z from 'zod/mini'
-import { REPAIR_STATES } from '../../../replication/loss/replica-repair.ts'
+import { REPAIR_STATES, SCRUB_FINDING_KINDS } from '../../../base/scrub-terms.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
-import { SCRUB_FINDING_KINDS } from '../../../storage/scrub/scrub-state.ts'
 import { integerField, namedSchema, nodeIdOrPartitionField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
