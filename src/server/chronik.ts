@@ -376,14 +376,19 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logClusterEvents(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })
-  const removed = replication.removed.then(async () => {
-    const reason = `node ${nodeId} was removed from its cluster and can be switched off`
-    env.log.warn('this node was removed from its cluster and stops serving', { event: 'node' })
-    const failure = await closing.run(member.whenRemoved)
-    if (failure !== undefined) env.log.error(failure.message)
-    http.notReady(() => reason)
-  })
+  const removed = replication.removed.then(() => stopServingAsRemoved(member, closing))
   return { ...parts, ...http.shown, listeners: bound, tiers: cleaner, scrub, leaving, closing, removed }
+}
+
+/** Closes everything except the HTTP port, on which `/readyz` reports the removal. */
+async function stopServingAsRemoved(
+  { nodeId, env, http, whenRemoved }: Awaited<ReturnType<typeof openMember>>,
+  closing: CleanupStack,
+): Promise<void> {
+  env.log.warn('this node was removed from its cluster and stops serving', { event: 'node' })
+  const failure = await closing.run(whenRemoved)
+  if (failure !== undefined) env.log.error(failure.message)
+  http.notReady(() => `node ${nodeId} was removed from its cluster and can be switched off`)
 }
 
 function openGroups(

@@ -23,7 +23,8 @@ export class ReplicaRepair {
   #compactedBelow = 0
   #permit: DiscardAnswer | undefined
   #wasStuck = false
-  #wasStranded = false
+  /** The log end offset at which all voters first turned out to be corrupt. */
+  #strandedAt: number | undefined
   /** Set while the replica is about to discard its log, so that no new commit relies on its copy. */
   withholdsAcks = false
 
@@ -57,16 +58,19 @@ export class ReplicaRepair {
   /** Records that no voter could help. Returns true the first time that all of them have turned out to be corrupt. */
   stuck(): boolean {
     this.#wasStuck = true
-    if (this.#wasStranded || !this.#isStranded) return false
-    this.#wasStranded = true
+    if (this.#strandedAt !== undefined || !this.#isStranded) return false
+    this.#strandedAt = this.#group.stored.end.offset
     return true
   }
 
   allows(activity: DamagedActivity): boolean {
     if (this.withholdsAcks) return false
-    if (this.#isStranded) return true
     const { raft, stored } = this.#group
-    if (activity === 'leading' || !this.#wasStuck || stored.isUnreadable) return false
+    if (activity === 'leading') return this.#isStranded
+    if (!this.#wasStuck || stored.isUnreadable) return false
+    // After a restart, stranded replicas cannot tell whether their damage is committed. Damage in later records must still not count
+    // towards a commit.
+    if (this.#isStranded && stored.damagedTo <= (this.#strandedAt ?? 0)) return true
     return stored.damagedTo <= Math.max(raft.commit.offset, stored.tombstonesRemovedBelow, this.#compactedBelow)
   }
 
