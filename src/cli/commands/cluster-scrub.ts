@@ -77,12 +77,12 @@ async function waitForPasses(
 ): Promise<ScrubStatus> {
   client.addFallbacks(await client.status())
   const nextProgress = new Deadline(env.clock, PROGRESS_EVERY_MS)
-  const patience = new Map(started.nodes.map(({ nodeId }) => [nodeId, new Deadline(env.clock, ABSENT_MS_MAX)]))
+  const deadlines = new Map(started.nodes.map(({ nodeId }) => [nodeId, new Deadline(env.clock, ABSENT_MS_MAX)]))
   const isBusy = ({ nodeId, scrub }: NodeScrubRow): boolean => {
     const awaited = awaitedPass(started, nodeId)
     if (awaited === undefined) return false
-    if (scrub === null) return !patience.get(nodeId)!.isExpired
-    patience.get(nodeId)!.restart()
+    if (scrub === null) return !deadlines.get(nodeId)!.isExpired
+    deadlines.get(nodeId)!.restart()
     return scrub.running?.number === awaited || scrub.damage.some(({ state }) => state === 'repairing')
   }
   const until = ({ nodes }: ScrubStatus): boolean => nodes.filter(isBusy).length === 0

@@ -53,7 +53,7 @@ export interface ScrubReport {
   readonly ageMs: number
 }
 
-/** Damage that is not repaired yet, whoever found it. Files are relative to the data directory. */
+/** Damage that is not repaired yet, found by a scrub or a read. Files are relative to the data directory. */
 export type KnownDamage =
   | { readonly file: string; readonly log: LogId; readonly range: DamagedRange }
   | { readonly file: string; readonly log?: undefined; readonly reason: string }

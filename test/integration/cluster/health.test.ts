@@ -221,7 +221,7 @@ const deleteThrough = async (cluster: SimCluster, id: number) =>
   cluster.settle((await cluster.connect(id)).send(deleteTopics, 5, { topicNames: ['t'], timeoutMs: 10_000 }), 20_000)
 
 test('a node whose disk hangs acts on no revoked access, neither before nor after it knows that it is stale', async () => {
-  // Without demotion, which would close the connections by itself.
+  // Without demotion, which would also close the connections.
   const cluster = await start({ config: { ...ACLS, 'chronik.health.demotion.enable': 'false' } })
   const heal = cluster.sicken(1, 'hung-writes')
   await load(cluster, { ms: 4_000 })

@@ -31,7 +31,7 @@ const READ_ERRORS_MS = 10_000
 const MOVE_EVERY_MS = 4_000
 
 export class SickScenarios {
-  /** The clients that end by themselves after the faults. */
+  /** The clients that finish after the faults. */
   readonly clients: Promise<unknown>[] = []
   readonly #world: World
   readonly #load: SteadyLoad
@@ -108,7 +108,7 @@ export class SickScenarios {
     const healthyP99Ms = load.p99Ms(startMs, world.nowMs - 100)
     this.#watch.sick.add(node)
     this.#sicken(node, sickness)
-    // Without a reader, a node must notice by itself that its reads fail.
+    // Without a reader, only the read probe can show that reads fail.
     if (chance.chance(0.5)) this.#startBacklogReader()
     await world.sleep(reactionMs)
 
