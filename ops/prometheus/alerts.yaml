@@ -415,8 +415,8 @@ groups:
         expr: sum by (job, instance) (increase(chronik_groups_refused_total[15m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: new groups are refused"
-          description: The node has reached chronik.groups.max, or its memory for committed offsets is full.
+          summary: "{{ $labels.instance }}: new groups, members or offsets are refused"
+          description: The node has reached chronik.groups.max, or its memory for group members or committed offsets is full.
           runbook: docs/operations/alerts.md#chronikgroupsrefused
 
       - alert: ChronikProducerStateFull

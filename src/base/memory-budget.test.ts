@@ -15,7 +15,16 @@ test('the shares are positive and never exceed the budget', () => {
 test('the shares on the heap fit into half of a small heap limit, and the others stay', () => {
   const shares = divideMemory(16_384 * MIB, 512 * MIB)
   const { connections, decodedRequests, fetchSessions, producerState, groupState, transactionState } = shares
-  assert.ok(connections + decodedRequests + fetchSessions + producerState + groupState + transactionState <= 256 * MIB)
+  assert.ok(
+    connections +
+      decodedRequests +
+      fetchSessions +
+      producerState +
+      groupState +
+      shares.groupMembers +
+      transactionState <=
+      256 * MIB,
+  )
   assert.equal(shares.responses, divideMemory(16_384 * MIB).responses)
 })
 

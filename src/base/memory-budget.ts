@@ -36,7 +36,7 @@ const RULES = {
   /** Buffer pools and read-ahead. */
   storageBuffers: { percent: 5, bytesMax: 112 * MIB },
   /** The keys of the log that is being compacted. */
-  compaction: { percent: 6, bytesMax: 128 * MIB },
+  compaction: { percent: 3, bytesMax: 128 * MIB },
   tieredReads: { percent: 4, bytesMax: 64 * MIB },
   shareReads: { percent: 3, bytesMax: 64 * MIB },
   /** Batches that are queued for other nodes. */
@@ -44,14 +44,16 @@ const RULES = {
   /** The bodies of HTTP requests and responses. */
   http: { percent: 4, bytesMax: 256 * MIB },
   /** The state of idempotent and transactional producers, over all replicas. */
-  producerState: { percent: 13, bytesMax: 128 * MIB, isOnHeap: true },
-  /** Group members, committed offsets and share state. */
+  producerState: { percent: 13, isOnHeap: true },
+  /** The members of groups, with their subscriptions and assignments. */
+  groupMembers: { percent: 3, isOnHeap: true },
+  /** Committed offsets and share state. */
   groupState: { percent: 8, isOnHeap: true },
   /** The transaction coordinator's transactional ids. */
   transactionState: { percent: 3, isOnHeap: true },
 } as const satisfies Record<string, ShareRule>
 
-/** The part of `groupState` that committed offsets may fill before new groups are refused. The rest is for share partitions. */
+/** The part of `groupState` for committed offsets. The rest is for share partitions. */
 export const OFFSETS_FRACTION_OF_GROUP_STATE = 0.75
 
 export type MemoryShare = keyof typeof RULES | 'runtime'

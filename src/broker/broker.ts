@@ -126,7 +126,7 @@ export class Broker {
     this.registry = this.#services.registry
     this.#balance = new LeaderBalancer({ env, host, metadata: controller })
     this.#housekeeping = new Housekeeping(this.#services, options.memory.bytesOf('compaction'))
-    this.#memory = new ClientMemory(env, options.memory, config['chronik.inflight.bytes.max'])
+    this.#memory = new ClientMemory(env, options.memory, config)
     options.memory.track('shareReads', () => this.share.readCacheBytes)
     const apis = [
       ...servedApis(this.#services),
@@ -307,7 +307,7 @@ function openServices(
   { partitions, cluster, producerIdThrottle }: Pick<Services, 'partitions' | 'cluster' | 'producerIdThrottle'>,
 ): Services {
   const { env, host, controller, groups, authorizer } = options
-  const producerIds = new ProducerIds(controller)
+  const producerIds = new ProducerIds(controller, env.clock)
   const waits = { deadlines: new RequestDeadlineTimer(env), longPolls: new RequestDeadlineTimer(env) }
   return {
     env,

@@ -24,27 +24,28 @@ export function openProducerMemory(options: {
   const limit = { setting: 'chronik.producer.state.bytes', max: bytesMax }
   const expired = metrics.counter({
     name: 'chronik_producers_expired_early_total',
-    help: 'Idle producers that expired before producer.id.expiration.ms to free memory; a producer counts once per replica',
+    help: 'Idle transactional producers that expired before producer.id.expiration.ms to free memory; once per replica',
   })
   const evicted = metrics.counter({
     name: 'chronik_producers_evicted_total',
-    help: 'Recent producers whose state was evicted to free memory, so that their batches are refused; once per replica',
+    help: 'Idempotent producers whose state was evicted to free memory, so that their retries are refused; once per replica',
   })
   const throttled = metrics.counter({
     name: 'chronik_producer_ids_throttled_total',
-    help: 'InitProducerId requests that were throttled because the memory for producer state is nearly full',
+    help: 'InitProducerId requests and first batches of producers that were throttled because the memory for producer state is nearly full',
   })
   const producerMemory = new ProducerMemory({
     clock: env.clock,
     bytesMax,
-    retryWindowMs: controller.brokerConfigs()['chronik.producer.id.expiration.min.ms'],
-    onExpired: (entries) => expired.add(entries),
-    onEvicted(entries) {
+    idleMsMin: controller.brokerConfigs()['chronik.producer.id.expiration.min.ms'],
+    onRefused() {
+      throttled.add()
+      log.warn('the memory for producer state is full, so new producers are refused', limit)
+    },
+    onForgotten(kind, entries) {
+      if (kind === 'transactional') return expired.add(entries)
       evicted.add(entries)
-      log.warn(
-        'the memory for producer state is full, so the longest idle producers are evicted and their batches refused',
-        limit,
-      )
+      log.warn('the memory for producer state is nearly full, so the longest idle producers are evicted', limit)
     },
   })
   memory.track('producerState', () => producerMemory.bytes)

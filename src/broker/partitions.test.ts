@@ -54,7 +54,7 @@ async function setUp(onTurn = (): void => {}) {
     nodeId: asNodeId(1),
     host,
     metadata: controller,
-    producerMemory: new ProducerMemory({ clock: time.clock, bytesMax: 2 ** 27, retryWindowMs: 1 }),
+    producerMemory: new ProducerMemory({ clock: time.clock, bytesMax: 2 ** 27, idleMsMin: 1 }),
     groups: {
       addPartition: (index) => groupEvents.push(`add ${index}`),
       removePartition: (index) => groupEvents.push(`remove ${index}`),

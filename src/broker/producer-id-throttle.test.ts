@@ -26,3 +26,12 @@ test('under pressure, only the application that creates many producers is thrott
   await time.advance(1_000)
   assert.equal(await delayed, true)
 })
+
+test("a producer's first batches take one token, whatever the number of its partitions", () => {
+  const { clock, timers } = new FakeClock()
+  const throttle = new ProducerIdThrottle({ env: { clock, timers }, pressure: () => 0, onThrottled: () => {} })
+  const admit = (clientId: string, producerId: number) =>
+    throttle.admitFirstBatch({ principal: ANONYMOUS, clientHost: '10.0.0.1', clientId }, producerId)
+  for (let i = 0; i < 100; i++) assert.equal(admit('flood', i % 10), true)
+  assert.deepEqual([admit('flood', 10), admit('billing', 11)], [false, true])
+})

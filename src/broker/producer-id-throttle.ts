@@ -1,5 +1,5 @@
 // Throttles the clients that create many idempotent producers, while the node's producer state is nearly full (decision 0092). A
-// producer that has its id is never affected.
+// producer that has written to a partition is never affected there.
 
 import type { Env } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
@@ -12,6 +12,7 @@ const BURST = 10
 /** How long a request waits for its turn before it fails. Muting the connection would be useless, since each producer has a new one. */
 const WAIT_MS_MAX = 1_000
 const CLIENTS_MAX = 1_000
+const ADMITTED_IDS_MAX = 1_000
 const CLIENT_ID_CHARS_MAX = 64
 
 type Client = Pick<RequestContext, 'principal' | 'clientHost' | 'clientId'>
@@ -27,6 +28,8 @@ export class ProducerIdThrottle {
   readonly #options: ProducerIdThrottleOptions
   /** A token bucket for each client, least recently used first. */
   readonly #buckets = new Map<string, { readonly tokens: number; readonly atMs: number }>()
+  /** The latest producers whose first batch was admitted, so that a producer takes one token for all of its partitions. */
+  readonly #admittedIds = new Set<number>()
 
   constructor(options: ProducerIdThrottleOptions) {
     this.#options = options
@@ -34,20 +37,37 @@ export class ProducerIdThrottle {
 
   /** Resolves to false if the client gets no id now, and must retry. */
   async admit(client: Client): Promise<boolean> {
-    const waitMs = this.#take(client)
+    const waitMs = this.#takeForId(client)
     if (waitMs === 0) return true
     this.#options.onThrottled(client)
     await sleepFor(this.#options.env.timers, Math.min(waitMs, WAIT_MS_MAX))
-    return this.#take(client) === 0
+    return this.#takeForId(client) === 0
+  }
+
+  /**
+   * Whether a producer may write to a partition that is new to it, at the highest pressure. The id alone is no proof, because it may be
+   * made up or come from a node without pressure.
+   */
+  admitFirstBatch(client: Client, producerId: number): boolean {
+    const ids = this.#admittedIds
+    if (ids.has(producerId)) return true
+    if (this.#take(`batch ${applicationOf(client)}`, 1) > 0) {
+      this.#options.onThrottled(client)
+      return false
+    }
+    if (ids.add(producerId).size > ADMITTED_IDS_MAX) ids.delete(ids.values().next().value!)
+    return true
+  }
+
+  #takeForId(client: Client): number {
+    const pressure = this.#options.pressure()
+    return pressure === 0 ? 0 : this.#take(`id ${applicationOf(client)}`, pressure)
   }
 
   /** Takes a token and returns 0, or returns the time until the next token. */
-  #take(client: Client): number {
-    const pressure = this.#options.pressure()
-    if (pressure === 0) return 0
+  #take(key: string, pressure: number): number {
     const intervalMs = INTERVAL_MS.min * (INTERVAL_MS.max / INTERVAL_MS.min) ** pressure
     const nowMs = this.#options.env.clock.monotonicMs()
-    const key = applicationOf(client)
     const last = this.#buckets.get(key)
     const tokens = last === undefined ? BURST : Math.min(BURST, last.tokens + (nowMs - last.atMs) / intervalMs)
     this.#buckets.delete(key)

@@ -8,7 +8,11 @@ import {
   minProducerIdOfCluster,
   PRODUCER_ID_SKIP_TARGET_MAX,
 } from '../base/producer-id-leap.ts'
+import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+
+/** An older block is replaced, because its ids could lie within a range of evicted producers from later blocks (law R12). */
+const BLOCK_AGE_MS_MAX = 600_000
 
 export type ProducerIdResult =
   | { readonly kind: 'given'; readonly producerId: number }
@@ -20,16 +24,23 @@ type Controller = Pick<ControllerCommands, 'allocateProducerIds'> & {
 
 export class ProducerIds {
   readonly #controller: Controller
+  readonly #clock: Clock
+  #renewAtMs = Infinity
   #next = 0
   #end = 0
   #allocating: Promise<ErrorCode> | undefined
 
-  constructor(controller: Controller) {
+  constructor(controller: Controller, clock: Clock) {
+    this.#clock = clock
     this.#controller = controller
   }
 
   async next(): Promise<ProducerIdResult> {
     if (isProducerIdBlockStale(this.#end, this.#controller.image.nextProducerId)) this.#next = this.#end
+    if (this.#clock.monotonicMs() >= this.#renewAtMs && this.#end < this.#controller.image.nextProducerId) {
+      // If this fails, the old block stays in use.
+      await (this.#allocating ??= this.#allocate())
+    }
     // Loop, because concurrent requests may use up the new block of ids before this request resumes.
     while (this.#next === this.#end) {
       this.#allocating ??= this.#allocate()
@@ -59,6 +70,7 @@ export class ProducerIds {
       return ErrorCode.NONE
     } finally {
       this.#allocating = undefined
+      this.#renewAtMs = this.#clock.monotonicMs() + BLOCK_AGE_MS_MAX
     }
   }
 }

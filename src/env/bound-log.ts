@@ -15,6 +15,10 @@ export class BoundLog {
 
   /** Logs a rejection. `what` must be fixed text, with client-supplied values in `fields`, so that clients cannot flood the log. */
   refused(what: string, setting: string, max: number, fields: LogFields = {}): void {
-    this.#log.write('warn', setting, `${what} was refused: the limit is reached`, { setting, max, ...fields })
+    this.#log.write('warn', `${setting} ${what}`, `${what} was refused: the limit is reached`, {
+      setting,
+      max,
+      ...fields,
+    })
   }
 }

@@ -14,7 +14,7 @@ export type IsTopicDeleted = (topic: string, id: string | undefined) => boolean
 /** Estimates of the heap that each part takes, besides its strings. A group includes the coordinator's object for it. */
 const BYTES = { group: 1_000, topic: 250, offset: 150 }
 
-const bytesOfEntry = (entry: OffsetEntry | null | undefined): number =>
+export const bytesOfOffset = (entry: Pick<OffsetEntry, 'metadata'> | null | undefined): number =>
   entry === null || entry === undefined ? 0 : BYTES.offset + entry.metadata.length
 
 export class CommittedOffsets {
@@ -34,7 +34,7 @@ export class CommittedOffsets {
     const partitions = topics.get(topic) ?? new Map<number, OffsetEntry>()
     const overhead = (): number =>
       (topics.size > 0 ? BYTES.group + group.length : 0) + (partitions.size > 0 ? BYTES.topic + topic.length : 0)
-    const before = overhead() + bytesOfEntry(partitions.get(partition))
+    const before = overhead() + bytesOfOffset(partitions.get(partition))
     if (entry !== null) {
       partitions.set(partition, entry)
       topics.set(topic, partitions)
@@ -45,7 +45,7 @@ export class CommittedOffsets {
       if (partitions.size === 0) topics.delete(topic)
       if (topics.size === 0 && this.#groups.delete(group)) this.#lastCommitMs.delete(group)
     }
-    this.#bytes += overhead() + bytesOfEntry(entry) - before
+    this.#bytes += overhead() + bytesOfOffset(entry) - before
   }
 
   clear(): void {

@@ -6,6 +6,7 @@ import type { CoordinatorPartition } from '../replicated-log/coordinator-partiti
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
+import type { GroupLimits } from './group-limits.ts'
 import { GroupWriteBatch, GroupError } from './group-write-batch.ts'
 import type { GroupOffsetStore } from './group-offset-store.ts'
 import { InheritedTimeouts } from './inherited-timeouts.ts'
@@ -15,8 +16,14 @@ export interface CoordinatedGroupsOptions extends GroupCoordinatorOptions {
   readonly coordinatorPartition: CoordinatorPartition<OffsetsTopicRecord>
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
-  /** Whether the node may coordinate one more group. */
-  readonly mayAddGroup: () => boolean
+  readonly limits: GroupLimits
+}
+
+interface GroupSize {
+  readonly members: number
+  readonly bytes: number
+  /** The memory of all members on the node. */
+  readonly nodeBytes: number
 }
 
 export class CoordinatedGroups {
@@ -27,7 +34,7 @@ export class CoordinatedGroups {
   readonly coordinatorPartition: CoordinatedGroupsOptions['coordinatorPartition']
   readonly stored: StoredGroups
   readonly offsets: GroupOffsetStore
-  readonly mayAddGroup: () => boolean
+  readonly limits: GroupLimits
   readonly classic: ClassicGroups
   readonly inherited: InheritedTimeouts
   /** True once this node's metadata is at least as new as any that an earlier coordinator acted on. */
@@ -43,7 +50,7 @@ export class CoordinatedGroups {
     this.coordinatorPartition = options.coordinatorPartition
     this.stored = options.stored
     this.offsets = options.offsets
-    this.mayAddGroup = options.mayAddGroup
+    this.limits = options.limits
     this.inherited = new InheritedTimeouts(options.env.clock)
     this.classic = new ClassicGroups(this)
   }
@@ -54,7 +61,10 @@ export class CoordinatedGroups {
 
   /** Adds and starts the group. If it replaces another, that group's pending requests fail with REBALANCE_IN_PROGRESS. */
   add(group: Group): void {
-    this.#groups.get(group.groupId)?.stop(ErrorCode.REBALANCE_IN_PROGRESS)
+    const replaced = this.#groups.get(group.groupId)
+    replaced?.stop(ErrorCode.REBALANCE_IN_PROGRESS)
+    replaced?.memory.setParent(undefined)
+    group.memory.setParent(this.limits.members)
     this.#groups.set(group.groupId, group)
     group.start?.()
   }
@@ -62,6 +72,7 @@ export class CoordinatedGroups {
   remove(group: Group, errorCode: ErrorCode): void {
     this.#groups.delete(group.groupId)
     group.stop(errorCode)
+    group.memory.setParent(undefined)
   }
 
   /**
@@ -77,13 +88,13 @@ export class CoordinatedGroups {
       return new GroupError(this.coordinatorPartition.unavailable)
     const before = this.#groups.get(groupId)
     const batch = new GroupWriteBatch(before)
-    let response = rollBackOnThrow(batch, () => decide(batch))
-    const isNew = before === undefined && batch.group !== undefined
-    if (!(response instanceof GroupError) && isNew && !this.mayAddGroup()) {
-      const message =
-        'The coordinator has reached its limit of groups (chronik.groups.max), or of memory for their offsets (chronik.memory.bytes).'
-      response = new GroupError(ErrorCode.POLICY_VIOLATION, message)
+    const size = {
+      members: before?.memberCount ?? 0,
+      bytes: before?.memory.bytes ?? 0,
+      nodeBytes: this.limits.members.bytes,
     }
+    let response = rollBackOnThrow(batch, () => decide(batch))
+    if (!(response instanceof GroupError)) response = this.#checkLimits(batch, before === undefined, size) ?? response
     if (response instanceof GroupError) {
       batch.rollBack()
       // Confirm leadership before returning the error, because a deposed coordinator must not fence a member or report a group as missing.
@@ -104,6 +115,22 @@ export class CoordinatedGroups {
     const response = answer(this.#groups.get(groupId))
     const error = await this.coordinatorPartition.flushed(groupId)
     return error === ErrorCode.NONE ? response : new GroupError(error)
+  }
+
+  #checkLimits({ group, hasMemberUpdate }: GroupWriteBatch, isNew: boolean, before: GroupSize): GroupError | undefined {
+    if (group === undefined) return undefined
+    if (isNew && !this.limits.mayAddGroup()) {
+      const message =
+        'The coordinator has reached its limit of groups (chronik.groups.max), or of memory for their offsets (chronik.memory.bytes).'
+      return new GroupError(ErrorCode.POLICY_VIOLATION, message)
+    }
+    if (!hasMemberUpdate) return undefined
+    const error =
+      group.memberCount > before.members
+        ? this.limits.admitMember(group.memory.bytes, before.nodeBytes)
+        : this.limits.admitGrowth(group.memory.bytes - before.bytes, before.nodeBytes)
+    if (error === ErrorCode.NONE) return undefined
+    return new GroupError(error, "The coordinator's memory for group members is full (chronik.memory.bytes).")
   }
 
   #append(groupId: string, batch: GroupWriteBatch): Promise<ErrorCode> {

@@ -130,8 +130,10 @@ export interface GroupCoordinatorOptions {
   /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort
-  /** The memory for committed offsets, at which new groups are refused. Absent: no limit. */
+  /** The memory for committed offsets. Absent: no limit. */
   readonly offsetsBytesMax?: number | undefined
+  /** The memory for group members. Absent: no limit. */
+  readonly membersBytesMax?: number | undefined
   /**
    * Returns the share coordinator, which share groups need. It is a function because the share coordinator is constructed after the
    * group coordinator.

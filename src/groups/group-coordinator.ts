@@ -1,6 +1,5 @@
 // The group coordinator: routes each request to its group's partition, and adapts requests and responses to their API versions.
 
-import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { type CoordinatorRoute, CoordinatorRouter } from '../replicated-log/coordinator-router.ts'
@@ -40,6 +39,7 @@ import type {
   SyncGroupRequest,
   SyncGroupResponse,
 } from './group-api.ts'
+import { GroupLimits } from './group-limits.ts'
 import { GroupError } from './group-write-batch.ts'
 import { offsetsPartitionForGroup } from './group-partition.ts'
 import { OffsetsPartition } from './offsets-partition.ts'
@@ -61,19 +61,20 @@ export interface CoordinatedGroup {
 }
 
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
+  readonly limits: GroupLimits
   readonly #options: GroupCoordinatorOptions
-  readonly #bounds: BoundLog
   readonly #router: CoordinatorRouter<OffsetsPartition>
-  #refusedGroups = 0
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
-    this.#bounds = new BoundLog(options.env)
+    this.limits = new GroupLimits(options, {
+      groupCount: () => this.#groupCount(),
+      offsetsBytes: () => this.offsetsBytes,
+    })
     const { env, metadata } = options
-    const mayAddGroup = (): boolean => this.#mayAddGroup()
     this.#router = new CoordinatorRouter({
       log: env.log,
-      open: (log) => new OffsetsPartition({ ...options, log, mayAddGroup }),
+      open: (log) => new OffsetsPartition({ ...options, log, limits: this.limits }),
       topic: {
         description: 'the offsets topic',
         partitionCount: () => metadata.offsetsPartitionCount(),
@@ -91,30 +92,10 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     this.#router.remove(partition)
   }
 
-  /** Only new groups are refused, because committed offsets are user data and existing groups must keep working (decision 0092). */
-  #mayAddGroup(): boolean {
-    const { configs, offsetsBytesMax = Infinity } = this.#options
-    const max = configs()['chronik.groups.max']
-    if (this.#groupCount() >= max) {
-      this.#bounds.refused('a consumer group', 'chronik.groups.max', max)
-    } else if (this.offsetsBytes >= offsetsBytesMax) {
-      this.#bounds.refused('a consumer group', 'chronik.memory.bytes', offsetsBytesMax, { share: 'committed offsets' })
-    } else {
-      return true
-    }
-    this.#refusedGroups++
-    return false
-  }
-
-  /** How many requests for a new group were refused at a limit. */
-  get refusedGroups(): number {
-    return this.#refusedGroups
-  }
-
   /** The estimated memory of the committed offsets. Followers count too, because every replica holds them. */
   get offsetsBytes(): number {
     let bytes = 0
-    for (const { offsets } of this.#router.all()) bytes += offsets.committed.bytes
+    for (const { offsets } of this.#router.all()) bytes += offsets.bytes
     return bytes
   }
 

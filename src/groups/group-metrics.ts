@@ -9,16 +9,16 @@ const GROUPS_PER_TURN = 200
 
 export function declareGroupLimitMetrics(
   metrics: Metrics,
-  coordinator: Pick<GroupCoordinator, 'refusedGroups'>,
+  coordinator: Pick<GroupCoordinator, 'limits'>,
   reported: ReportedGroups,
 ): void {
   metrics.read(
     'counter',
     {
       name: 'chronik_groups_refused_total',
-      help: 'Requests for a new group that were refused at chronik.groups.max, or because the memory for committed offsets is full',
+      help: 'New groups, members and offsets that were refused at chronik.groups.max, or because their memory is full',
     },
-    () => coordinator.refusedGroups,
+    () => coordinator.limits.refusedCount,
   )
   metrics.read(
     'gauge',

@@ -13,6 +13,16 @@ export class GroupOffsetStore {
   readonly inFlight = new InFlightOffsets()
   readonly #transactional = new TransactionalOffsets()
 
+  /** The estimated memory of all stages. */
+  get bytes(): number {
+    return this.committed.bytes + this.inFlight.bytes + this.#transactional.bytes
+  }
+
+  /** How many open transactions have an offset for this partition in the log. */
+  transactionCount(group: string, topic: string, partition: number): number {
+    return this.#transactional.count(group, topic, partition)
+  }
+
   apply(record: OffsetRecord, producerId: number): void {
     if (producerId !== NO_PRODUCER_ID) return this.#transactional.add(producerId, record)
     this.#transactional.supersede(record)

@@ -19,6 +19,8 @@ export class GroupError {
 
 export class GroupWriteBatch {
   readonly records: OffsetsTopicRecord[] = []
+  /** Set when a client's request adds or changes a member, which the memory for members must then admit. */
+  hasMemberUpdate = false
   #group: Group | undefined
   readonly #undo: { readonly table: GroupStateRecordTable; readonly record: GroupStateRecord }[] = []
   readonly #effects: (() => void)[] = []

@@ -14,6 +14,7 @@ import type {
   SyncGroupResponse,
 } from './group-api.ts'
 import type { OffsetRecord } from './group-records.ts'
+import type { ByteTally } from './member-memory.ts'
 import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 /** The group types, as named in ListGroups. */
@@ -38,6 +39,8 @@ export interface Group {
   /** Null if the group only stores offsets. */
   readonly protocolType: string | null
   readonly memberCount: number
+  /** The estimated heap of the members. */
+  readonly memory: ByteTally
   /** Increases with each rebalance. For a classic group, this is the generation. */
   readonly epoch: number
   /** Whether the group has no members, so that DeleteGroups may delete it. */

@@ -1,7 +1,7 @@
 // The offset commits that this coordinator has appended but not yet applied. Deleting a group or a topic must write tombstones for
 // these offsets too, because they precede the deletion in the log.
 
-import type { CommittedOffsetEntry } from './committed-offsets.ts'
+import { bytesOfOffset, type CommittedOffsetEntry } from './committed-offsets.ts'
 
 interface InFlight {
   /** The most recently appended offset for this key. */
@@ -13,6 +13,12 @@ interface InFlight {
 export class InFlightOffsets {
   /** In-flight offsets by group and `partitionKey`. Invariant: no inner map is empty. */
   readonly #groups = new Map<string, Map<string, InFlight>>()
+  #bytes = 0
+
+  /** The memory that these offsets will take if all of them are new. */
+  get bytes(): number {
+    return this.#bytes
+  }
 
   hasGroup(group: string): boolean {
     return this.#groups.has(group)
@@ -35,6 +41,7 @@ export class InFlightOffsets {
         const known = keys.get(key) ?? { offset, count: 0, transactionalCount: 0 }
         if (by > 0) known.offset = offset
         known.count += by
+        this.#bytes += by * bytesOfOffset(offset.entry)
         if (isTransactional) known.transactionalCount += by
         if (known.count === 0) keys.delete(key)
         else keys.set(key, known)

@@ -11,6 +11,7 @@ import type {
   OffsetCommitRequest,
   OffsetCommitResponse,
 } from './group-api.ts'
+import type { OffsetAdmission } from './group-limits.ts'
 import { LINKED_OFFSET_EPOCH } from './group-records.ts'
 import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
 
@@ -26,6 +27,8 @@ export interface OffsetCommitStrategy {
   readonly isTransactional: boolean
   /** Validates the member and appends, both synchronously. */
   readonly append: (commit: OffsetCommit) => Promise<ErrorCode>
+  /** Undefined if this node is not the coordinator. */
+  readonly admit: OffsetAdmission | undefined
   /** If this returns true, the offset is rejected with OFFSET_OUT_OF_RANGE. */
   readonly isAhead?: ((topic: string, partition: number, offset: number) => boolean) | undefined
 }
@@ -45,7 +48,8 @@ export async function commitGroupOffsets(
   const append: OffsetCommitStrategy['append'] = (commit) =>
     offsetsPartition?.commit(commit) ?? Promise.resolve(errorCode)
   const isAhead = context.isOfLink === true ? offsetsPartition?.offsets.localAheadTest(request.groupId) : undefined
-  return appendOffsets(request, context, options, { byId, isTransactional: false, append, isAhead })
+  const admit = offsetsPartition?.host.limits.offsetAdmission(offsetsPartition.offsets, request.groupId, false)
+  return appendOffsets(request, context, options, { byId, isTransactional: false, append, admit, isAhead })
 }
 
 /**
@@ -80,7 +84,7 @@ export async function appendOffsets(
   request: OffsetCommitRequest,
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,
-  { byId, isTransactional, append, isAhead }: OffsetCommitStrategy,
+  { byId, isTransactional, append, admit, isAhead }: OffsetCommitStrategy,
 ): Promise<OffsetCommitResponse> {
   const { metadata } = options
   const nowMs = options.env.clock.nowMs()
@@ -102,6 +106,8 @@ export async function appendOffsets(
         if (isAhead?.(name, partitionIndex, committedOffset) === true) {
           return { partitionIndex, errorCode: ErrorCode.OFFSET_OUT_OF_RANGE }
         }
+        const errorCode = admit?.(name, partitionIndex, partition.committedMetadata ?? '') ?? ErrorCode.NONE
+        if (errorCode !== ErrorCode.NONE) return { partitionIndex, errorCode }
         const entry = {
           offset: committedOffset,
           leaderEpoch: isOfLink ? LINKED_OFFSET_EPOCH : epochOf(name, partition, isOfMember, metadata),

@@ -12,6 +12,7 @@ import type { GroupCoordinatorOptions } from './group-api.ts'
 import { CoordinatedGroups } from './coordinated-groups.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { GroupCleanup } from './group-cleanup.ts'
+import type { GroupLimits } from './group-limits.ts'
 import { offsetTombstone, GroupOffsetStore } from './group-offset-store.ts'
 import {
   decodeOffsetsTopicRecord,
@@ -22,8 +23,7 @@ import {
 
 export interface OffsetsPartitionOptions extends GroupCoordinatorOptions {
   readonly log: ReplicatedLog
-  /** Whether the node may coordinate one more group. */
-  readonly mayAddGroup: () => boolean
+  readonly limits: GroupLimits
 }
 
 export interface OffsetCommit extends CommitterIdentity {
@@ -52,6 +52,7 @@ export class OffsetsPartition {
 
   constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
+    this.#stored.memory.setParent(options.limits.members)
     this.#partition = new CoordinatorPartition<OffsetsTopicRecord>({
       env,
       log,
@@ -80,6 +81,7 @@ export class OffsetsPartition {
 
   close(): void {
     this.#partition.close()
+    this.#stored.memory.setParent(undefined)
   }
 
   /** NONE if this node is the active coordinator, otherwise the error for clients. See `CoordinatorPartition.unavailable`. */

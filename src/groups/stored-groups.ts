@@ -12,6 +12,7 @@ import {
 import type { GroupKind } from './heartbeat/heartbeat-group.ts'
 import { type GroupStateRecord, GroupStateRecordTable, type GroupStateRecordType } from './heartbeat/record-table.ts'
 import { GROUP_KINDS } from './kinds.ts'
+import { ByteTally, estimateBytes } from './member-memory.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
 export type OffsetsTopicRecord = GroupRecord | GroupStateRecord
@@ -51,7 +52,18 @@ export function decodeOffsetsTopicRecord(record: Pick<LogRecord, 'key' | 'value'
   }
 }
 
+/** Leaves out the fixed cost of an empty group, which counts with its offsets, so that abandoned groups do not displace members. */
+function bytesOf(groupId: string, stored: StoredGroup | undefined): number {
+  if (stored === undefined) return 0
+  if (stored.kind !== 'classic') return groupId.length + stored.table.memory.bytes
+  const { members, protocolType, protocol } = stored.metadata
+  // The coordinator holds the assignments a second time.
+  const membersBytes = members.reduce((sum, member) => sum + estimateBytes(member) + member.assignment.length, 0)
+  return groupId.length + protocolType.length + (protocol?.length ?? 0) + membersBytes
+}
+
 export class StoredGroups {
+  readonly memory = new ByteTally()
   readonly #groups = new Map<string, StoredGroup>()
 
   get all(): ReadonlyMap<string, StoredGroup> {
@@ -63,6 +75,13 @@ export class StoredGroups {
    * tombstones. A tombstone affects only a group of its own type.
    */
   apply(record: GroupMetadataRecord | GroupStateRecord): void {
+    const { group } = record
+    const before = bytesOf(group, this.#groups.get(group))
+    this.#apply(record)
+    this.memory.add(bytesOf(group, this.#groups.get(group)) - before)
+  }
+
+  #apply(record: GroupMetadataRecord | GroupStateRecord): void {
     const { group } = record
     const known = this.#groups.get(group)
     if (record.type === 'group') {
@@ -82,5 +101,6 @@ export class StoredGroups {
 
   clear(): void {
     this.#groups.clear()
+    this.memory.add(-this.memory.bytes)
   }
 }

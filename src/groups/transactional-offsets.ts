@@ -2,7 +2,7 @@
 // writes have the same key, the later record wins regardless of marker order, because compaction keeps the later record. A pending
 // offset is therefore dropped as soon as a later record for its key takes effect.
 
-import type { CommittedOffsetEntry } from './committed-offsets.ts'
+import { bytesOfOffset, type CommittedOffsetEntry } from './committed-offsets.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { partitionKey } from './in-flight-offsets.ts'
 
@@ -11,16 +11,29 @@ interface Pending {
   readonly record: OffsetRecord
 }
 
+/** The heap that a pending offset takes besides its entry and names. */
+const PENDING_BYTES = 350
+
+const bytesOf = ({ group, topic, entry }: OffsetRecord): number =>
+  PENDING_BYTES + group.length + 2 * topic.length + bytesOfOffset(entry)
+
 export class TransactionalOffsets {
   /** Pending offsets by group and `partitionKey`, in log order, one per producer. Invariant: no inner map or list is empty. */
   readonly #groups = new Map<string, Map<string, Pending[]>>()
   readonly #producers = new Map<number, Set<Pending>>()
+  #bytes = 0
+
+  /** The estimated memory in use. */
+  get bytes(): number {
+    return this.#bytes
+  }
 
   /** Records must be added in log order. */
   add(producerId: number, record: OffsetRecord): void {
     const earlier = this.#of(record).find((pending) => pending.producerId === producerId)
     if (earlier !== undefined) this.#remove(earlier)
     const pending = { producerId, record }
+    this.#bytes += bytesOf(record)
     const keys = this.#groups.get(record.group) ?? new Map<string, Pending[]>()
     keys.set(partitionKey(record.topic, record.partition), [...this.#of(record), pending])
     this.#groups.set(record.group, keys)
@@ -50,6 +63,11 @@ export class TransactionalOffsets {
     return this.#groups.get(group)?.has(partitionKey(topic, partition)) === true
   }
 
+  /** How many transactions have an offset for this key. */
+  count(group: string, topic: string, partition: number): number {
+    return this.#groups.get(group)?.get(partitionKey(topic, partition))?.length ?? 0
+  }
+
   hasGroup(group: string): boolean {
     return this.#groups.has(group)
   }
@@ -70,6 +88,7 @@ export class TransactionalOffsets {
   clear(): void {
     this.#groups.clear()
     this.#producers.clear()
+    this.#bytes = 0
   }
 
   #of({ group, topic, partition }: OffsetRecord): readonly Pending[] {
@@ -78,6 +97,7 @@ export class TransactionalOffsets {
 
   #remove(pending: Pending): void {
     const { producerId, record } = pending
+    this.#bytes -= bytesOf(record)
     const key = partitionKey(record.topic, record.partition)
     const others = this.#of(record).filter((other) => other !== pending)
     const keys = this.#groups.get(record.group)!

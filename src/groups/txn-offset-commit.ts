@@ -70,6 +70,7 @@ export async function commitTransactionalOffsets(
   return appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
     byId,
     isTransactional: true,
+    admit: host.limits.offsetAdmission(offsetsPartition.offsets, request.groupId, true),
     append: (commit) => appendInTransaction(offsetsPartition, commit, { request, appender, join }),
   })
 }

@@ -115,7 +115,13 @@ export class Partition {
         this.#wake()
       },
     })
-    const index = new AbortedTxnIndex({ ...shared, producers, thresholdFactor, onLoaded: () => this.#wake() })
+    const index = new AbortedTxnIndex({
+      ...shared,
+      producers,
+      memory: options.producerMemory.abortedIndexes,
+      thresholdFactor,
+      onLoaded: () => this.#wake(),
+    })
     const stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
     this.producers = producers
     this.#abortedIndex = index

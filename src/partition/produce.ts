@@ -51,6 +51,8 @@ export interface ProduceRequest {
   readonly join?: TransactionVerificationResult | undefined
   /** A transactional producer raises its epoch with every transaction (transaction version 2). */
   readonly hasEpochPerTransaction?: boolean
+  /** Asked about a producer that is new to the partition, while the memory for producer state is nearly full. Default: yes. */
+  readonly throttle?: { admitsProducer(producerId: number): boolean }
 }
 
 export interface ProduceTarget {
@@ -108,6 +110,8 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
 
 const EVICTED_MESSAGE =
   "this producer's state was evicted (chronik.producer.state.bytes), so the batch can't be checked for duplicates"
+const NO_MEMORY_MESSAGE =
+  'the memory for producer state is full (chronik.producer.state.bytes), so new producers must wait'
 
 export function appendProducedBatch(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
   const result = decide(target, request, nowMs)
@@ -222,10 +226,11 @@ function votersBeyondMajority({ log, config }: ProduceTarget): number | undefine
 function checkProducer(
   target: ProduceTarget,
   { records, voters }: NewBatch,
-  { join, hasEpochPerTransaction = false }: ProduceRequest,
+  { join, hasEpochPerTransaction = false, throttle }: ProduceRequest,
 ): ProduceResult | undefined {
   const { producers } = target
-  if (producerIdAt(records, 0) < 0) return undefined
+  const producerId = producerIdAt(records, 0)
+  if (producerId < 0) return undefined
   // NOT_LEADER_OR_FOLLOWER makes the client refresh its metadata and retry, which gives the producer state time to load.
   if (!producers.isLoaded) {
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'producer state is still being loaded')
@@ -233,10 +238,13 @@ function checkProducer(
   const outside = checkTransaction(target, records, join)
   if (outside !== undefined) return outside
   const startsAtZero = hasEpochPerTransaction && isTransactionalAt(records, 0)
+  const admission = producers.admission(producerId)
   const check = producers.judge.check(records, startsAtZero)
   switch (check.kind) {
     case 'next':
-      return undefined
+      if (admission === 'admitted') return undefined
+      if (admission === 'throttled' && throttle?.admitsProducer(producerId) !== false) return undefined
+      return refused(ErrorCode.REQUEST_TIMED_OUT, NO_MEMORY_MESSAGE)
     case 'stale-epoch':
       return refused(ErrorCode.INVALID_PRODUCER_EPOCH, check.detail)
     case 'early':

@@ -29,7 +29,7 @@ function compile(node: TypeNode, version: MessageVersion, options: Nullability):
     case 'nullable':
       return compile(node.inner, version, options)
     case 'array':
-      return arrayCodec(compile(node.element, version, { nullable: false }), version, options)
+      return arrayCodec(compile(node.element, version, { nullable: false }), version, options, node.isNumberList)
     case 'struct':
       return structCodec(node, version, options)
     case 'string':
@@ -42,14 +42,19 @@ function compile(node: TypeNode, version: MessageVersion, options: Nullability):
   }
 }
 
-function arrayCodec(element: ValueCodec, { flexible }: MessageVersion, options: Nullability): ValueCodec {
+function arrayCodec(
+  element: ValueCodec,
+  { flexible }: MessageVersion,
+  options: Nullability,
+  isNumberList = false,
+): ValueCodec {
   const elementBytesMin = Math.max(1, element.bytesMin)
   return {
     bytesMin: flexible ? 1 : 4,
     decode(reader) {
       const length = flexible ? reader.compactLength() : reader.int32()
       if (!checkLengthIsNonNull(reader, length, options)) return null
-      reader.claimElements(length, elementBytesMin)
+      reader.claimElements(length, elementBytesMin, isNumberList)
       if (length === 0) return []
       const { enclosingBytes } = reader
       // Start with an array literal to save memory: many arrays have one element, and a push onto `[]` makes V8 allocate 17 slots.

@@ -18,6 +18,8 @@ export const ARRAY_ELEMENTS_MAX = 1_000_000
  * repeat those in keys, records and messages.
  */
 const ENCLOSING_BYTES_PER_ELEMENT = 512
+/** In a request, this many numbers of a `numberList` count as one element, which takes about as much memory. */
+const NUMBERS_PER_ELEMENT = 16
 
 /**
  * Kafka's `Long.MAX_VALUE` as the number nearest to it (2⁶³). Only fields of type `int64OrMax` may hold it; every other
@@ -100,10 +102,10 @@ export class Reader {
   }
 
   /** Checks the length of an array, each element of which takes at least `elementBytesMin`, before any of it is read. */
-  claimElements(length: number, elementBytesMin: number): void {
+  claimElements(length: number, elementBytesMin: number, isNumberList = false): void {
     if (length * elementBytesMin > this.remaining) this.fail(`array of ${length} elements`)
     const weight = this.#isRequest ? 1 + Math.floor(this.enclosingBytes / ENCLOSING_BYTES_PER_ELEMENT) : 1
-    this.#elements += length * weight
+    this.#elements += (this.#isRequest && isNumberList ? Math.ceil(length / NUMBERS_PER_ELEMENT) : length) * weight
     if (this.#elements <= this.#elementsMax) return
     this.fail(
       `more than ${this.#elementsMax} array elements${weight > 1 ? `, of which these count ${weight} times` : ''}`,

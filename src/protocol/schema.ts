@@ -28,6 +28,8 @@ export interface ScalarNode {
 export interface ArrayNode {
   readonly kind: 'array'
   readonly element: TypeNode
+  /** See `numberList`. */
+  readonly isNumberList?: true
 }
 export interface StructNode {
   readonly kind: 'struct'
@@ -140,6 +142,14 @@ export function array<T extends TypeNode>(
   element: T,
 ): WireType<readonly DecodedValue<T>[], readonly EncodableValue<T>[]> {
   return { kind: 'array', element }
+}
+
+/**
+ * An array of numbers that its handler takes as one value, such as a partition's replicas. No number gets an object in the response, so
+ * they count less towards a request's limit of elements.
+ */
+export function numberList(element: WireType<number, number>): WireType<readonly number[], readonly number[]> {
+  return { kind: 'array', element, isNumberList: true }
 }
 
 export function nullable<T extends TypeNode>(inner: T): WireType<DecodedValue<T> | null, EncodableValue<T> | null> {

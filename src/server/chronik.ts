@@ -412,8 +412,10 @@ function openGroups(
     metadata: createCoordinatorMetadataView(controller, host),
     shareState,
     offsetsBytesMax: Math.floor(memory.bytesOf('groupState') * OFFSETS_FRACTION_OF_GROUP_STATE),
+    membersBytesMax: memory.bytesOf('groupMembers'),
   })
   memory.track('groupState', () => groups.offsetsBytes)
+  memory.track('groupMembers', () => groups.limits.members.bytes)
   closing.add('groups', () => groups.close())
   return groups
 }

@@ -51,3 +51,8 @@ test('the budget lowers the default number of transactional ids, but not an expl
   assert.equal(configs.get(name), String(Math.floor(memory.bytesOf('transactionState') / 500)))
   assert.equal(plan(8192, { 'chronik.memory.bytes': 512, [name]: 1 }).configs.get(name), String(MIB))
 })
+
+test('the share for producer state grows with the budget, unless it is set', () => {
+  assert.ok(plan(16_384).memory.bytesOf('producerState') > 512 * MIB)
+  assert.equal(plan(16_384, { 'chronik.producer.state.bytes': 4_096 }).memory.bytesOf('producerState'), 4_096 * MIB)
+})

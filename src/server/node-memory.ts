@@ -46,6 +46,8 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
   const raised: string[] = []
   for (const share of Object.keys(CONFIG_OF_SHARE) as (keyof typeof CONFIG_OF_SHARE)[]) {
     const name = CONFIG_OF_SHARE[share]
+    // This value stands for the share itself.
+    if (config[name] === -1) continue
     if (given.has(name) && config[name] > shares[share]) raised.push(name)
     shares[share] = given.has(name) ? config[name] : Math.max(shares[share], brokerConfigs[name].min ?? 0)
     if (shares[share] !== config[name]) configs.set(name, String(shares[share]))

@@ -216,18 +216,17 @@ export const brokerConfigs = {
     min: 1,
     importance: 'low',
     documentation:
-      'How long the state of an idle producer id is kept when chronik.producer.state.bytes is nearly full. It must exceed the ' +
-      "longest time for which a producer retries a batch (the client's delivery.timeout.ms).",
+      'How long a producer must be idle before its state may be evicted because chronik.producer.state.bytes is nearly full. ' +
+      'A retry by an evicted producer is refused until producer.id.expiration.ms has passed.',
   }),
-  'chronik.producer.state.bytes': intConfig({
-    default: 128 * MIB,
-    min: 1024,
-    // A partition's snapshot must stay below `SNAPSHOT_BYTES_MAX`.
-    max: 128 * MIB,
+  'chronik.producer.state.bytes': longConfig({
+    default: -1,
+    min: -1,
     importance: 'low',
     documentation:
       'The memory for the state of idempotent and transactional producers, over all replicas of the node. A short-lived ' +
-      'producer takes about 13 bytes per partition. A small chronik.memory.bytes lowers the default.',
+      'producer takes about 13 bytes per partition, and a partition at most 128 MiB. With -1, it derives from chronik.memory.bytes.',
+    refuse: (bytes) => (bytes === -1 || bytes >= 1024 ? undefined : 'give -1, or at least 1024'),
   }),
   'group.min.session.timeout.ms': intConfig({
     default: 6_000,

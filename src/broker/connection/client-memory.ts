@@ -1,5 +1,6 @@
 // The memory that all client connections of a node share, sized from the node's memory budget.
 
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { MemoryBudget } from '../../base/memory-budget.ts'
 import { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
@@ -20,8 +21,15 @@ export type EvictionReason = (typeof EVICTION_REASONS)[number]
 export const CONNECTION_BYTES = { plaintext: 6 * 1024, tls: 40 * 1024 }
 /** Connections may exceed their share while the process is below this part of the budget. */
 const RESIDENT_FRACTION_MAX = 0.85
-/** Enough, with any budget, to name and describe the 20,000 topics and 50,000 partitions that a cluster may have by default. */
+/** Enough, with any budget, to describe the 20,000 topics and 50,000 partitions that a cluster may have by default. */
 const REQUEST_COST_MIN = { elements: 100_000, responseBytes: 32 * 1024 * 1024 }
+/** With any budget, a request may name each topic with two configs, and each partition with its replicas. */
+const ELEMENTS_EACH = { topic: 3, partition: 2 }
+
+type ClientMemoryConfigs = Pick<
+  BrokerConfigs,
+  'chronik.inflight.bytes.max' | 'chronik.topics.max' | 'chronik.partitions.max'
+>
 
 export class ClientMemory {
   readonly budgets: RequestBudgets
@@ -36,19 +44,21 @@ export class ClientMemory {
   readonly #host: Env['host']
   #connectionBytes = 0
 
-  constructor(env: Env, budget: MemoryBudget, requestBytesMax: number) {
+  constructor(env: Env, budget: MemoryBudget, config: ClientMemoryConfigs) {
     const { host, timers } = env
     this.#budget = budget
     this.#host = host
-    this.budgets = createRequestBudgets(requestBytesMax)
+    this.budgets = createRequestBudgets(config['chronik.inflight.bytes.max'])
     this.decoded = new RequestBudget({ bytesMax: budget.bytesOf('decodedRequests') })
     this.input = new InputMemory(budget.bytesOf('socketInput'))
     this.responses = new ResponseMemory(timers, budget.bytesOf('responses'))
     this.framePool = new FramePool(host, budget.bytesOf('requests'))
     this.backlog = new ClosedConnectionBacklog(budget.bytesOf('requests') / 2)
     const elements = Math.floor(budget.bytesOf('decodedRequests') / DECODED_BYTES.element)
+    const clusterElements =
+      ELEMENTS_EACH.topic * config['chronik.topics.max'] + ELEMENTS_EACH.partition * config['chronik.partitions.max']
     this.requestCostLimits = {
-      elementsMax: Math.min(ARRAY_ELEMENTS_MAX, Math.max(REQUEST_COST_MIN.elements, elements)),
+      elementsMax: Math.min(ARRAY_ELEMENTS_MAX, Math.max(REQUEST_COST_MIN.elements, clusterElements, elements)),
       responseBytesMax: Math.max(REQUEST_COST_MIN.responseBytes, budget.bytesOf('responses')),
       log: new BoundLog(env),
     }

@@ -130,6 +130,10 @@ export class ProduceOperation {
     return { responses: this.#topics, throttleTimeMs: 0, nodeEndpoints }
   }
 
+  admitsProducer(producerId: number): boolean {
+    return this.#shared.services.producerIdThrottle.admitFirstBatch(this.context, producerId)
+  }
+
   #produce(i: number, partition: Partition, records: Uint8Array | null): void {
     const { version } = this.context
     const result =
@@ -142,6 +146,7 @@ export class ProduceOperation {
         inSyncReplicas: this.#inSyncCount(partition),
         zstdAllowed: version >= ZSTD_SINCE,
         wideTimestampsAllowed: this.#wideTimestampsAllowed,
+        throttle: this,
       })
     this.#track(i, partition, result)
   }

@@ -14,6 +14,7 @@ import type { JoinGroupResponse } from '../group-api.ts'
 import type { CommittedOffsetEntry } from '../committed-offsets.ts'
 import type { CommitterIdentity, Group } from '../group.ts'
 import type { GroupMetadata, GroupMetadataRecord } from '../group-records.ts'
+import { type ByteTally, estimateBytes } from '../member-memory.ts'
 
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | 'Dead'
 
@@ -31,6 +32,7 @@ export class ClassicGroup implements Group {
   readonly type = 'classic'
   readonly groupId: string
   readonly members: MemberRoster
+  readonly memory: ByteTally
   generation = 0
   /** The last generation whose assignment write has started. Prevents a repeated SyncGroup from writing the assignment twice. */
   assignedGeneration = 0
@@ -51,6 +53,7 @@ export class ClassicGroup implements Group {
   constructor(groupId: string) {
     this.groupId = groupId
     this.members = new MemberRoster(groupId)
+    this.memory = this.members.memory
   }
 
   /** Restores a group from its last record. Only pending requests are lost. */
@@ -75,7 +78,7 @@ export class ClassicGroup implements Group {
     group.members.leader = metadata.leader
     group.#state = group.members.size === 0 ? 'Empty' : 'Stable'
     group.#previousState = group.#state
-    group.#subscribedTopics = group.#computeSubscribedTopics()
+    group.#updateSubscribedTopics()
     return group
   }
 
@@ -201,7 +204,7 @@ export class ClassicGroup implements Group {
     // Kafka's generations are positive 32-bit numbers.
     this.generation = this.generation === 2 ** 31 - 1 ? 1 : this.generation + 1
     this.protocolName = this.members.size === 0 ? null : this.members.selectProtocol()
-    this.#subscribedTopics = this.#computeSubscribedTopics()
+    this.#updateSubscribedTopics()
     this.members.pendingSyncs.clear()
     this.transitionTo(this.members.size === 0 ? 'Empty' : 'CompletingRebalance', nowMs)
   }
@@ -228,6 +231,12 @@ export class ClassicGroup implements Group {
       new Set(subscribedTopics(member.metadata(this.protocolName)))
     const [topics, others] = [topicsOf(a), topicsOf(b)]
     return topics.size !== others.size || [...topics].some((topic) => !others.has(topic))
+  }
+
+  #updateSubscribedTopics(): void {
+    const before = estimateBytes([...(this.#subscribedTopics ?? [])])
+    this.#subscribedTopics = this.#computeSubscribedTopics()
+    this.memory.add(estimateBytes([...(this.#subscribedTopics ?? [])]) - before)
   }
 
   #computeSubscribedTopics(): ReadonlySet<string> | undefined {

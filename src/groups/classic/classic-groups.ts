@@ -25,6 +25,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
   readonly log: ClassicGroupContext['log']
   readonly configs: ClassicGroupContext['configs']
   readonly inherited: ClassicGroupContext['inherited']
+  readonly limits: ClassicGroupContext['limits']
   readonly #host: CoordinatedGroups
   readonly #rebalancer: Rebalancer
   readonly #joins: JoinGroupHandler
@@ -37,6 +38,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
     this.log = host.env.log
     this.configs = host.configs
     this.inherited = host.inherited
+    this.limits = host.limits
     this.#rebalancer = new Rebalancer(this)
     this.#joins = new JoinGroupHandler(this, this.#rebalancer)
     this.#memberships = new ClassicMembershipHandler(this, this.#rebalancer)
@@ -52,7 +54,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
 
   /** Creates an empty group that has no record yet. Returns undefined if the node has too many groups. */
   create(groupId: string): ClassicGroup | undefined {
-    if (!this.#host.mayAddGroup()) return undefined
+    if (!this.limits.mayAddGroup()) return undefined
     const group = new ClassicGroup(groupId)
     this.#host.add(group)
     return group

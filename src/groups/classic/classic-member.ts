@@ -2,6 +2,7 @@
 
 import type { Random, Timer } from '../../env/env.ts'
 import type { JoinGroupResponse, SyncGroupResponse } from '../group-api.ts'
+import { estimateBytes } from '../member-memory.ts'
 
 export interface GroupProtocol {
   readonly name: string
@@ -10,6 +11,14 @@ export interface GroupProtocol {
 }
 
 export const NO_BYTES = new Uint8Array(0)
+
+/** The heap that a member takes besides its strings and protocols, with its timer. */
+const MEMBER_BYTES = 700
+
+export function bytesOfMember(member: ClassicMember): number {
+  const { memberId, groupInstanceId, clientId, protocolType, protocols } = member
+  return MEMBER_BYTES + estimateBytes([memberId, groupInstanceId, clientId, protocolType, protocols])
+}
 
 export interface ClassicMemberOptions {
   readonly memberId: string

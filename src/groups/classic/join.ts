@@ -5,6 +5,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { ClassicMember, joinGroupErrorFields, type GroupProtocol } from './classic-member.ts'
 import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '../group-api.ts'
+import { estimateBytes } from '../member-memory.ts'
 import { type ClassicGroupContext, joinGroupResponseFor, type Rebalancer } from './rebalance.ts'
 
 /** KIP-394: a dynamic member first gets its id, then joins with it. */
@@ -58,12 +59,26 @@ export class JoinGroupHandler {
       } else if (!group.supportsProtocols(request.protocolType, request.protocols)) {
         const errorCode = ErrorCode.INCONSISTENT_GROUP_PROTOCOL
         answer({ ...joinGroupErrorFields(request.memberId), errorCode })
-      } else if (request.memberId === '') {
-        this.#joinNew(group, join)
       } else {
-        this.#rejoin(group, join)
+        const error = this.#admit(group, join)
+        if (error !== ErrorCode.NONE) this.#fail(join, error)
+        else if (request.memberId === '') this.#joinNew(group, join)
+        else this.#rejoin(group, join)
       }
     })
+  }
+
+  /** Returns NONE if there is memory for the join. */
+  #admit(group: ClassicGroup, { request: { memberId, groupInstanceId }, protocols }: Join): ErrorCode {
+    const { members, memory } = group
+    const { limits } = this.#context
+    const known = members.get(
+      memberId === '' && groupInstanceId !== null ? (members.staticIdOf(groupInstanceId) ?? '') : memberId,
+    )
+    if (known !== undefined) return limits.admitGrowth(estimateBytes(protocols) - estimateBytes(known.protocols))
+    // An unknown member id gets its usual error.
+    if (memberId !== '' && !members.isPending(memberId)) return ErrorCode.NONE
+    return limits.admitMember(memory.bytes + estimateBytes(protocols))
   }
 
   #accepts(group: ClassicGroup, memberId: string): boolean {

@@ -1,14 +1,25 @@
 // The members of one classic group, with their leader, their common protocols and their pending JoinGroup requests.
 //
-// Invariant: the static ids, the count of pending joins and the counts per protocol always describe the current members.
+// Invariant: the static ids, the count of pending joins, the counts per protocol and the memory always describe the current members.
 
 import { assert } from '../../base/assert.ts'
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
-import { ClassicMember, joinGroupErrorFields, syncGroupErrorFields, type GroupProtocol } from './classic-member.ts'
+import { ByteTally } from '../member-memory.ts'
+import {
+  bytesOfMember,
+  ClassicMember,
+  joinGroupErrorFields,
+  syncGroupErrorFields,
+  type GroupProtocol,
+} from './classic-member.ts'
+
+/** The heap that a pending member id takes besides its characters and the group id, which may be stored nowhere else. */
+const PENDING_ID_BYTES = 600
 
 export class MemberRoster {
+  readonly memory = new ByteTally()
   leader: string | null = null
   /** Members of this generation that have not sent SyncGroup yet. */
   readonly pendingSyncs = new Set<string>()
@@ -58,7 +69,9 @@ export class MemberRoster {
   }
 
   addPending(memberId: string, expiry: Timer): void {
+    this.#forgetPending(memberId)
     this.#pendingIds.set(memberId, expiry)
+    this.memory.add(this.#bytesOfPending(memberId))
   }
 
   get awaitingJoins(): number {
@@ -118,7 +131,7 @@ export class MemberRoster {
     if (member.groupInstanceId !== null) {
       this.#staticIds.set(member.groupInstanceId, member.memberId)
     }
-    this.#countProtocols(member, 1)
+    this.#count(member, 1)
   }
 
   /** Adds a member whose JoinGroup waits for the next generation. */
@@ -134,9 +147,9 @@ export class MemberRoster {
     joined: { protocols: readonly GroupProtocol[]; rebalanceTimeoutMs: number; sessionTimeoutMs: number },
     answer: ClassicMember['awaitingJoin'],
   ): void {
-    this.#countProtocols(member, -1)
+    this.#count(member, -1)
     member.protocols = joined.protocols
-    this.#countProtocols(member, 1)
+    this.#count(member, 1)
     member.rebalanceTimeoutMs = joined.rebalanceTimeoutMs
     member.sessionTimeoutMs = joined.sessionTimeoutMs
     this.#setAwaitingJoin(member, answer)
@@ -169,7 +182,7 @@ export class MemberRoster {
     if (member === undefined) return
     member.expiry?.cancel()
     if (member.awaitingJoin !== undefined) this.#awaitingJoins--
-    this.#countProtocols(member, -1)
+    this.#count(member, -1)
     this.#byId.delete(memberId)
     if (member.groupInstanceId !== null) this.#staticIds.delete(member.groupInstanceId)
     if (this.isLeader(memberId)) this.electOldest()
@@ -224,10 +237,15 @@ export class MemberRoster {
 
   #forgetPending(memberId: string): void {
     this.#pendingIds.get(memberId)?.cancel()
-    this.#pendingIds.delete(memberId)
+    if (this.#pendingIds.delete(memberId)) this.memory.add(-this.#bytesOfPending(memberId))
   }
 
-  #countProtocols(member: ClassicMember, by: number): void {
+  #bytesOfPending(memberId: string): number {
+    return PENDING_ID_BYTES + memberId.length + this.#groupId.length
+  }
+
+  #count(member: ClassicMember, by: number): void {
+    this.memory.add(by * (bytesOfMember(member) + this.#groupId.length))
     for (const name of new Set(member.protocols.map((protocol) => protocol.name))) {
       const count = (this.#supporters.get(name) ?? 0) + by
       if (count === 0) this.#supporters.delete(name)

@@ -62,7 +62,15 @@ export class ClassicMembershipHandler {
     }
     const { generation } = group
     group.assignedGeneration = generation
-    void this.#context.persist(group, group.toMetadata(assignments)).then((error) => {
+    let growth = 0
+    for (const { memberId, assignment } of group.members.values())
+      growth += assignments.get(memberId)!.length - assignment.length
+    const refusal = this.#context.limits.admitGrowth(growth)
+    const written =
+      refusal === ErrorCode.NONE
+        ? this.#context.persist(group, group.toMetadata(assignments))
+        : Promise.resolve(refusal)
+    void written.then((error) => {
       // During the write, the group may have started another rebalance or been unloaded from this node.
       if (group.state !== 'CompletingRebalance' || group.generation !== generation) return
       if (error === ErrorCode.NONE) {

@@ -8,6 +8,7 @@ import type { InheritedTimeouts } from '../inherited-timeouts.ts'
 import type { ClassicGroup } from './classic-group.ts'
 import { type ClassicMember, joinGroupErrorFields, syncGroupErrorFields, NO_BYTES } from './classic-member.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
+import type { GroupLimits } from '../group-limits.ts'
 import type { GroupMetadata } from '../group-records.ts'
 
 /** The services that classic group logic needs from its coordinator partition. */
@@ -17,6 +18,7 @@ export interface ClassicGroupContext {
   readonly log: Logger
   readonly configs: () => BrokerConfigs
   readonly inherited: InheritedTimeouts
+  readonly limits: GroupLimits
   /** Writes the group's record. Resolves with NONE once it is committed, otherwise with the error to return to members. */
   persist(group: ClassicGroup, metadata: GroupMetadata): Promise<ErrorCode>
   /** A fresh id that begins with the prefix. */

@@ -34,6 +34,7 @@ export function updateMember(
 ): boolean {
   const before = group.members.get(memberId)
   if (before !== undefined && isSameMember(before, member)) return false
+  batch.hasMemberUpdate = true
   const { assignorName } = group
   const isResubscribed = before === undefined || !isSameSubscription(before, member)
   batch.put(group.table, CONSUMER_GROUP_RECORD_TYPES.member, memberId, member)

@@ -10,6 +10,7 @@ import type { CommitterIdentity, Group, GroupType } from '../group.ts'
 import type { GroupWriteBatch } from '../group-write-batch.ts'
 import type { CoordinatedGroups } from '../coordinated-groups.ts'
 import type { OffsetRecord } from '../group-records.ts'
+import type { ByteTally } from '../member-memory.ts'
 import { type Assignment, isSameAssignment, NO_PARTITIONS } from './assignment.ts'
 import { MemberTimers } from './member-timers.ts'
 import { type GroupStateRecord, GroupStateRecordTable, type GroupStateRecordType } from './record-table.ts'
@@ -35,6 +36,8 @@ export interface HeartbeatRecordTypes<Member, Current> {
 const INITIAL_EPOCH = 1
 /** The delay before retrying an expired member's removal if the log rejected it. */
 const EXPIRY_RETRY_MS = 1_000
+/** A group's indexes and timers take about twice as much memory as its records. */
+const MEMORY_FACTOR = 3
 
 export abstract class HeartbeatGroup<
   Member extends { readonly subscribedTopicNames: readonly string[] },
@@ -47,6 +50,7 @@ export abstract class HeartbeatGroup<
   readonly groupId: string
   readonly host: CoordinatedGroups
   readonly table: GroupStateRecordTable
+  readonly memory: ByteTally
   readonly #types: HeartbeatRecordTypes<Member, Current>
   readonly #timers: MemberTimers[] = []
   readonly #sessions: MemberTimers
@@ -60,7 +64,8 @@ export abstract class HeartbeatGroup<
   constructor(host: CoordinatedGroups, groupId: string, types: HeartbeatRecordTypes<Member, Current>) {
     this.groupId = groupId
     this.host = host
-    this.table = new GroupStateRecordTable(groupId)
+    this.table = new GroupStateRecordTable(groupId, MEMORY_FACTOR)
+    this.memory = this.table.memory
     this.#types = types
     this.#sessions = this.memberTimers('its session timed out')
     this.table.watch(types.member, (_, before, after) =>

@@ -2,6 +2,7 @@
 // rebuilt from any compacted form of the log, whatever the order of the remaining records.
 
 import { decodeVersioned, encodeVersioned, type MessageFormat } from '../../protocol/message.ts'
+import { ByteTally, estimateBytes } from '../member-memory.ts'
 
 /** One of Kafka's record types in `__consumer_offsets`. */
 export interface GroupStateRecordType<Value> {
@@ -55,15 +56,23 @@ export type GroupStateRecordWatcher<Value> = (
   after: Value | undefined,
 ) => void
 
+const bytesOf = (subject: string, value: unknown): number =>
+  subject === '' || value === null || value === undefined ? 0 : estimateBytes(subject) + estimateBytes(value)
+
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>()
 
 export class GroupStateRecordTable {
   readonly group: string
+  /** The records of members and patterns. */
+  readonly memory = new ByteTally()
+  readonly #memoryFactor: number
   /** Values by record type and subject. Invariant: no inner map is empty. */
   readonly #values = new Map<GroupStateRecordType<unknown>, Map<string, unknown>>()
   readonly #watchers = new Map<GroupStateRecordType<unknown>, GroupStateRecordWatcher<never>[]>()
 
-  constructor(group: string) {
+  /** `memoryFactor` accounts for the indexes and timers that the table's owner keeps. */
+  constructor(group: string, memoryFactor = 1) {
+    this.#memoryFactor = memoryFactor
     this.group = group
   }
 
@@ -98,6 +107,7 @@ export class GroupStateRecordTable {
     const { recordType: type, subject, value } = record
     const values = this.#values.get(type) ?? new Map<string, unknown>()
     const before = values.get(subject)
+    this.memory.add(this.#memoryFactor * (bytesOf(subject, value) - bytesOf(subject, before)))
     if (value === null) values.delete(subject)
     else values.set(subject, value)
     if (values.size === 0) this.#values.delete(type)

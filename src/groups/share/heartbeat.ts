@@ -174,7 +174,8 @@ function updateMember(
   }
   const isSameClient =
     before?.clientId === clientId && before.clientHost === clientHost && before.rackId === after.rackId
-  if (!isSameSubscription || !isSameClient) batch.put(group.table, SHARE_RECORD_TYPES.member, memberId, after)
+  batch.hasMemberUpdate = !isSameSubscription || !isSameClient
+  if (batch.hasMemberUpdate) batch.put(group.table, SHARE_RECORD_TYPES.member, memberId, after)
   return before === undefined || !isSameSubscription
 }
 

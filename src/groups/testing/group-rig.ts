@@ -37,6 +37,7 @@ export interface GroupRigOptions {
   readonly topics?: ReadonlyMap<string, number>
   readonly shareState?: () => ShareStatePort
   readonly offsetsBytesMax?: number
+  readonly membersBytesMax?: number
 }
 
 export class GroupRig {
@@ -84,6 +85,7 @@ export class GroupRig {
       configs: () => configs,
       shareState: options.shareState,
       offsetsBytesMax: options.offsetsBytesMax,
+      membersBytesMax: options.membersBytesMax,
       metadata: {
         ...this.#metadata(),
         groupConfigs: () => resolveGroupConfigs({ staticBroker, group: this.groupConfigs }, configs),

@@ -1,8 +1,9 @@
-// A partition's producer state under the node's memory budget. It decides which producers can no longer retry, and so may be
-// forgotten (law R12).
+// A partition's producer state under the node's memory budget. It decides when producers may be forgotten (law R12).
 
 import { FeatureLevel } from '../../base/format-level.ts'
-import type { ProducerMemory, ProducerMemoryUser } from './producer-memory.ts'
+import type { ProducerMemoryUser } from './packed-limit.ts'
+import type { ProducerKind } from './producer-entry.ts'
+import type { ProducerAdmission, ProducerMemory } from './producer-memory.ts'
 import { ProducerState } from './producer-state.ts'
 
 /** No producer expires for this long after a rebuild, which is longer than clients retry a batch. */
@@ -53,31 +54,24 @@ export class BudgetedProducerState implements ProducerMemoryUser {
 
   /** Applies `producer.id.expiration.ms`. */
   expire(expirationMs: number): void {
-    this.#expireEvicted(Math.min(expirationMs, this.#options.memory.retryWindowMs))
-    if (this.#canTellIdle(expirationMs)) this.state.expire(this.#options.nowMs(), expirationMs)
+    if (this.#canTellIdle(expirationMs)) {
+      const nowMs = this.#options.nowMs()
+      this.state.expire(nowMs, expirationMs)
+      this.state.evicted.expire(nowMs - expirationMs)
+    }
     this.onChanged()
   }
 
-  expireIdlest(bytes: number): number {
-    const { nowMs, memory } = this.#options
-    return this.#canTellIdle(memory.retryWindowMs) ? this.state.expireIdlest(bytes, nowMs() - memory.retryWindowMs) : 0
+  admission(): ProducerAdmission {
+    return this.#options.memory.admission(this)
   }
 
-  evictIdlest(bytes: number): number {
+  forgetIdlest(bytes: number, kind: ProducerKind, idleMsMin: number): number {
     // Older snapshots can't record an eviction, so a retry after a restart would look like a new batch.
-    if (this.#options.formatLevel() < FeatureLevel.PACKED_PRODUCERS) return 0
-    return this.state.evictIdlest(bytes, this.#options.nowMs())
-  }
-
-  /** Whether the log may hold batches of this producer and epoch that the state has forgotten, and that the producer may retry. */
-  mayHaveEvicted(producerId: number, producerEpoch: number): boolean {
-    if (this.state.evicted.isEmpty) return false
-    this.#expireEvicted(this.#options.memory.retryWindowMs)
-    return this.state.evicted.mayInclude(producerId, producerEpoch)
-  }
-
-  #expireEvicted(afterMs: number): void {
-    if (this.#canTellIdle(afterMs)) this.state.evicted.expire(this.#options.nowMs() - afterMs)
+    if (kind !== 'transactional' && this.#options.formatLevel() < FeatureLevel.PACKED_PRODUCERS) return 0
+    if (idleMsMin > 0 && !this.#canTellIdle(idleMsMin)) return 0
+    const nowMs = this.#options.nowMs()
+    return this.state.forgetIdlest(bytes, kind, { seenUpToMs: idleMsMin > 0 ? nowMs - idleMsMin : Infinity, nowMs })
   }
 
   /** False soon after a rebuild, because a snapshot's times come from another process, whose clock may have been wrong. */

@@ -10,7 +10,7 @@
 
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { incrementSequence } from '../../records/batch-header.ts'
-import type { ProducedBatch, ProducerEntry } from './producer-entry.ts'
+import { kindOf, type ProducedBatch, type ProducerEntry, type ProducerKind } from './producer-entry.ts'
 
 const Flag = { batchCount: 0x07, epoch: 0x08, earlier: 0x10, longBatches: 0x20, marker: 0x40, unknownSequence: 0x80 }
 
@@ -31,6 +31,8 @@ export type EntryPage = Record<(typeof PAGE_FIELDS)[number], number> & {
   bytes: Uint8Array
   /** The used part of `bytes`. */
   length: number
+  /** Lower bounds of the last-seen times, so that a search skips the page. Not stored: `oldestMs` stands in for it. */
+  oldestMsOf?: Record<ProducerKind, number>
 }
 
 class Cursor {
@@ -81,6 +83,7 @@ export function pageOf(entries: readonly ProducerEntry[]): EntryPage {
     lastOffset: -1,
     bytes: new Uint8Array(entries.length * 16),
     length: 0,
+    oldestMsOf: { transactional: Infinity, oneBatch: Infinity, idempotent: Infinity },
   }
   for (const entry of entries) insertEntry(page, entry)
   page.bytes = page.bytes.slice(0, page.length)
@@ -105,6 +108,10 @@ export function insertEntry(page: EntryPage, entry: ProducerEntry): void {
   page.firstId = Math.min(page.firstId, entry.producerId)
   page.lastId = Math.max(page.lastId, entry.producerId)
   page.oldestMs = Math.min(page.oldestMs, lastSeenMs)
+  const kind = kindOf(entry)
+  if (page.oldestMsOf !== undefined && kind !== undefined) {
+    page.oldestMsOf[kind] = Math.min(page.oldestMsOf[kind], lastSeenMs)
+  }
   page.newestMs = Math.max(page.newestMs, lastSeenMs)
   page.lastOffset = Math.max(page.lastOffset, entry.batches.at(-1)?.lastOffset ?? -1)
 }

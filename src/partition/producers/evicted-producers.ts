@@ -2,9 +2,12 @@
 // so it may include producers that were never evicted, but never omits one that was.
 
 import { binarySearchBoundary } from '../../base/binary-search.ts'
-import type { ProducerEntry } from './producer-entry.ts'
+import { kindOf, type ProducerEntry } from './producer-entry.ts'
 
-const RANGES_MAX = 64
+/** As a range's `producerEpochMax`: its producers had written only their first batch, at sequence 0 of epoch 0. */
+const FIRST_BATCH_ONLY = -1
+/** Ranges of different periods are kept apart if possible, or a lasting flood would keep old ids from ever expiring. */
+const PERIOD_MS = 3 * 3_600_000
 
 export const EVICTED_RANGE_FIELDS = ['firstId', 'lastId', 'producerEpochMax', 'evictedMs'] as const
 
@@ -27,26 +30,41 @@ export class EvictedProducers {
     this.#ranges = ranges
   }
 
-  /** False only if no evicted entry had this id and at least this epoch. */
-  mayInclude(producerId: number, producerEpoch = -Infinity): boolean {
-    const ranges = this.#ranges
-    const range = ranges[binarySearchBoundary(ranges.length, (index) => ranges[index]!.lastId < producerId)]
-    return range !== undefined && range.firstId <= producerId && producerEpoch <= range.producerEpochMax
+  /** False only if no evicted entry had this id. */
+  mayInclude(producerId: number): boolean {
+    return this.#rangeOf(producerId) !== undefined
   }
 
-  add(entries: readonly ProducerEntry[], nowMs: number): void {
+  /** False only if no evicted producer can have written this batch, or one of a later epoch. */
+  mayHaveWritten(producerId: number, producerEpoch: number, baseSequence: number): boolean {
+    const range = this.#rangeOf(producerId)
+    if (range === undefined) return false
+    return producerEpoch <= range.producerEpochMax || (producerEpoch === 0 && baseSequence === 0)
+  }
+
+  #rangeOf(producerId: number): EvictedRange | undefined {
+    const ranges = this.#ranges
+    const range = ranges[binarySearchBoundary(ranges.length, (index) => ranges[index]!.lastId < producerId)]
+    return range !== undefined && range.firstId <= producerId ? range : undefined
+  }
+
+  /** Leaves at most `rangesMax` ranges. */
+  add(entries: readonly ProducerEntry[], nowMs: number, rangesMax: number): void {
     const evictedMs = Math.ceil(nowMs)
-    const added = entries.map(({ producerId: id, producerEpoch: producerEpochMax }) => {
-      return { firstId: id, lastId: id, producerEpochMax, evictedMs }
+    const added = entries.map((entry) => {
+      const producerEpochMax = kindOf(entry) === 'oneBatch' ? FIRST_BATCH_ONLY : Math.max(0, entry.producerEpoch)
+      return { firstId: entry.producerId, lastId: entry.producerId, producerEpochMax, evictedMs }
     })
-    const ranges = joinWithin(
-      [...this.#ranges, ...added].sort((a, b) => a.firstId - b.firstId),
-      0,
-    )
-    // Close the narrowest gaps. The widest are typically the unused rest of a node's block of ids, which new producers will get.
-    const gaps = ranges.slice(1).map(({ firstId }, i) => firstId - ranges[i]!.lastId)
-    const widestClosed = gaps.sort((a, b) => b - a)[RANGES_MAX - 1]
-    this.#ranges = widestClosed === undefined ? ranges : joinWithin(ranges, widestClosed)
+    const sorted = [...this.#ranges, ...added].sort((a, b) => a.firstId - b.firstId)
+    const ranges = joinIf(sorted, (last, next) => next.firstId - last.lastId <= (isAlike(last, next) ? 1 : 0))
+    const gaps = ranges
+      .slice(1)
+      .map((next, i) => ({ next, width: next.firstId - ranges[i]!.lastId, isBorder: !isAlike(ranges[i]!, next) }))
+      .sort((a, b) => b.width - a.width)
+    // Keep the widest gaps, which are typically the unused rest of a node's block of ids, and then those between unlike ranges.
+    const others = gaps.splice(rangesMax / 2).sort((a, b) => Number(b.isBorder) - Number(a.isBorder))
+    const kept = new Set([...gaps, ...others].slice(0, rangesMax - 1).map(({ next }) => next))
+    this.#ranges = joinIf(ranges, (_, next) => !kept.has(next))
   }
 
   /** Forgets the ranges without an eviction after `upToMs`. */
@@ -55,12 +73,20 @@ export class EvictedProducers {
   }
 }
 
-/** Joins each range with its predecessor if it begins at most `distance` after that one's last id. */
-function joinWithin(sorted: readonly EvictedRange[], distance: number): EvictedRange[] {
+function isAlike(a: EvictedRange, b: EvictedRange): boolean {
+  const isSamePeriod = Math.floor(a.evictedMs / PERIOD_MS) === Math.floor(b.evictedMs / PERIOD_MS)
+  return isSamePeriod && a.producerEpochMax === b.producerEpochMax
+}
+
+/** Joins each range with its predecessor if `joins` says so. */
+function joinIf(
+  sorted: readonly EvictedRange[],
+  joins: (last: EvictedRange, next: EvictedRange) => boolean,
+): EvictedRange[] {
   const joined: EvictedRange[] = []
   for (const range of sorted) {
     const last = joined.at(-1)
-    if (last === undefined || range.firstId - last.lastId > distance) {
+    if (last === undefined || !joins(last, range)) {
       joined.push(range)
       continue
     }

@@ -190,3 +190,26 @@ test('a batch that was rejected here but accepted by another leader is not missi
   partition.producers.expire(0)
   assert.equal(expectAccepted(partition, batchOf(['b'], idempotentProducerFields(6))).baseOffset, 1)
 })
+
+test('after a leader change, a producer without state waits for a gap at any sequence', () => {
+  const { log, partition } = createPartitionFixture()
+  log.loseLeadership()
+  log.lead()
+  const batch = batchOf(['a'], idempotentProducerFields(2 ** 30 + 1))
+  assert.equal(produceExpectingError(partition, batch), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+})
+
+test('partitions share the slots for missing batches, and a batch without one is not skipped', () => {
+  const { clock, memory, partition } = createPartitionFixture()
+  const batch = (producerId: number, baseSequence: number) =>
+    batchOf(['a'], { producer: { producerId, producerEpoch: 0, baseSequence } })
+  memory.missingBatchSlots.free = 4
+  for (let id = 0; id < 30; id++) produceExpectingError(partition, batch(id, 0), { inSyncReplicas: 0 })
+  assert.equal(memory.missingBatchSlots.free, 0)
+  assert.equal(produceExpectingError(partition, batch(29, 1)), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  for (const id of [0, 29]) expectAccepted(partition, batch(id, 0))
+  assert.equal(memory.missingBatchSlots.free, 1)
+  clock.stall(601_000)
+  partition.producers.expire(86_400_000)
+  assert.equal(memory.missingBatchSlots.free, 4)
+})

@@ -20,6 +20,8 @@ import {
   incrementSequence,
 } from '../../records/batch-header.ts'
 
+/** A partition may always track this many producers. Each further one takes one of the node's slots. */
+const OWN_SLOTS = 16
 const PRODUCERS_MAX = 10_000
 /** For this long after a batch is rejected, its retry is expected, and later batches get the same retriable error. */
 const AWAITED_MS = 30_000
@@ -44,9 +46,21 @@ interface Missing {
   readonly error: ErrorCode | undefined
 }
 
+/** Shared by the partitions of a node. */
+export interface MissingBatchSlots {
+  free: number
+}
+
 export class MissingBatchTracker {
   /** Oldest first. */
   readonly #byProducer = new Map<number, Missing>()
+  readonly #slots: MissingBatchSlots
+  /** When a rejected batch last found no slot. */
+  #overflowMs: number | undefined
+
+  constructor(slots: MissingBatchSlots) {
+    this.#slots = slots
+  }
 
   get size(): number {
     return this.#byProducer.size
@@ -73,8 +87,26 @@ export class MissingBatchTracker {
   }
 
   #put(producerId: number, missing: Missing): void {
-    this.#byProducer.delete(producerId)
-    if (this.#makeSpace(missing.sinceMs)) this.#byProducer.set(producerId, missing)
+    this.#delete(producerId)
+    if (!this.#makeSpace(missing.sinceMs)) return void (this.#overflowMs = missing.sinceMs)
+    if (this.size >= OWN_SLOTS) this.#slots.free--
+    this.#byProducer.set(producerId, missing)
+  }
+
+  #delete(producerId: number): boolean {
+    const isDeleted = this.#byProducer.delete(producerId)
+    if (isDeleted && this.size >= OWN_SLOTS) this.#slots.free++
+    return isDeleted
+  }
+
+  /** Whether a batch may be missing that found no slot. */
+  hasOverflowed(nowMs: number): boolean {
+    return this.#overflowMs !== undefined && nowMs - this.#overflowMs <= AWAITED_MS
+  }
+
+  /** Frees the slots of the producers that have given up by `nowMs`. */
+  expire(nowMs: number): void {
+    for (const [producerId, { sinceMs }] of this.#byProducer) if (nowMs - sinceMs > KEPT_MS) this.#delete(producerId)
   }
 
   /**
@@ -82,9 +114,9 @@ export class MissingBatchTracker {
    * entries before their waits end, and none would ever be accepted.
    */
   #makeSpace(nowMs: number): boolean {
-    if (this.#byProducer.size < PRODUCERS_MAX) return true
+    if (this.size < OWN_SLOTS || (this.size < PRODUCERS_MAX && this.#slots.free > 0)) return true
     for (const [oldest, { sinceMs }] of this.#byProducer) {
-      return nowMs - sinceMs > AWAITED_MS && this.#byProducer.delete(oldest)
+      return nowMs - sinceMs > AWAITED_MS && this.#delete(oldest)
     }
     return false
   }
@@ -96,7 +128,7 @@ export class MissingBatchTracker {
     if (missing === undefined) return
     const last = lastSequenceAt(bytes, at)
     const isLater = producerEpochAt(bytes, at) !== missing.producerEpoch
-    if (isLater || !isAfter(missing.last, last)) this.#byProducer.delete(producerId)
+    if (isLater || !isAfter(missing.last, last)) this.#delete(producerId)
     else {
       const next = incrementSequence(last, 1)
       this.#byProducer.set(producerId, { ...missing, next, sinceMs: nowMs, firstMs: nowMs })
@@ -106,13 +138,13 @@ export class MissingBatchTracker {
   /** Drops the producer's entry if `expected`, the log's next sequence, is past the missing batch, which must then have been appended. */
   forgetBefore(producerId: number, expected: number): void {
     const missing = this.#byProducer.get(producerId)
-    if (missing !== undefined && isAfter(expected, missing.next)) this.#byProducer.delete(producerId)
+    if (missing !== undefined && isAfter(expected, missing.next)) this.#delete(producerId)
   }
 
   forgetUpToEpoch(producerId: number, producerEpoch: number): void {
     const missing = this.#byProducer.get(producerId)
     if (missing !== undefined && missing.producerEpoch <= producerEpoch) {
-      this.#byProducer.delete(producerId)
+      this.#delete(producerId)
     }
   }
 
@@ -143,7 +175,9 @@ export class MissingBatchTracker {
     nowMs: number,
   ): boolean {
     const sequence = baseSequenceAt(bytes, at)
-    if (!isAfter(sequence, expected)) return false
+    // Without state, an expected 0 is only a guess, so a sequence in the upper half may follow a gap too.
+    const isGap = !hasState && expected === 0 ? sequence !== 0 : isAfter(sequence, expected)
+    if (!isGap) return false
     const missing = this.#byProducer.get(producerIdAt(bytes, at))
     const isKnown =
       missing?.next === sequence &&

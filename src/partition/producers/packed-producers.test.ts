@@ -83,9 +83,9 @@ test('a short-lived producer takes at most 13 bytes, and the longest idle ones a
   const packed = new PackedProducers()
   for (let id = 0; id < 5_000; id++) packed.add(shortLived(id, id === 1 ? NOW_MS + 9_000 : NOW_MS + id))
   assert.ok(packed.bytes <= 13 * 5_000, `${packed.bytes} bytes`)
-  const removed = packed.removeIdlest(packed.bytes / 10, Infinity, ({ producerId }) => producerId !== 2)
+  const removed = packed.removeIdlest(packed.bytes / 10, 'oneBatch', Infinity, ({ producerId }) => producerId !== 2)
   assert.deepEqual([removed[0]?.producerId, removed[1]?.producerId, removed.length], [0, 3, 500])
-  assert.equal(packed.removeIdlest(packed.bytes, NOW_MS + 600, () => true).length, 100)
+  assert.equal(packed.removeIdlest(packed.bytes, 'oneBatch', NOW_MS + 600, () => true).length, 100)
 })
 
 test('the evicted ranges stay few, include every evicted producer, and keep the widest gap', () => {
@@ -95,9 +95,21 @@ test('the evicted ranges stay few, include every evicted producer, and keep the 
     evicted.add(
       ids.slice(at, at + 100).map((id) => shortLived(id)),
       NOW_MS,
+      64,
     )
   }
   assert.ok(evicted.ranges.length <= 64)
-  assert.ok(ids.every((id) => evicted.mayInclude(id, 0) && !evicted.mayInclude(id, 1)))
+  assert.ok(ids.every((id) => evicted.mayHaveWritten(id, 0, 0) && !evicted.mayHaveWritten(id, 1, 0)))
   assert.deepEqual([evicted.mayInclude(7_000), evicted.mayInclude(20_000)], [false, false])
+})
+
+test('evicted ranges of different periods or kinds stay apart, so that old ids expire during a flood', () => {
+  const evicted = new EvictedProducers()
+  const sparse = (first: number) => Array.from({ length: 100 }, (_, i) => shortLived(first + i * 3))
+  evicted.add(sparse(0), NOW_MS, 8)
+  evicted.add(sparse(299), NOW_MS + 86_400_000, 8)
+  evicted.add([{ ...shortLived(597), earlierRecords: 1 }], NOW_MS + 86_400_000, 8)
+  evicted.expire(NOW_MS)
+  assert.deepEqual([evicted.mayInclude(297), evicted.mayInclude(299)], [false, true])
+  assert.deepEqual([evicted.mayHaveWritten(596, 0, 1), evicted.mayHaveWritten(597, 0, 1)], [false, true])
 })

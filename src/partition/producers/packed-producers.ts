@@ -2,12 +2,12 @@
 
 import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { entriesOf, type EntryPage, findEntry, insertEntry, pageOf, takeEntry } from './entry-page.ts'
-import type { ProducerEntry } from './producer-entry.ts'
+import { kindOf, type ProducerEntry, type ProducerKind } from './producer-entry.ts'
 
 /** A look-up scans one page. */
 const PAGE_ENTRIES_MAX = 256
 /** The memory that a page takes besides its entries. */
-const PAGE_OVERHEAD_BYTES = 400
+const PAGE_OVERHEAD_BYTES = 450
 
 const bytesOf = (page: EntryPage): number => PAGE_OVERHEAD_BYTES + page.bytes.length
 
@@ -96,18 +96,29 @@ export class PackedProducers {
   }
 
   /**
-   * Removes about `bytes` of the entries that were last seen at or before `seenUpToMs`, and returns them. It reads twice that much from
-   * the oldest pages and removes the longer idle half, so that a recent producer does not go with the old ones of its page.
+   * Removes about `bytes` of the entries of a kind that were last seen at or before `seenUpToMs`, and returns them. It reads twice that
+   * much from the oldest pages and removes the longer idle half, so that a recent producer does not go with the old ones of its page.
    */
-  removeIdlest(bytes: number, seenUpToMs: number, mayRemove: (entry: ProducerEntry) => boolean): ProducerEntry[] {
+  removeIdlest(
+    bytes: number,
+    kind: ProducerKind,
+    seenUpToMs: number,
+    mayRemove: (entry: ProducerEntry) => boolean,
+  ): ProducerEntry[] {
     const wanted = Math.ceil((bytes * this.#size) / this.#bytes)
-    const oldest = this.#pages.filter(({ oldestMs }) => oldestMs <= seenUpToMs).sort((a, b) => a.oldestMs - b.oldestMs)
+    const oldestMsOf = (page: EntryPage): number => page.oldestMsOf?.[kind] ?? page.oldestMs
+    const oldest = this.#pages
+      .filter((page) => oldestMsOf(page) <= Math.min(seenUpToMs, page.newestMs))
+      .sort((a, b) => oldestMsOf(a) - oldestMsOf(b))
+    if (oldest.length === 0) return []
+    const isCandidate = (entry: ProducerEntry): boolean =>
+      entry.lastSeenMs <= seenUpToMs && kindOf(entry) === kind && mayRemove(entry)
     const read = new Set<EntryPage>()
     const candidates: ProducerEntry[] = []
     for (const page of oldest) {
       if (candidates.length >= 2 * wanted) break
       read.add(page)
-      candidates.push(...entriesOf(page).filter((entry) => entry.lastSeenMs <= seenUpToMs && mayRemove(entry)))
+      candidates.push(...entriesOf(page).filter(isCandidate))
     }
     const removed = candidates.sort((a, b) => a.lastSeenMs - b.lastSeenMs).slice(0, wanted)
     const ids = new Set(removed.map(({ producerId }) => producerId))

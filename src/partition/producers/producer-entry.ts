@@ -41,3 +41,19 @@ export interface ProducerMarker {
   /** True if only markers were seen in this epoch, so the producer may have sent batches that are no longer known. */
   readonly isSequenceUnknown: boolean
 }
+
+/**
+ * What forgetting an entry would cost (law R12):
+ *
+ * - `transactional`: its last batch precedes a marker, so its producer has no batch in doubt.
+ * - `oneBatch`: it has only its first batch, so any other sequence is provably new.
+ * - `idempotent`: no batch of its epoch could be told from a retry.
+ */
+export type ProducerKind = 'transactional' | 'oneBatch' | 'idempotent'
+
+/** Undefined for an entry that has batches after a marker, which must be kept. The caller must rule out an open transaction. */
+export function kindOf({ producerEpoch, batches, marker, earlierRecords }: ProducerEntry): ProducerKind | undefined {
+  if (marker !== undefined) return (batches.at(-1)?.baseOffset ?? -1) < marker.offset ? 'transactional' : undefined
+  const isFirst = producerEpoch === 0 && earlierRecords === 0 && batches.length === 1 && batches[0]!.firstSequence === 0
+  return isFirst ? 'oneBatch' : 'idempotent'
+}

@@ -11,17 +11,36 @@ import type { Partition } from '../partition.ts'
 import { acksAllProduceRequest, batchOf, createPartitionFixture } from '../testing/fixture.ts'
 import { expectAccepted, produceExpectingError } from '../testing/partition-requests.ts'
 import { dataBatch, markerBatch } from '../testing/transactional.ts'
+import type { ProducerMemoryOptions } from './producer-memory.ts'
 import { encodeProducerSnapshot } from './producer-snapshot.ts'
 
-const WINDOW_MS = 60_000
+const IDLE_MS = 60_000
+const DAY_MS = 86_400_000
 /** Holds 3 unpacked entries and about 450 packed ones. */
-const SMALL = { bytesMax: 8_000, retryWindowMs: WINDOW_MS }
+const SMALL = { bytesMax: 8_000, idleMsMin: IDLE_MS }
 
 const batch = (producerId: number, baseSequence = 0, producerEpoch = 0): Uint8Array =>
   batchOf(['v'], { producer: { producerId, producerEpoch, baseSequence } })
 
 function flood(partition: Partition, firstId: number, count: number): void {
   for (let id = firstId; id < firstId + count; id++) expectAccepted(partition, batch(id))
+}
+
+/** Adds producers until the leader refuses one, and returns its id. */
+function fill(partition: Partition, firstId: number, batches = 1): number {
+  for (let id = firstId; ; id++) {
+    if (partition.produce(acksAllProduceRequest(batch(id))).kind === 'refused') return id
+    for (let sequence = 1; sequence < batches; sequence++) expectAccepted(partition, batch(id, sequence))
+  }
+}
+
+function createFollower(memory: Partial<ProducerMemoryOptions>, level: number = FeatureLevel.PACKED_PRODUCERS) {
+  const log = new ReplicatedLogDouble({ follower: true })
+  const replicate = (bytes: Uint8Array): void => {
+    assignBatchOffsetsAndEpoch(bytes, log.logEnd.offset, asLeaderEpoch(1))
+    log.replicate(bytes, asLeaderEpoch(1))
+  }
+  return { ...createPartitionFixture({ log, memory, level }), replicate }
 }
 
 async function restart(log: ReplicatedLogDouble, options: Parameters<typeof createPartitionFixture>[0] = {}) {
@@ -54,69 +73,91 @@ test('a packed producer is deduplicated as before, also after a restart from eit
   }
 })
 
-test('under pressure, only producers that have been idle for the retry window expire', () => {
-  const counts = { expired: 0, evicted: 0 }
-  const { partition, memory, clock } = createPartitionFixture({
-    memory: { ...SMALL, onExpired: (n) => (counts.expired += n), onEvicted: (n) => (counts.evicted += n) },
-  })
-  flood(partition, 1_000, 200)
-  clock.stall(WINDOW_MS - 1_000)
-  flood(partition, 2_000, 250)
-  assert.ok(memory.pressure() > 0)
-  assert.deepEqual(counts, { expired: 0, evicted: 0 })
+test('a leader throttles and then refuses new producers, and evicts none that wrote recently', () => {
+  const { partition, memory } = createPartitionFixture({ memory: SMALL })
+  let id = 1_000
+  const throttle = { admitsProducer: () => false }
+  while (partition.produce({ ...acksAllProduceRequest(batch(id)), throttle }).kind === 'accepted') id++
+  assert.equal(memory.pressure(), 1)
+  // A pipelined batch must not overtake the throttled one.
+  assert.equal(produceExpectingError(partition, batch(id, 1)), ErrorCode.REQUEST_TIMED_OUT)
+  const refused = fill(partition, id)
+  assert.ok(refused > id)
+  assert.equal(produceExpectingError(partition, batch(refused)), ErrorCode.REQUEST_TIMED_OUT)
+  assert.equal(partition.producers.state.size, refused - 1_000)
+  assert.equal(expectAccepted(partition, batch(1_000)).baseOffset, 0)
+  expectAccepted(partition, batch(1_000, 1))
+})
+
+test('an evicted idle producer continues, but its retry is refused until it expires, also after a restart', async () => {
+  const { log, partition, memory, clock } = createPartitionFixture({ memory: SMALL })
+  for (const sequence of [0, 1]) expectAccepted(partition, batch(1, sequence))
+  const refused = fill(partition, 1_000)
+  clock.stall(IDLE_MS - 1_000)
+  assert.equal(memory.pressure(), 1)
   clock.stall(1_000)
   for (let i = 0; i < 10; i++) memory.pressure()
-  assert.equal(memory.pressure(), 0)
+  assert.ok(memory.pressure() <= 0.5)
+  expectAccepted(partition, batch(refused))
   const { state } = partition.producers
-  assert.deepEqual([counts.expired, counts.evicted], [450 - state.size, 0])
-  assert.equal(state.get(1_000), undefined)
-  for (let id = 2_000; id < 2_250; id++) assert.ok(state.get(id) !== undefined)
-})
-
-test('the batches of an evicted producer are refused for the retry window, also after a restart', async () => {
-  const { log, partition, memory } = createPartitionFixture({ memory: SMALL })
-  for (let id = 1_000; id < 2_000; id++) {
-    expectAccepted(partition, batch(id))
-    assert.ok(memory.bytes <= SMALL.bytesMax)
-  }
-  assert.equal(memory.pressure() > 0.5, true)
+  assert.deepEqual([state.get(1)?.producerId, state.get(1_000), state.get(1_001)], [1, undefined, undefined])
+  assert.ok(state.remembers(1_000, asOffset(2)))
+  expectAccepted(partition, batch(1_001, 1))
+  expectAccepted(partition, batch(1_002, 0, 1))
   await saveSnapshot(partition, FeatureLevel.PACKED_PRODUCERS)
-  const { partition: restarted, clock } = await restart(log, { memory: { retryWindowMs: WINDOW_MS } })
-  for (const leader of [partition, restarted]) {
-    for (let id = 1_003; id < 2_000; id++) leader.produce(acksAllProduceRequest(batch(id)))
-    assert.equal(log.logEnd.offset, 1_000)
-    assert.equal(produceExpectingError(leader, batch(1_000)), ErrorCode.REQUEST_TIMED_OUT)
-    assert.ok(leader.producers.state.remembers(1_000, asOffset(0)))
+  for (const leader of [{ partition, clock }, await restart(log)]) {
+    leader.clock.stall(DAY_MS - 1)
+    leader.partition.producers.expire(DAY_MS)
+    for (const id of [1_000, 1_001]) {
+      assert.equal(produceExpectingError(leader.partition, batch(id)), ErrorCode.REQUEST_TIMED_OUT)
+    }
   }
-  // A new epoch, and an id outside the evicted range, can't be a retry.
-  expectAccepted(restarted, batch(1_001, 0, 1))
-  expectAccepted(restarted, batch(7))
-  clock.stall(WINDOW_MS - 1)
-  assert.equal(produceExpectingError(restarted, batch(1_002, 1)), ErrorCode.REQUEST_TIMED_OUT)
   clock.stall(1)
-  expectAccepted(restarted, batch(1_002, 1))
+  partition.producers.expire(DAY_MS)
+  assert.ok(state.evicted.isEmpty)
 })
 
-test('a follower with a smaller budget refuses a retry that precedes what it knows of the producer', () => {
-  const log = new ReplicatedLogDouble({ follower: true })
-  const { partition, memory } = createPartitionFixture({ log, memory: SMALL })
-  const replicate = (bytes: Uint8Array): void => {
-    assignBatchOffsetsAndEpoch(bytes, log.logEnd.offset, asLeaderEpoch(1))
-    log.replicate(bytes, asLeaderEpoch(1))
-  }
-  for (const bytes of [batch(1), dataBatch(2, 'open'), dataBatch(3, 'ended'), markerBatch(3, true)]) replicate(bytes)
-  for (let id = 1_000; id < 1_700; id++) replicate(batch(id))
-  const { state } = partition.producers
-  assert.deepEqual(
-    [1, 2, 3].map((id) => state.get(id)?.producerId),
-    [undefined, 2, 3],
-  )
-  assert.ok(memory.bytes <= SMALL.bytesMax)
-  replicate(batch(1, 1))
+test('an idle producer with several batches is kept, and one whose transaction has ended expires early', () => {
+  const forgotten = new Set<string>()
+  const { log, partition, memory, clock, replicate } = createFollower({
+    ...SMALL,
+    onForgotten: (kind) => forgotten.add(kind),
+  })
+  for (const bytes of [dataBatch(2, 'open'), dataBatch(3, 'ended'), markerBatch(3, true)]) replicate(bytes)
   log.lead()
-  assert.equal(produceExpectingError(partition, batch(1, 0)), ErrorCode.REQUEST_TIMED_OUT)
-  assert.equal(expectAccepted(partition, batch(1, 1)).baseOffset, 704)
-  assert.equal(expectAccepted(partition, batch(1, 2)).baseOffset, 705)
+  fill(partition, 1_000, 2)
+  clock.stall(IDLE_MS)
+  assert.equal(memory.pressure(), 1)
+  assert.deepEqual([...forgotten], ['transactional'])
+  assert.deepEqual(
+    [2, 3, 1_000].map((id) => partition.producers.state.get(id)?.producerId),
+    [2, undefined, 1_000],
+  )
+})
+
+test('a follower evicts within the limit of its node or partition, and as leader refuses what may be a retry', () => {
+  for (const limits of [SMALL, { partitionBytesMax: SMALL.bytesMax }]) {
+    const { log, partition, memory, clock, replicate } = createFollower(limits)
+    const kept = (): unknown[] => [1, 2, 3].map((id) => partition.producers.state.get(id)?.producerId)
+    for (const bytes of [batch(1), batch(1, 1), dataBatch(2, 'open'), dataBatch(3, 'ended'), markerBatch(3, true)]) {
+      replicate(bytes)
+    }
+    for (let id = 1_000; id < 1_700; id++) replicate(batch(id))
+    assert.deepEqual(kept(), [1, 2, 3])
+    for (let id = 2_000; id < 2_400; id++) for (const sequence of [0, 1]) replicate(batch(id, sequence))
+    assert.deepEqual(kept(), [undefined, 2, 3])
+    assert.ok(memory.bytes <= SMALL.bytesMax)
+    replicate(batch(1, 2))
+    log.lead()
+    clock.stall(DAY_MS - 1)
+    partition.producers.expire(DAY_MS)
+    const { offset } = log.logEnd
+    for (const retry of [batch(1, 1), batch(1_000), batch(2_000, 1)]) {
+      assert.equal(produceExpectingError(partition, retry), ErrorCode.REQUEST_TIMED_OUT)
+    }
+    assert.equal(expectAccepted(partition, batch(1, 2)).baseOffset, offset - 1)
+    assert.equal(expectAccepted(partition, batch(1, 3)).baseOffset, offset)
+  }
 })
 
 test('a log or an old snapshot with too many producers loads within the budget, and closing frees it', async () => {
@@ -134,7 +175,7 @@ test('a log or an old snapshot with too many producers loads within the budget, 
 })
 
 test('below the feature level nothing is evicted', () => {
-  const { partition, memory } = createPartitionFixture({ memory: SMALL, level: FeatureLevel.PACKED_PRODUCERS - 1 })
-  flood(partition, 1_000, 1_000)
+  const { partition, memory, replicate } = createFollower(SMALL, FeatureLevel.PACKED_PRODUCERS - 1)
+  for (let id = 0; id < 1_000; id++) replicate(batch(id))
   assert.deepEqual([partition.producers.state.size, memory.pressure()], [1_000, 1])
 })

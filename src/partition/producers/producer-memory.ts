@@ -2,94 +2,118 @@
 // grows, it takes these steps:
 //
 // 1. Pack entries, which loses nothing.
-// 2. Expire producers that have been idle for `chronik.producer.id.expiration.min.ms`, and so no longer retry.
-// 3. Report `pressure`, by which InitProducerId throttles the clients that create many producers.
-// 4. Evict producers that may still retry. Their batches are then refused. A follower or a recovering node can't throttle anyone.
+// 2. Report `pressure`, by which InitProducerId throttles the clients that create many producers.
+// 3. Forget idle producers that can continue without their entry (`packed-limit.ts`).
+// 4. Throttle, and then refuse, the first batches of new producers (`admission`).
+// 5. Evict any idempotent producer (`packed-limit.ts`).
 
 import type { Clock } from '../../env/env.ts'
-import type { ProducerState } from './producer-state.ts'
+import type { AbortedIndexMemory } from '../transactions/aborted-list.ts'
+import type { MissingBatchSlots } from './missing-batches.ts'
+import { PackedLimit, type ProducerMemoryUser } from './packed-limit.ts'
+import type { ProducerKind } from './producer-entry.ts'
 
 /** An unpacked entry takes from 400 bytes with one batch to 800 with five. */
 const UNPACKED_ENTRY_BYTES = 600
-/** The part of the share for unpacked entries. The rest is for packed ones. */
+/** The part of a limit for unpacked entries. The rest is for packed ones. */
 const UNPACKED_FRACTION = 1 / 4
-/** The parts of the limit for packed entries above which steps 2 and 3 begin. */
-const EXPIRE_ABOVE = 0.7
-const THROTTLE_ABOVE = 0.75
-/** Each step handles a bounded amount at a time, because it blocks the event loop. */
+/** The limit for one partition, whose snapshot must stay below `SNAPSHOT_BYTES_MAX`. */
+const PARTITION_BYTES_MAX = 128 * 1024 * 1024
+/** The fills at which pressure begins, at which it is 1 and first batches are throttled, and at which they are refused. */
+const FILL = { pressure: 0.7, throttled: 0.9, refused: 0.96 }
+/** A partition with less than this part of an even split of the share did not fill it, so its new producers are at most throttled. */
+const SMALL_PARTITION_FRACTION = 1 / 4
+/** Packing handles a bounded amount at a time, because it blocks the event loop. */
 const PACK_ENTRIES_MAX = 512
-const FREE_BYTES_MAX = 64 * 1024
-/** How long to wait after a search found too few idle producers. */
-const EXPIRE_PAUSE_MS = 1_000
-/** A partition with no more packed bytes than this is spared by step 4, so that a flood elsewhere can't evict its few producers. */
-const SPARED_BYTES_MAX = 1024
+/** The node tracks one missing batch, of about 150 bytes, for this many bytes of the share. */
+const BYTES_PER_MISSING_BATCH = 2_000
+const MISSING_BATCHES_MIN = 10_000
+/** The indexes of aborted transactions may take this much besides the share. */
+const ABORTED_INDEXES = { fraction: 1 / 8, bytesMin: 1024 * 1024 }
 
-/** A partition's producer state, as its tracker presents it. */
-export interface ProducerMemoryUser {
-  readonly state: ProducerState
-  /** Frees about `bytes` by step 2, and returns the number of entries. */
-  expireIdlest(bytes: number): number
-  /** The same for step 4. */
-  evictIdlest(bytes: number): number
-}
+/** Whether a partition may add the entry of a new producer. If `throttled`, that depends on the producer's client. */
+export type ProducerAdmission = 'admitted' | 'throttled' | 'refused'
 
 export interface ProducerMemoryOptions {
   readonly clock: Clock
   readonly bytesMax: number
+  /** Default: the most that a snapshot can hold. */
+  readonly partitionBytesMax?: number
   /** The value of `chronik.producer.id.expiration.min.ms`. */
-  readonly retryWindowMs: number
-  readonly onExpired?: (entries: number) => void
-  readonly onEvicted?: (entries: number) => void
+  readonly idleMsMin: number
+  readonly onRefused?: () => void
+  readonly onForgotten?: ((kind: ProducerKind, entries: number) => void) | undefined
 }
 
+const unpackedMaxOf = (bytes: number): number => Math.floor((bytes * UNPACKED_FRACTION) / UNPACKED_ENTRY_BYTES)
+const packedBytesMaxOf = (bytes: number): number => bytes * (1 - UNPACKED_FRACTION)
+
 export class ProducerMemory {
+  readonly missingBatchSlots: MissingBatchSlots
+  readonly abortedIndexes: AbortedIndexMemory
   readonly #options: ProducerMemoryOptions
-  readonly #unpackedMax: number
-  readonly #packedBytesMax: number
+  readonly #partitionBytesMax: number
+  readonly #limit: PackedLimit
+  /** The limits of the partitions that have once filled half of theirs. */
+  readonly #partitionLimits = new Map<ProducerMemoryUser, PackedLimit>()
   /** What each user had at its last `update`. */
   readonly #counted = new Map<ProducerMemoryUser, { unpacked: number; packedBytes: number }>()
   /** The users with unpacked entries, in the order in which they pack next. */
   readonly #packingOrder = new Set<ProducerMemoryUser>()
   #unpacked = 0
   #packedBytes = 0
-  #nextExpiryMs = -Infinity
-  /** How far the last eviction stayed above the limit, plus a step, so that a futile search is not repeated for every batch. */
-  #toleratedBytes = 0
 
   constructor(options: ProducerMemoryOptions) {
+    const { bytesMax, partitionBytesMax = PARTITION_BYTES_MAX } = options
     this.#options = options
-    this.#unpackedMax = Math.floor((options.bytesMax * UNPACKED_FRACTION) / UNPACKED_ENTRY_BYTES)
-    this.#packedBytesMax = options.bytesMax * (1 - UNPACKED_FRACTION)
-  }
-
-  get retryWindowMs(): number {
-    return this.#options.retryWindowMs
+    this.#partitionBytesMax = partitionBytesMax
+    this.missingBatchSlots = { free: Math.max(MISSING_BATCHES_MIN, Math.floor(bytesMax / BYTES_PER_MISSING_BATCH)) }
+    this.abortedIndexes = {
+      bytes: 0,
+      bytesMax: Math.max(ABORTED_INDEXES.bytesMin, bytesMax * ABORTED_INDEXES.fraction),
+    }
+    this.#limit = this.#newLimit(
+      bytesMax,
+      () => this.#packedBytes,
+      () => this.#counted.keys(),
+    )
   }
 
   get bytes(): number {
     return this.#unpacked * UNPACKED_ENTRY_BYTES + this.#packedBytes
   }
 
-  /** 0 while new producers need no throttling, and 1 when the share is full of producers that may still retry. */
+  /** 0 while new producers need no throttling, and 1 when the share is nearly full of producers that must be kept. */
   pressure(): number {
-    this.#expireIdlest()
-    const fill = this.#packedBytes / this.#packedBytesMax
-    return Math.min(1, Math.max(0, (fill - THROTTLE_ABOVE) / (1 - THROTTLE_ABOVE)))
+    this.#limit.enforce()
+    return Math.min(1, Math.max(0, (this.#limit.fill - FILL.pressure) / (FILL.throttled - FILL.pressure)))
+  }
+
+  /** Like `update`, it may shrink the state of any user. */
+  admission(user: ProducerMemoryUser): ProducerAdmission {
+    const own = this.#partitionLimitOf(user)
+    own?.enforce()
+    this.#limit.enforce()
+    const { bytes } = user.state.packed
+    const [nodeFill, ownFill] = [this.#limit.fill, own?.fill ?? 0]
+    if (bytes <= this.#limit.sparedBytes || Math.max(nodeFill, ownFill) < FILL.throttled) return 'admitted'
+    const isSmall = bytes < (SMALL_PARTITION_FRACTION * this.#packedBytes) / this.#counted.size
+    if (ownFill < FILL.refused && (nodeFill < FILL.refused || isSmall)) return 'throttled'
+    this.#options.onRefused?.()
+    return 'refused'
   }
 
   /** A separate budget of the same size for a temporary copy of one state, which must not displace the original. */
   forCopy(): ProducerMemory {
-    const { clock, bytesMax, retryWindowMs } = this.#options
-    return new ProducerMemory({ clock, bytesMax, retryWindowMs })
+    return new ProducerMemory({ ...this.#options, onForgotten: undefined })
   }
 
   /** Call after each change of the user's state. It may shrink the state of any user, so no caller may hold an entry. */
   update(user: ProducerMemoryUser): void {
     if (!this.#count(user)) return
-    while (this.#unpacked > this.#unpackedMax) this.#packNext()
-    this.#expireIdlest()
-    if (this.#packedBytes <= this.#packedBytesMax) this.#toleratedBytes = 0
-    else if (this.#packedBytes > this.#packedBytesMax + this.#toleratedBytes) this.#evictIdlest()
+    while (user.state.unpackedCount > unpackedMaxOf(this.#partitionBytesMax)) this.#pack(user)
+    while (this.#unpacked > unpackedMaxOf(this.#options.bytesMax)) this.#pack(this.#packingOrder.values().next().value!)
+    this.#limit.enforce()
   }
 
   remove(user: ProducerMemoryUser): void {
@@ -98,6 +122,7 @@ export class ProducerMemory {
     this.#packedBytes -= counted?.packedBytes ?? 0
     this.#counted.delete(user)
     this.#packingOrder.delete(user)
+    this.#partitionLimits.delete(user)
   }
 
   /** Returns false if the user's size has not changed. */
@@ -113,55 +138,39 @@ export class ProducerMemory {
     return true
   }
 
-  #packNext(): void {
-    const user = this.#packingOrder.values().next().value!
+  #pack(user: ProducerMemoryUser): void {
+    const { state } = user
     this.#packingOrder.delete(user)
-    user.state.pack(Math.min(PACK_ENTRIES_MAX, Math.ceil(user.state.unpackedCount / 2)))
+    state.pack(Math.min(PACK_ENTRIES_MAX, Math.ceil(state.unpackedCount / 2)))
     this.#count(user)
+    this.#partitionLimitOf(user)?.enforce()
   }
 
-  #expireIdlest(): void {
-    const bytesMax = Math.max(this.#packedBytesMax * EXPIRE_ABOVE, this.#packedBytes - this.#stepBytes)
-    if (this.#packedBytes <= bytesMax) return
-    const nowMs = this.#options.clock.monotonicMs()
-    if (nowMs >= this.#nextExpiryMs && !this.#expireTo(bytesMax)) this.#nextExpiryMs = nowMs + EXPIRE_PAUSE_MS
-  }
-
-  #expireTo(bytesMax: number): boolean {
-    return this.#shrinkTo(bytesMax, 0, (user, bytes) => user.expireIdlest(bytes), this.#options.onExpired)
-  }
-
-  #evictIdlest(): void {
-    const bytesMax = this.#packedBytesMax
-    const spared = Math.min(SPARED_BYTES_MAX, bytesMax / 8)
-    const evict = (user: ProducerMemoryUser, bytes: number): number => user.evictIdlest(bytes)
-    const fits = this.#expireTo(bytesMax) || this.#shrinkTo(bytesMax, spared, evict, this.#options.onEvicted)
-    this.#toleratedBytes = fits ? 0 : this.#packedBytes - bytesMax + this.#stepBytes
-  }
-
-  get #stepBytes(): number {
-    return Math.min(FREE_BYTES_MAX, this.#packedBytesMax / 32)
-  }
-
-  /** Frees packed bytes down to a step below `bytesMax`, from the largest users first. Returns true if at most `bytesMax` remain. */
-  #shrinkTo(
-    bytesMax: number,
-    sparedBytes: number,
-    free: (user: ProducerMemoryUser, bytes: number) => number,
-    onFreed: ((entries: number) => void) | undefined,
-  ): boolean {
-    const step = this.#stepBytes
-    const target = bytesMax - step
-    const larger = [...this.#counted.keys()].filter(({ state }) => state.packed.bytes > sparedBytes)
-    for (const user of larger.sort((a, b) => b.state.packed.bytes - a.state.packed.bytes)) {
-      const { packed } = user.state
-      while (this.#packedBytes > target && packed.bytes > sparedBytes) {
-        const entries = free(user, Math.min(step, packed.bytes - sparedBytes))
-        this.#count(user)
-        if (entries === 0) break
-        onFreed?.(entries)
-      }
+  #partitionLimitOf(user: ProducerMemoryUser): PackedLimit | undefined {
+    const { packed } = user.state
+    if (!this.#partitionLimits.has(user) && packed.bytes > packedBytesMaxOf(this.#partitionBytesMax) / 2) {
+      const limit = this.#newLimit(
+        this.#partitionBytesMax,
+        () => packed.bytes,
+        () => [user],
+      )
+      this.#partitionLimits.set(user, limit)
     }
-    return this.#packedBytes <= bytesMax
+    return this.#partitionLimits.get(user)
+  }
+
+  #newLimit(bytesMax: number, bytes: () => number, users: () => Iterable<ProducerMemoryUser>): PackedLimit {
+    const { clock, idleMsMin, onForgotten } = this.#options
+    return new PackedLimit({
+      clock,
+      idleMsMin,
+      bytesMax: packedBytesMaxOf(bytesMax),
+      bytes,
+      users,
+      onForgotten: (user, kind, entries) => {
+        this.#count(user)
+        if (entries > 0) onForgotten?.(kind, entries)
+      },
+    })
   }
 }

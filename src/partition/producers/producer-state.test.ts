@@ -189,7 +189,7 @@ test('producer-snapshot-v4 stays readable, and matches what its feature level wr
   append(batch(0, 1, 2, 3))
   state.restore({ ...state.get(3)!, lastSeenMs: NOW_MS - 1 })
   state.pack(3)
-  state.evictIdlest(1, NOW_MS)
+  state.forgetIdlest(1, 'idempotent', { seenUpToMs: Infinity, nowMs: NOW_MS })
   append(batch(0, 1, 0, 11))
   const written = encodeProducerSnapshot(state, FeatureLevel.PACKED_PRODUCERS)
   const file = fileOf('producer-snapshot-v4')

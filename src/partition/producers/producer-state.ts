@@ -27,10 +27,12 @@ import { markerAt } from '../../records/markers.ts'
 import { emptyTransactionLedger, TransactionLedger } from '../transactions/ledger.ts'
 import { EvictedProducers } from './evicted-producers.ts'
 import { PackedProducers } from './packed-producers.ts'
-import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry } from './producer-entry.ts'
+import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry, type ProducerKind } from './producer-entry.ts'
 
 /** How many expired producers keep their next sequence. Small, because few producers live that long and partitions may be many. */
 const EXPIRED_MAX = 100
+/** A partition keeps a range of evicted ids, of about 100 bytes, for this many bytes of packed entries, within these bounds. */
+const EVICTED_RANGES = { bytesEach: 2_048, min: 8, max: 1_024 }
 
 export type SequenceCheck =
   | { readonly kind: 'next' }
@@ -243,22 +245,24 @@ export class ProducerState {
     }
   }
 
-  /** Frees about `bytes` by expiring the longest idle packed entries last seen at or before `seenUpToMs`. Returns their number. */
-  expireIdlest(bytes: number, seenUpToMs: number): number {
-    const expired = this.packed.removeIdlest(bytes, seenUpToMs, (entry) => !this.#hasOpenTransaction(entry))
-    for (const entry of expired) this.#keepNextSequence(entry)
-    return expired.length
-  }
-
-  /** Frees about `bytes` by evicting the longest idle packed entries, whose producers may still retry (law R12). Returns their number. */
-  evictIdlest(bytes: number, nowMs: number): number {
-    // A transactional producer stays, because its entry also fences the markers of a former coordinator.
-    const isIdempotent = (entry: ProducerEntry): boolean =>
-      entry.marker === undefined && !this.#hasOpenTransaction(entry)
-    const evicted = this.packed.removeIdlest(bytes, Infinity, isIdempotent)
-    for (const { producerId } of evicted) this.#expired.delete(producerId)
-    this.evicted.add(evicted, nowMs)
-    return evicted.length
+  /**
+   * Frees about `bytes` from the longest idle packed entries of a kind that were last seen at or before `seenUpToMs`, and returns their
+   * number. Transactional producers expire. The others may still retry, so they are evicted (law R12).
+   */
+  forgetIdlest(
+    bytes: number,
+    kind: ProducerKind,
+    { seenUpToMs, nowMs }: { seenUpToMs: number; nowMs: number },
+  ): number {
+    const removed = this.packed.removeIdlest(bytes, kind, seenUpToMs, (entry) => !this.#hasOpenTransaction(entry))
+    if (kind === 'transactional') {
+      for (const entry of removed) this.#keepNextSequence(entry)
+    } else if (removed.length > 0) {
+      for (const { producerId } of removed) this.#expired.delete(producerId)
+      const { bytesEach, min, max } = EVICTED_RANGES
+      this.evicted.add(removed, nowMs, Math.min(max, min + Math.floor(this.packed.bytes / bytesEach)))
+    }
+    return removed.length
   }
 
   #hasOpenTransaction({ producerId }: ProducerEntry): boolean {

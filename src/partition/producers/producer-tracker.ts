@@ -18,7 +18,7 @@ import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { runWithLimiter } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { BudgetedProducerState } from './budgeted-state.ts'
-import type { ProducerMemory } from './producer-memory.ts'
+import type { ProducerAdmission, ProducerMemory } from './producer-memory.ts'
 import type { ProducerState } from './producer-state.ts'
 import { readBatchesUnlessDeleted, ProducerSnapshots } from './snapshot-store.ts'
 import { SequenceValidator } from './sequence-validator.ts'
@@ -107,7 +107,7 @@ export class ProducerTracker {
     this.judge = new SequenceValidator({
       log: options.log,
       state: this.state,
-      mayHaveEvicted: (producerId, epoch) => this.#budgeted.mayHaveEvicted(producerId, epoch),
+      slots: options.memory.missingBatchSlots,
       isLoaded: () => this.#isLoaded,
       nowMs: () => this.#nowMs(),
     })
@@ -190,7 +190,16 @@ export class ProducerTracker {
 
   /** Applies `producer.id.expiration.ms`. */
   expire(expirationMs: number): void {
+    this.judge.expire(this.#nowMs())
     if (this.#isLoaded) this.#budgeted.expire(expirationMs)
+  }
+
+  /** Whether there is memory for this producer's entry. It may shrink the state, so call it before the sequence check. */
+  admission(producerId: number): ProducerAdmission {
+    if (this.state.get(producerId) !== undefined) return 'admitted'
+    const admission = this.#budgeted.admission()
+    // An evicted producer is not new, and must be able to continue.
+    return admission === 'refused' && this.state.evicted.mayInclude(producerId) ? 'throttled' : admission
   }
 
   /**
@@ -304,6 +313,7 @@ export class ProducerTracker {
     if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
     this.#isLoaded = false
     this.#budgeted.close()
+    this.judge.expire(Infinity)
     this.#rebuild++
     this.#wake()
   }

@@ -5,7 +5,7 @@ import type { Offset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { baseSequenceAt, isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { MissingBatchTracker } from './missing-batches.ts'
+import { type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
 
 /** A partition's first leader epoch. In later epochs, a producer may have sent batches to another node before. */
@@ -21,8 +21,7 @@ export type SequenceValidationResult =
 export interface SequenceValidatorOptions {
   readonly log: Pick<ReplicatedLog, 'role'>
   readonly state: ProducerState
-  /** See `BudgetedProducerState.mayHaveEvicted`. */
-  readonly mayHaveEvicted: (producerId: number, producerEpoch: number) => boolean
+  readonly slots: MissingBatchSlots
   /** Whether the state covers the whole log. */
   readonly isLoaded: () => boolean
   readonly nowMs: () => number
@@ -30,10 +29,11 @@ export interface SequenceValidatorOptions {
 
 export class SequenceValidator {
   readonly #options: SequenceValidatorOptions
-  readonly #missing = new MissingBatchTracker()
+  readonly #missing: MissingBatchTracker
 
   constructor(options: SequenceValidatorOptions) {
     this.#options = options
+    this.#missing = new MissingBatchTracker(options.slots)
   }
 
   /** Validates a batch with a producer id before its append. Requires `isLoaded`. For `startsAtZero`, see `ProducerState.check`. */
@@ -44,7 +44,8 @@ export class SequenceValidator {
     const mayBeEarly = verdict.kind === 'out-of-order' || (verdict.kind === 'next' && !isKnown)
     if (!mayBeEarly) return verdict
     // An out-of-order error is no safer than an append, because clients then resend the batch in a new epoch.
-    if (this.#options.mayHaveEvicted(producerId, producerEpochAt(batch, 0))) return { kind: 'unprovable' }
+    if (this.#options.state.evicted.mayHaveWritten(producerId, producerEpochAt(batch, 0), baseSequenceAt(batch, 0)))
+      return { kind: 'unprovable' }
     const nowMs = this.#options.nowMs()
     const expected =
       verdict.kind === 'out-of-order'
@@ -57,8 +58,9 @@ export class SequenceValidator {
       if (error !== undefined) return early(sequence, error)
       return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
     }
-    const othersLed = this.#options.log.role.epoch > FIRST_EPOCH
-    return othersLed && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
+    // This node does not know of a batch that another leader rejected, or that it had no slot for.
+    const mayBeUnknown = this.#options.log.role.epoch > FIRST_EPOCH || this.#missing.hasOverflowed(nowMs)
+    return mayBeUnknown && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict
   }
@@ -81,6 +83,11 @@ export class SequenceValidator {
     if (producerIdAt(batch, 0) < 0 || !this.#options.isLoaded()) return false
     const { kind } = this.#options.state.check(batch, 0)
     return kind === 'duplicate' || kind === 'old-duplicate'
+  }
+
+  /** Forgets the missing batches whose producers have given up by `nowMs`. */
+  expire(nowMs: number): void {
+    this.#missing.expire(nowMs)
   }
 
   markTruncatedMissing(from: Offset): void {

@@ -34,7 +34,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
   const clock = new FakeClock({ nowMs: NOW_MS })
   const logger = new FakeLogger('warn')
-  const memory = new ProducerMemory({ clock, bytesMax: 2 ** 27, retryWindowMs: 3_600_000, ...options.memory })
+  const memory = new ProducerMemory({ clock, bytesMax: 2 ** 27, idleMsMin: 3_600_000, ...options.memory })
   const partition = new Partition({
     topic: 'topic',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',

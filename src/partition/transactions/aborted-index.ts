@@ -25,7 +25,7 @@ import {
   decodeTxnIndexCheckpoint,
   encodeTxnIndexCheckpoint,
 } from '../../storage/indexes/txnindex-checkpoint.ts'
-import { AbortedTxnList, type AbortedTxnListSnapshot } from './aborted-list.ts'
+import { type AbortedIndexMemory, AbortedTxnList, type AbortedTxnListSnapshot } from './aborted-list.ts'
 
 /** A checkpoint is saved after at most this many appended bytes, which limits how much a restart has to scan. */
 const CHECKPOINT_BYTES = 32 * 1024 * 1024
@@ -37,6 +37,7 @@ const LOAD_RETRY_MS = 1_000
 export interface AbortedTxnIndexOptions {
   readonly log: ReplicatedLog
   readonly producers: Pick<ProducerTracker, 'isLoaded' | 'state'>
+  readonly memory: AbortedIndexMemory
   readonly clock: Clock
   readonly logger: Logger
   /** Bounds how many partitions of a node scan their logs at once. */
@@ -74,7 +75,7 @@ export class AbortedTxnIndex {
   constructor(options: AbortedTxnIndexOptions) {
     this.#options = options
     this.#log = options.log
-    this.#list = new AbortedTxnList(options.log.txnIndex)
+    this.#list = new AbortedTxnList(options.log.txnIndex, options.memory)
   }
 
   get isLoaded(): boolean {
@@ -168,7 +169,7 @@ export class AbortedTxnIndex {
     const isIdle = bytes === this.#bytesWhenChecked && bytes >= IDLE_CHECKPOINT_BYTES
     this.#bytesWhenChecked = bytes
     const hasDropped = this.#list.drop(({ lastMarker }) => lastMarker < localStart)
-    this.#isSaveDue ||= hasDropped || isIdle
+    if (this.#list.shrink() || hasDropped || isIdle) this.#isSaveDue = true
     this.#save()
     return hasDropped || isIdle
   }
@@ -192,7 +193,8 @@ export class AbortedTxnIndex {
 
   #reset(): void {
     this.#status = 'unloaded'
-    this.#list = new AbortedTxnList(this.#log.txnIndex)
+    this.#list.close()
+    this.#list = new AbortedTxnList(this.#log.txnIndex, this.#options.memory)
     this.#open = new Map()
     this.#failedAtMs = undefined
     this.#pending = undefined
@@ -299,6 +301,7 @@ export class AbortedTxnIndex {
     if (marker.committed) return
     const lastStableOffset = this.firstOpenOffset ?? asOffset(offset + 1)
     this.#list.add({ producerId, firstOffset, lastOffset: offset, lastStableOffset })
+    if (this.#list.shrink()) this.#isSaveDue = true
   }
 
   /** Saves a checkpoint if one is due. The write waits until its position is committed, so that no truncation can invalidate the files. */

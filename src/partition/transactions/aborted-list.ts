@@ -17,6 +17,14 @@ import type { TxnIndexSummary } from '../../storage/indexes/txnindex-checkpoint.
 export const TXNINDEX_ENTRIES_MAX = 4096
 const FILE_BYTES_MAX = TXNINDEX_ENTRIES_MAX * TXNINDEX_ENTRY_BYTES
 const CACHED_FILES_MAX = 2
+/** A shorter file is not ended early, because its summary and its write would cost more than that saves. */
+const FILE_BYTES_MIN = 64 * TXNINDEX_ENTRY_BYTES
+
+/** The memory that the lists of a node share. */
+export interface AbortedIndexMemory {
+  bytes: number
+  readonly bytesMax: number
+}
 
 interface IndexFile extends TxnIndexSummary {
   /** At least `length` bytes. Present while the file can grow or is not saved. */
@@ -31,15 +39,20 @@ export interface AbortedTxnListSnapshot {
 
 export class AbortedTxnList {
   readonly #store: Pick<TxnIndexStore, 'readFile'>
-  /** All but the last are full. */
+  readonly #memory: AbortedIndexMemory
   #files: IndexFile[] = []
+  /** The last file, unless it is full or was ended early. */
+  #growing: IndexFile | undefined
+  /** This list's part of the shared memory. Undefined once it is closed. */
+  #bytes: number | undefined = 0
   /** By base offset, how many bytes of each in-memory file are also on disk. */
   readonly #savedBytes = new Map<Offset, number>()
   /** Least recently read first. */
   readonly #cache = new Map<IndexFile, Uint8Array>()
 
-  constructor(store: Pick<TxnIndexStore, 'readFile'>) {
+  constructor(store: Pick<TxnIndexStore, 'readFile'>, memory: AbortedIndexMemory) {
     this.#store = store
+    this.#memory = memory
   }
 
   /** Restores the list from a checkpoint. Returns false if the last file, which is still appended to, is missing or corrupt. */
@@ -50,15 +63,18 @@ export class AbortedTxnList {
       last.buffer = await this.#read(last)
       if (last.buffer === undefined) return false
       this.#savedBytes.set(last.base, last.length)
+      this.#growing = last
     }
     this.#files = restored
+    this.#count()
+    this.shrink()
     return true
   }
 
   add(entry: TxnIndexEntry): void {
     const { firstOffset, lastOffset, lastStableOffset } = entry
-    let file = this.#files.at(-1)
-    if (file === undefined || file.length === FILE_BYTES_MAX) {
+    let file = this.#growing
+    if (file === undefined) {
       file = {
         base: lastOffset,
         lastMarker: lastOffset,
@@ -76,6 +92,7 @@ export class AbortedTxnList {
       const grown = new Uint8Array(Math.min(2 * end, FILE_BYTES_MAX))
       grown.set(file.buffer)
       file.buffer = grown
+      this.#count()
     }
     putTxnIndexEntry(file.buffer, file.length, entry)
     file.crc = crc32c(file.buffer.subarray(file.length, end), file.crc)
@@ -83,6 +100,26 @@ export class AbortedTxnList {
     file.lastMarker = lastOffset
     file.firstOffsetMin = asOffset(Math.min(file.firstOffsetMin, firstOffset))
     file.lastStableOffset = lastStableOffset
+    this.#growing = end < FILE_BYTES_MAX ? file : undefined
+  }
+
+  /** If the shared memory is full, drops the cache and ends the last file early. Returns true if a save would then free more. */
+  shrink(): boolean {
+    if (this.#memory.bytes <= this.#memory.bytesMax || (this.#bytes ?? 0) <= 2 * FILE_BYTES_MIN) return false
+    this.#cache.clear()
+    const last = this.#growing
+    const endsLast = last !== undefined && last.length >= FILE_BYTES_MIN
+    if (endsLast) {
+      this.#growing = undefined
+      this.#releaseIfSaved(last)
+    }
+    this.#count()
+    return endsLast && last.buffer !== undefined
+  }
+
+  close(): void {
+    this.#memory.bytes -= this.#bytes ?? 0
+    this.#bytes = undefined
   }
 
   /** The aborted transactions that overlap [`from`, `to`). Rejects with StoreError `corrupt` for a bad file. */
@@ -105,7 +142,9 @@ export class AbortedTxnList {
     for (const file of obsolete) {
       this.#cache.delete(file)
       this.#savedBytes.delete(file.base)
+      if (file === this.#growing) this.#growing = undefined
     }
+    this.#count()
     return true
   }
 
@@ -118,16 +157,28 @@ export class AbortedTxnList {
     return { files: this.#files.map((file) => ({ ...file })), changed }
   }
 
-  /** Call once the image is on disk. Its full files are then evicted from memory. */
+  /** Call once the image is on disk. Its files that can't grow are then evicted from memory. */
   markSaved({ changed }: AbortedTxnListSnapshot): void {
     for (const { base, bytes } of changed) {
       const file = this.#files.findLast((one) => one.base === base)
       if (file === undefined) continue
       this.#savedBytes.set(base, bytes.length)
-      if (bytes.length < FILE_BYTES_MAX) continue
-      file.buffer = undefined
-      this.#savedBytes.delete(base)
+      if (file !== this.#growing) this.#releaseIfSaved(file)
     }
+    this.#count()
+  }
+
+  #releaseIfSaved(file: IndexFile): void {
+    if (this.#savedBytes.get(file.base) !== file.length) return
+    file.buffer = undefined
+    this.#savedBytes.delete(file.base)
+  }
+
+  #count(): void {
+    if (this.#bytes === undefined) return
+    const bytes = this.#files.reduce((sum, file) => sum + ((file.buffer ?? this.#cache.get(file))?.length ?? 0), 0)
+    this.#memory.bytes += bytes - this.#bytes
+    this.#bytes = bytes
   }
 
   #overlapping(from: Offset, to: Offset): IndexFile[] {
@@ -158,10 +209,12 @@ export class AbortedTxnList {
     if (bytes === undefined) {
       throw new StoreError('corrupt', `the .txnindex file ${file.base} is missing or corrupt`)
     }
+    if (this.#memory.bytes + bytes.length > this.#memory.bytesMax) return bytes
     this.#cache.set(file, bytes)
     for (const oldest of this.#cache.keys()) {
       if (this.#cache.size > CACHED_FILES_MAX) this.#cache.delete(oldest)
     }
+    this.#count()
     return bytes
   }
 

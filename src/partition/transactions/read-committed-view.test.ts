@@ -229,6 +229,25 @@ test('full index files leave memory, a corrupt one is rebuilt, and those below t
   assert.deepEqual([...log.txnIndex.files.keys()], [2 * TXNINDEX_ENTRIES_MAX + 1])
 })
 
+test('while the memory for aborted indexes is full, files end early and are read from disk', async () => {
+  const { log, partition, memory } = createPartitionFixture()
+  const shared = memory.abortedIndexes
+  shared.bytes = shared.bytesMax
+  const [data, abort] = [dataBatch(1, 'x'), markerBatch(1, false)]
+  for (let i = 0; i < 1_000; i++) {
+    log.append(Buffer.concat([data, abort]))
+    log.commit()
+    if (i % 20 === 0) await turn()
+    assert.ok(shared.bytes - shared.bytesMax < 16_000)
+  }
+  assert.ok(log.txnIndex.files.size > 5)
+  partition.close()
+  assert.equal(shared.bytes, shared.bytesMax)
+  const restarted = createPartitionFixture({ log }).partition
+  await restarted.stable.load()
+  assert.equal((await fetchCommitted(restarted, 0)).aborted?.length, 1_000)
+})
+
 test('markers and aborted records do not count as lag', async () => {
   const { log, partition } = mixed()
   const count = (from: number) => partition.countUndelivered(asOffset(from), log.highWatermark)

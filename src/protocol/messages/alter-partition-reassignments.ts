@@ -2,11 +2,11 @@
 // the replication factor (KIP-860).
 
 import { defineApi } from '../message.ts'
-import { array, bool, field, int16, int32, nullable, string, struct } from '../schema.ts'
+import { array, bool, field, int16, int32, nullable, numberList, string, struct } from '../schema.ts'
 
 const reassignablePartition = struct([
   field('partitionIndex', int32),
-  field('replicas', nullable(array(int32)), { default: null }),
+  field('replicas', nullable(numberList(int32)), { default: null }),
 ])
 
 const partitionResponse = struct([

@@ -1,9 +1,9 @@
 // CreatePartitions (key 37): increases the partition count of topics. v3: throttling (KIP-599).
 
 import { defineApi } from '../message.ts'
-import { array, bool, field, int16, int32, nullable, string, struct } from '../schema.ts'
+import { array, bool, field, int16, int32, nullable, numberList, string, struct } from '../schema.ts'
 
-const createPartitionsAssignment = struct([field('brokerIds', array(int32))])
+const createPartitionsAssignment = struct([field('brokerIds', numberList(int32))])
 
 const createPartitionsTopic = struct([
   field('name', string),

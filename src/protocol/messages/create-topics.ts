@@ -2,9 +2,9 @@
 // default; v5: the response includes the configs; v6: throttling (KIP-599); v7: topic ids.
 
 import { defineApi } from '../message.ts'
-import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'
+import { array, bool, field, int16, int32, int8, nullable, numberList, string, struct, uuid } from '../schema.ts'
 
-const creatableReplicaAssignment = struct([field('partitionIndex', int32), field('brokerIds', array(int32))])
+const creatableReplicaAssignment = struct([field('partitionIndex', int32), field('brokerIds', numberList(int32))])
 
 const creatableTopicConfig = struct([field('name', string), field('value', nullable(string))])
 

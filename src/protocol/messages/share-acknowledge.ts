@@ -1,7 +1,20 @@
 // ShareAcknowledge (key 79): a share consumer acknowledges the records that it acquired (KIP-932). v2: lock renewal (KIP-1222).
 
 import { defineApi } from '../message.ts'
-import { array, bool, field, int16, int32, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
+import {
+  array,
+  bool,
+  field,
+  int16,
+  int32,
+  int64Clamped,
+  int8,
+  nullable,
+  numberList,
+  string,
+  struct,
+  uuid,
+} from '../schema.ts'
 import { nodeEndpoint } from './produce.ts'
 
 /** `GAP`: the consumer found no record at the offset. */
@@ -15,7 +28,7 @@ export const ShareSessionEpoch = { OPEN: 0, CLOSE: -1 } as const
 export const acknowledgementBatch = struct([
   field('firstOffset', int64Clamped),
   field('lastOffset', int64Clamped),
-  field('acknowledgeTypes', array(int8)),
+  field('acknowledgeTypes', numberList(int8)),
 ])
 
 export const shareCurrentLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])

@@ -96,9 +96,23 @@ test('a repeated name is answered once, and a huge response is refused', async (
 
 test('elements below a long name count several times towards the limit of a request', async () => {
   const { cluster, client } = await smallNode()
-  const partitionIndexes = Array.from({ length: 2_000 }, (_, i) => i)
+  const partitionIndexes = Array.from({ length: 3_000 }, (_, i) => i)
   const ask = (name: string) =>
     cluster.settle(client.send(APIS.DescribeProducers, 0, { topics: [{ name, partitionIndexes }] }))
   await ask('x'.repeat(249))
   await assert.rejects(ask('x'.repeat(32_000)), /closed/)
+})
+
+test('one request may name every partition that the cluster may have, with its replicas', async () => {
+  const { cluster, client } = await smallNode()
+  const reassign = (partitionCount: number) => {
+    const partitions = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
+      partitionIndex,
+      replicas: [1, 2, 3, 4, 5],
+    }))
+    return cluster.settle(client.send(APIS.AlterPartitionReassignments, 0, { topics: [{ name: 'u', partitions }] }))
+  }
+  assert.equal((await reassign(50_000)).responses[0]?.partitions.length, 50_000)
+  // The limit is 160,000: the topic counts once, and each partition twice.
+  await assert.rejects(reassign(80_000), /closed/)
 })

@@ -1,6 +1,5 @@
 // Planted bugs in the responses that idempotent producers get when they retry their batches.
 
-import { BudgetedProducerState } from '../../../../../src/partition/producers/budgeted-state.ts'
 import { EvictedProducers } from '../../../../../src/partition/producers/evicted-producers.ts'
 import { MissingBatchTracker } from '../../../../../src/partition/producers/missing-batches.ts'
 import { ProducerTracker } from '../../../../../src/partition/producers/producer-tracker.ts'
@@ -39,20 +38,21 @@ export const SEQUENCE_BUGS: readonly Bug[] = [
   },
   {
     name: 'producer-expired-too-soon',
-    what: 'R12: under pressure, a producer expires although it may still retry',
+    what: 'R12: an eviction is forgotten before producer.id.expiration.ms, although the producer may still retry',
     nodes: 1,
     needs: { floodsProducers: true },
     plant: () =>
-      replaceMethod(BudgetedProducerState.prototype, 'expireIdlest', ({ state }, _, [bytes]) =>
-        state.expireIdlest(bytes, Infinity),
-      ),
+      replaceMethod(EvictedProducers.prototype, 'add', (evicted, original, args) => {
+        evicted.expire(args[1] - 1)
+        original(...args)
+      }),
   },
   {
     name: 'evicted-producer-counts-as-new',
     what: 'R12: the batch of an evicted producer is appended without proof that it is new',
     nodes: 1,
     needs: { floodsProducers: true },
-    plant: () => replaceMethod(BudgetedProducerState.prototype, 'mayHaveEvicted', () => false),
+    plant: () => replaceMethod(EvictedProducers.prototype, 'mayHaveWritten', () => false),
   },
   {
     name: 'snapshot-without-evictions',

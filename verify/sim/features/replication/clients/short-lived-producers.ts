@@ -14,19 +14,18 @@ export interface ForcedProducerChoices {
 }
 
 const STATE_BYTES = 'chronik.producer.state.bytes'
-/** Short enough for producers to expire in a `full` run, and much longer than a fault can delay a request. */
-const RETRY_WINDOW_MS = 20_000
-const RESEND_WITHIN_MS = 5_000
-/** The flood makes its ids up, far above those of the cluster, because throttling would keep it from causing evictions. */
+/** Short, because the leader refuses new producers until it may evict idle ones. */
+const IDLE_MS_MIN = 300
+/** The flood makes its ids up, far above those of the cluster, because InitProducerId would throttle it before it causes evictions. */
 const FIRST_ID = 2 ** 50
 
-/** The share holds 30 to 100 producers. */
+/** The share holds 20 to 80 producers. */
 export function planProducerFlood(plan: Plan, chance: Prng): Plan {
   return withConfigs(
     { ...plan, readers: 0, members: 0 },
     {
       [STATE_BYTES]: String(chance.pick([1_024, 1_400, 2_000])),
-      'chronik.producer.id.expiration.min.ms': String(RETRY_WINDOW_MS),
+      'chronik.producer.id.expiration.min.ms': String(IDLE_MS_MIN),
     },
   )
 }
@@ -48,21 +47,19 @@ export async function runShortLivedProducers(client: Client): Promise<void> {
       replicationFactor,
     })
   }
-  let recent: { readonly sent: Sent; readonly offset: number; readonly sentMs: number }[] = []
+  const written: { readonly sent: Sent; readonly offset: number }[] = []
   for (let serial = 0; isStillProducing(client); serial++) {
     const token = `${incarnation}/${name}-${serial}/0`
     const { key, value, crc } = workload.content.make(token, 10)
     const producer = { producerId: FIRST_ID + serial, producerEpoch: 0, baseSequence: 0 }
     const bytes = buildBatch([{ key, value, timestampMs: env.clock.nowMs() }], { producer })
     const sent: Sent = { topic, incarnation, token, bytes, crc }
-    const sentMs = env.clock.monotonicMs()
     const offset = await sendFirst(client, sent)
-    if (offset !== undefined) recent.push({ sent, offset, sentMs })
+    if (offset !== undefined) written.push({ sent, offset })
     // After a trim, a restarted node knows the earlier producers only from its snapshot.
     if (offset !== undefined && chance.chance(0.03)) await trim(client, sent, offset + 1)
-    recent = recent.filter((one) => env.clock.monotonicMs() - one.sentMs < RESEND_WITHIN_MS)
-    if (recent.length > 0 && chance.chance(0.3)) {
-      const earlier = chance.pick(recent)
+    if (written.length > 0 && chance.chance(0.3)) {
+      const earlier = chance.pick(written)
       const again = await attempt(client, () => sendOnce(client, topic, earlier.sent.bytes))
       checkRetryOffset(client, earlier.sent, earlier.offset, again.value)
     }
