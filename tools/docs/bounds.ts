@@ -34,7 +34,11 @@ export function fixedLimitsTable(): string {
         String(EVENT_STREAM_READERS_MAX),
         'A further request for the event stream gets status 503 `TOO_MANY_STREAMS`; use another node.',
       ],
-      ['Nodes in a cluster', String(INITIAL_PEERS_MAX), 'The node refuses to start, and gives the reason.'],
+      [
+        'Nodes that found a cluster',
+        String(INITIAL_PEERS_MAX),
+        'The node refuses to start; add further nodes with `--join`.',
+      ],
     ],
   )
 }

@@ -31,6 +31,7 @@ export const LONG_TESTS: readonly string[] = [
   'test/integration/iceberg/writer.test.ts',
   'test/integration/limits/documented-limits.test.ts',
   'test/integration/limits/memory-budget.test.ts',
+  'test/integration/limits/node-limits.test.ts',
   'test/integration/link/link-late-markers.test.ts',
   'test/integration/link/link-metadata.test.ts',
   'test/integration/link/link-open-topics.test.ts',

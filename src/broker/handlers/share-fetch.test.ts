@@ -10,6 +10,7 @@ import { dataRecordsIn } from '../../records/read.ts'
 import { asOffset } from '../../base/brand.ts'
 import { AclOperation, AclResource } from '../../security/acl-operations.ts'
 import { SharePartition } from '../../share/delivery/share-partition.ts'
+import { ResponseMemory } from '../connection/response-memory.ts'
 import { accessRig } from '../testing/access-rig.ts'
 import { batchOf, produce, openBrokerRigForTest } from '../testing/requests.ts'
 import { ShareMember } from '../testing/share-member.ts'
@@ -262,4 +263,18 @@ test('setting a dead-letter topic needs Write on it', async (t) => {
       [expected, expected],
     )
   }
+})
+
+test('without memory for the response, a fetch acquires nothing and uses up no delivery attempt', async (t) => {
+  const { send, member } = await queue(t)
+  await send('a')
+  await send('b')
+  const one = await member('one')
+  const allowance = t.mock.method(ResponseMemory.prototype, 'allowance', () => 0)
+  assert.equal(await one.acquire(AT_ONCE), '')
+  // The first batch is delivered whatever its size.
+  allowance.mock.mockImplementation(() => 1)
+  assert.equal(await one.acquire(), '0-0#1')
+  allowance.mock.restore()
+  assert.equal(await one.acquire(), '1-1#1')
 })

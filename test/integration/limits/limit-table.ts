@@ -277,6 +277,25 @@ const GROUP_LIMITS: readonly Limit[] = [
   },
 ]
 
+/** Each broker config bounds the group config of nearly the same name. */
+const GROUP_CONFIG_LIMITS: readonly Limit[] = Object.entries({
+  'group.consumer.max.session.timeout.ms': 60_000,
+  'group.consumer.max.heartbeat.interval.ms': 15_000,
+  'group.consumer.max.assignment.interval.ms': 15_000,
+  'group.share.max.session.timeout.ms': 60_000,
+  'group.share.max.heartbeat.interval.ms': 15_000,
+  'group.share.max.assignment.interval.ms': 15_000,
+  'group.share.max.record.lock.duration.ms': 60_000,
+  'group.share.max.delivery.count.limit': 10,
+  'group.share.max.partition.max.record.locks': 4_000,
+}).map(([what, max]) => ({
+  what,
+  max,
+  attempt: ({ client }, size) =>
+    setGroupConfig(client, 'queue', { [what.replace(/^group\.(\w+)\.max/, '$1')]: String(size) }),
+  refusal: new RegExp(`INVALID_CONFIG.*${max}`),
+}))
+
 const TRANSACTION_LIMITS: readonly Limit[] = [
   {
     what: 'bytes of a transactional id',
@@ -400,6 +419,7 @@ const REGISTRY_LIMITS: readonly Limit[] = [
 export const LIMITS: readonly Limit[] = [
   ...TOPIC_LIMITS,
   ...GROUP_LIMITS,
+  ...GROUP_CONFIG_LIMITS,
   ...TRANSACTION_LIMITS,
   ...SECURITY_LIMITS,
   ...REGISTRY_LIMITS.map((limit): Limit => ({ ...limit, isExpensive: true })),

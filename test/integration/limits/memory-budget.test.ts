@@ -105,14 +105,15 @@ test('elements below a long name count several times towards the limit of a requ
 
 test('one request may name every partition that the cluster may have, with its replicas', async () => {
   const { cluster, client } = await smallNode()
-  const reassign = (partitionCount: number) => {
+  const reassign = (partitionCount: number, otherTopics: readonly string[]) => {
     const partitions = Array.from({ length: partitionCount }, (_, partitionIndex) => ({
       partitionIndex,
       replicas: [1, 2, 3, 4, 5],
     }))
-    return cluster.settle(client.send(APIS.AlterPartitionReassignments, 0, { topics: [{ name: 'u', partitions }] }))
+    const topics = [{ name: 'u', partitions }, ...otherTopics.map((name) => ({ name, partitions: [] }))]
+    return cluster.settle(client.send(APIS.AlterPartitionReassignments, 0, { topics }))
   }
-  assert.equal((await reassign(50_000)).responses[0]?.partitions.length, 50_000)
-  // The limit is 160,000: the topic counts once, and each partition twice.
-  await assert.rejects(reassign(80_000), /closed/)
+  // The limit is 160,000 elements. A topic counts once, and a partition twice.
+  assert.equal((await reassign(79_999, ['v'])).responses[0]?.partitions.length, 79_999)
+  await assert.rejects(reassign(79_999, ['v', 'w']), /closed/)
 })

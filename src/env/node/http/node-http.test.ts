@@ -1,11 +1,13 @@
 // Tests streamed responses over real HTTP: chunks arrive as they are produced, streaming stops when the client disconnects, and a
-// truncated body never looks complete. (Unstreamed responses are tested with their handlers, in src/admin.)
+// truncated body never looks complete. Also tests the limits on requests and unread responses.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, test } from 'node:test'
+import { HTTP_BODY_BYTES_MAX } from '../../http.ts'
 import type { NetListener } from '../../network.ts'
+import { eventually } from '../testing/event-loop.ts'
 import { NodeHttp } from './node-http.ts'
 
 let listener: NetListener | undefined
@@ -83,4 +85,67 @@ test('a watched exchange is over when its response is sent, or when the client d
   )
   socket.destroy()
   await Promise.all(signals.slice(1).map((signal) => once(signal, 'abort')))
+})
+
+const LOCAL = { host: '127.0.0.1', port: 0 }
+const GET = 'GET / HTTP/1.1\r\nhost: a\r\n\r\n'
+const textResponse = (body: string | Uint8Array) => ({ status: 200, contentType: 'text/plain', body })
+
+test('a request body may have 64 KiB', async () => {
+  listener = await new NodeHttp().listen(LOCAL, () => textResponse(''))
+  const url = `http://127.0.0.1:${listener.address.port}/`
+  const post = async (bytes: number) => (await fetch(url, { method: 'POST', body: 'x'.repeat(bytes) })).status
+  assert.deepEqual([await post(HTTP_BODY_BYTES_MAX), await post(HTTP_BODY_BYTES_MAX + 1)], [200, 413])
+})
+
+test('a connection may have 32 pipelined requests', async () => {
+  const released = Promise.withResolvers<void>()
+  let started = 0
+  listener = await new NodeHttp().listen(LOCAL, () => {
+    started++
+    return released.promise.then(() => textResponse(''))
+  })
+  const socket = connect(listener.address).resume()
+  socket.write(GET.repeat(32))
+  await eventually(() => started === 32)
+  socket.write(GET)
+  await once(socket, 'close')
+  released.resolve()
+  assert.equal(started, 32)
+})
+
+test('an unread response that fills the memory gets others refused, until it has stalled and is closed', async (t) => {
+  // Larger than the socket buffers.
+  const body = new Uint8Array(32 * 1024 * 1024)
+  let usedBytes = (): number => 0
+  let evicted = 0
+  const memory = {
+    bytesMax: body.length,
+    track: (used: () => number) => (usedBytes = used),
+    onEvicted: () => evicted++,
+  }
+  listener = await new NodeHttp().listen(
+    LOCAL,
+    ({ path }) => textResponse(body.subarray(0, Number(path.slice(1)) || Infinity)),
+    { memory },
+  )
+  const url = `http://127.0.0.1:${listener.address.port}/`
+  const get = async (bytes: number): Promise<number> => {
+    const response = await fetch(`${url}${bytes}`)
+    await response.arrayBuffer()
+    return response.status
+  }
+  let nowMs = 0
+  const clock = t.mock.method(performance, 'now', () => nowMs)
+  const stuck = connect(listener.address).pause()
+  t.after(() => stuck.destroy())
+  stuck.write(GET)
+  await once(stuck, 'readable')
+  assert.equal(usedBytes(), body.length)
+  assert.deepEqual([await get(65_535), await get(65_536), evicted], [200, 503, 0])
+  // The OS may take more of the body for a while, which counts as progress.
+  for (let i = 0; i < 100 && (await get(65_536)) === 503; i++) nowMs += 5_001
+  clock.mock.restore()
+  assert.equal(evicted, 1)
+  await eventually(() => usedBytes() === 0)
 })
