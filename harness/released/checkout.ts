@@ -3,7 +3,16 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import path from 'node:path'
 import { type Release, RELEASES } from './releases.ts'
 import { ROOT, cachePath } from '../paths.ts'
@@ -32,16 +41,21 @@ export function buildRelease({ commit }: Release): string {
  * Returns the release's sources, for importing alongside the current ones. They share the current ports in `src/env`, so one
  * environment works for nodes of either version, and both see the same error classes. A release keeps its own `src/env/node`.
  */
-export function releasedSources({ commit }: Release): string {
+export function releasedSources({ commit, edits = [] }: Release): string {
   const currentEnv = path.join(ROOT, 'src', 'env')
   const shared = sharedEntriesOf(currentEnv)
-  // The directory is named after its symlinks, because several checkouts may share the cache and `src/env` gains files.
-  const links = hash('sha256', [currentEnv, ...shared].join('\n')).slice(0, 8)
+  // The directory is named after its symlinks and edits, because several checkouts may share the cache and `src/env` gains files.
+  const links = hash('sha256', [currentEnv, ...shared, ...edits.flat()].join('\n')).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${links}`), (fresh) => {
     extractCommit(commit, fresh, ['src', 'package.json'])
     const env = path.join(fresh, 'src', 'env')
     for (const name of sharedEntriesOf(env)) rmSync(path.join(env, name), { recursive: true })
     for (const name of shared) symlinkSync(path.join(currentEnv, name), path.join(env, name))
+    for (const [file, text, replacement] of edits) {
+      const source = readFileSync(path.join(fresh, 'src', file), 'utf8')
+      if (!source.includes(text)) throw new Error(`${file} of ${commit} does not contain "${text}"`)
+      writeFileSync(path.join(fresh, 'src', file), source.replace(text, replacement))
+    }
   })
   return path.join(made, 'src')
 }

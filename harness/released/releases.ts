@@ -8,6 +8,8 @@ export interface Release {
   readonly commit: string
   /** The highest feature level that this release supports. */
   readonly level: number
+  /** Replacements in the sources that `releasedSources` returns. The file is relative to `src`. */
+  readonly edits?: readonly (readonly [file: string, text: string, replacement: string])[]
 }
 
 export const FIRST_RELEASE = {

@@ -27,7 +27,7 @@ import type { ReplicatedLogHost, LogSpec, ReplicatedLog } from '../replicated-lo
 /** The delay before retrying a failed open, for example on a full disk. */
 const RETRY_MS = 1000
 /** Paces opens and deletions so that heartbeats get through. One request may cause thousands, each taking a fraction of a millisecond. */
-const LOG_CHANGES = { begunPerTurn: 50, underWay: 2000 }
+export const LOG_CHANGES = { begunPerTurn: 50, underWay: 2000 }
 /** How many partitions of one topic to enqueue per event loop turn. With thousands, even enqueueing takes a while. */
 const QUEUED_PER_TURN = 500
 /** How many partitions may rebuild their producer state concurrently. */

@@ -32,6 +32,7 @@ const PROFILES: readonly Profile[] = [
       slot(30, sim('--regressions')),
       slot(250, sim('--mode short --bugs')),
       slot(25, RECORDED_BUGS),
+      slot(20, sim('--mode scale --bugs --recorded --seeds 3')),
       slot(30, node('verify/sim/released-determinism.ts')),
     ],
     // A process costs half a minute of CPU time before it is warm, so the sample runs all profiles in one.

@@ -11,6 +11,7 @@ import { operators } from './features/operators/feature.ts'
 import { queues } from './features/queues/feature.ts'
 import { registry } from './features/registry/feature.ts'
 import { replication } from './features/replication/feature.ts'
+import { scale } from './features/scale/feature.ts'
 import { scrub } from './features/scrub/feature.ts'
 import { shards } from './features/shards/feature.ts'
 import { sick } from './features/sick/feature.ts'
@@ -38,6 +39,7 @@ export const FEATURES: readonly Feature[] = [
   shards,
   scrub,
   sick,
+  scale,
 ]
 
 export interface Profile {
@@ -94,6 +96,7 @@ export const PROFILES = {
   scrub: { faults: 'own', features: [scrub] },
   iceberg: { faults: 'own', features: [iceberg] },
   sick: { faults: 'short', features: [sick] },
+  scale: { faults: 'short', features: [scale] },
   combined: {
     faults: 'aimed',
     features: COMBINED,

@@ -67,6 +67,10 @@ export const EXPECTED_BUG_FINDINGS: Partial<Record<ProfileName, Readonly<Record<
     'shards-skip-turn-agreement': { seed: 1, finding: /the restart of two machines does not finish/ },
     'shards-skip-stage-agreement': { seed: 1, finding: /hands over while it is needed/ },
   },
+  scale: {
+    // A storm, not a single wrong declaration.
+    'election-storm-of-0.3.0': { seed: 1, finding: /^wrongly-down: [^:]*: \d{2,} times/ },
+  },
   // Two bugs of each feature. The seeds draw that feature but not all features, so they are cheap.
   combined: {
     'committed-by-one-set': from(1, 'no-quorum'),

@@ -5,6 +5,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { EventQueue, type SimEvent } from './event-queue.ts'
+import type { SimCpu } from './sim-cpu.ts'
 
 /** Thrown by the simulated `host.fatal` to unwind the caller's stack, because `fatal` must never return. */
 export class SimulatedExit extends Error {
@@ -24,12 +25,16 @@ export interface SimulationLimits {
 export type RunEnd = 'until' | 'time' | 'idle'
 
 /** Kinds of event in the trace. */
-export const EVENT = { timer: 1, soon: 2, disk: 3, network: 4, test: 5 } as const
+export const EVENT = { timer: 1, soon: 2, disk: 3, network: 4, test: 5, cpu: 6 } as const
 
 const IMMEDIATES_AHEAD = 32
 
 export class Scheduler {
+  /** The finite CPU whose task is running, until the task's microtasks have finished. */
+  runningCpu: SimCpu | undefined
   #nowMs = 0
+  /** The CPU time that the running task has used. Other events still run at their own times. */
+  #spentMs = 0
   #sequence = 0
   #events = 0
   #running = false
@@ -43,7 +48,12 @@ export class Scheduler {
   readonly #setImmediate = setImmediate
 
   get nowMs(): number {
-    return this.#nowMs
+    return this.#nowMs + this.#spentMs
+  }
+
+  /** Advances the time for the rest of this event. */
+  spend(ms: number): void {
+    this.#spentMs += ms
   }
 
   /** Events run so far. */
@@ -68,7 +78,7 @@ export class Scheduler {
   after(delayMs: number, kind: number, run: () => void, owner?: object): SimEvent {
     assert(delayMs >= 0, () => `delay ${delayMs}`)
     this.#sequence += 1
-    const event = { atMs: this.#nowMs + delayMs, sequence: this.#sequence, kind, run, owner }
+    const event = { atMs: this.nowMs + delayMs, sequence: this.#sequence, kind, run, owner }
     this.#queue.push(event)
     return event
   }
@@ -152,6 +162,8 @@ export class Scheduler {
   }
 
   #turn(untilMs: number, eventsMax: number, until?: () => boolean): RunEnd | undefined {
+    this.runningCpu = undefined
+    this.#spentMs = 0
     if (this.#failure !== undefined) {
       const { error } = this.#failure
       this.#failure = undefined

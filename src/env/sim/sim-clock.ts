@@ -3,6 +3,7 @@
 import { assert } from '../../base/assert.ts'
 import type { Clock, Timer, Timers } from '../env.ts'
 import { EVENT, type Scheduler } from './scheduler.ts'
+import type { SimCpu } from './sim-cpu.ts'
 import type { SimProcess } from './sim-process.ts'
 
 /** The start time of every simulation: 2026-01-01T00:00:00Z. */
@@ -11,18 +12,21 @@ export const SIM_EPOCH_MS = 1_767_225_600_000
 export class SimClock implements Clock {
   readonly #scheduler: Scheduler
   readonly #wall: { readonly skewMs: number }
+  readonly #cpu: SimCpu | undefined
 
-  constructor(scheduler: Scheduler, wall: { readonly skewMs: number }) {
+  constructor(scheduler: Scheduler, wall: { readonly skewMs: number }, cpu?: SimCpu) {
     this.#scheduler = scheduler
     this.#wall = wall
+    this.#cpu = cpu
   }
 
   nowMs(): number {
-    return Math.floor(SIM_EPOCH_MS + this.#scheduler.nowMs + this.#wall.skewMs)
+    return Math.floor(SIM_EPOCH_MS + this.monotonicMs() + this.#wall.skewMs)
   }
 
   monotonicMs(): number {
-    return this.#scheduler.nowMs
+    // A test may call into the process while its CPU is busy, and the clock must not go back then.
+    return Math.max(this.#scheduler.nowMs, this.#cpu?.busyUntilMs ?? 0)
   }
 }
 
@@ -48,12 +52,11 @@ export class SimTimers implements Timers {
   #schedule(delayMs: number, kind: number, callback: () => void): Timer {
     if (!this.#process.alive) return { cancel: () => {} }
     let cancelled = false
-    const run = (): void => {
-      // Check `cancelled` late, because a callback deferred during a pause can still be cancelled after the process resumes.
-      this.#process.enter(() => {
-        if (!cancelled) callback()
-      })
+    // Check `cancelled` late, because a callback that waits for the CPU or for the end of a pause can still be cancelled.
+    const fire = (): void => {
+      if (!cancelled) callback()
     }
+    const run = (): void => this.#process.enter(fire, kind === EVENT.timer ? 'timers' : 'immediates')
     const event = this.#scheduler.after(delayMs, kind, run, this.#process)
     return {
       cancel: () => {

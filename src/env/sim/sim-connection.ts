@@ -106,10 +106,13 @@ export class SimConnection implements Connection {
       this.#queue.push(chunk)
       this.#queuedBytes += chunk.byteLength
       this.#writtenBytes += chunk.byteLength
+      this.#network.scheduler.runningCpu?.chargeSocket(chunk.byteLength)
     }
     if (onTaken !== undefined) this.#awaiting.push({ bytes: this.#writtenBytes, onTaken })
-    // Usually send immediately, as write(2) does. The occasional delay exposes callers that reuse their buffers too early.
-    const atOnce = !this.#pumping && !this.#wantsDrain && this.#network.chance.chance(0.75)
+    // Usually send immediately, as write(2) does. The occasional delay exposes callers that reuse their buffers too early. With a
+    // finite CPU, a delayed write would wait for the next turn.
+    const isPrompt = (): boolean => this.process.cpu !== undefined || this.#network.chance.chance(0.75)
+    const atOnce = !this.#pumping && !this.#wantsDrain && isPrompt()
     if (atOnce) this.#pump()
     else this.#pumpSoon()
     if (this.#queuedBytes <= HIGH_MARK_BYTES) return true
@@ -286,10 +289,10 @@ export class SimConnection implements Connection {
     })
   }
 
-  /** The earliest time at which the link's shape lets the next segment arrive. */
+  /** The earliest time at which the next segment may arrive. `sentMs` lies ahead if a long task wrote the segment. */
   #shapedArrivalMs(segment: Segment, sentMs: number): number {
     const shape = this.#network.shapeOf(this.hostName, this.peerHostName)
-    if (shape === undefined) return 0
+    if (shape === undefined) return sentMs
     return Math.max(sentMs + shape.delayMs, this.#deliveredMs) + bytesOf(segment) / shape.bytesPerMs
   }
 
@@ -307,7 +310,8 @@ export class SimConnection implements Connection {
       return
     }
     this.#arrived.push(segment)
-    this.#deliver()
+    if (this.process.cpu === undefined) this.#deliver()
+    else this.#deliverSoon()
   }
 
   #answerWithReset(): void {
@@ -345,6 +349,7 @@ export class SimConnection implements Connection {
 
   /** Lends the bytes if the receiver allows that, and overwrites them afterwards, so that any later use of them fails. */
   #deliverData(bytes: Uint8Array): void {
+    this.process.cpu?.chargeSocket(bytes.length)
     const chunk = this.#placed(bytes)
     if (chunk !== bytes || this.#handlers?.takesBorrowedChunks !== true) return this.#handlers?.onData(chunk)
     const borrowed = copyOf(bytes)

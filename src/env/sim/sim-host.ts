@@ -9,6 +9,7 @@ import type { SimEvent } from './event-queue.ts'
 import type { Prng } from './prng.ts'
 import { EVENT, SimulatedExit, type Scheduler } from './scheduler.ts'
 import { SimClock, SimTimers } from './sim-clock.ts'
+import { type CpuOptions, SimCpu } from './sim-cpu.ts'
 import { DiskFaults } from './sim-disk-faults.ts'
 import { SimDisk, type SimDiskHost } from './sim-disk.ts'
 import { SimFileSystem } from './sim-file-system.ts'
@@ -34,6 +35,8 @@ export class SimHost {
   readonly faults: DiskFaults
   /** The offset added to the wall clock. Change it to simulate skew and jumps. */
   skewMs = 0
+  /** If set, each process that starts from now on has a finite CPU. */
+  cpu: CpuOptions | undefined
   /** Called after every step of every disk operation. It may kill the process or cut the power. */
   onDiskStep: ((operation: string) => void) | undefined
   /** The messages passed to `fatal`, oldest first. */
@@ -77,11 +80,11 @@ export class SimHost {
     const { scheduler, network } = this.#world
     network.restorePower(this.#net)
     const chance = this.#chance.split(`boot ${this.#boots}`)
-    const state = new SimProcess(this.#boots)
+    const state = new SimProcess(this.#boots, this.cpu && new SimCpu(scheduler, this.cpu))
     const disk = new SimDisk(this.#diskHost, state, scheduler, chance.split('disk'))
     this.#process = { state, disk }
     return {
-      clock: new SimClock(scheduler, this),
+      clock: new SimClock(scheduler, this, state.cpu),
       timers: new SimTimers(scheduler, state),
       random: chance.split('random'),
       disk,
@@ -205,10 +208,10 @@ export class SimHost {
       poisonsReleasedMemory: true,
       memoryBytes: () => MEMORY_BYTES,
       memoryLimits: () => MEMORY_LIMITS,
-      cpuSeconds: () => 0,
+      cpuSeconds: () => (state.cpu?.usedMs ?? 0) / 1000,
       descriptors: () => Promise.resolve(undefined),
       activity: () => Promise.resolve(NO_ACTIVITY),
-      // Event loop turns take no simulated time, so there is never any lag.
+      // The lag only feeds a metric, which no simulation reads.
       watchLoop: () => () => {},
     }
   }

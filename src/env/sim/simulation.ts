@@ -52,6 +52,11 @@ export class Simulation {
     return this.#scheduler.traceHash
   }
 
+  /** Charges virtual time to the running task, if its process has a finite CPU. */
+  chargeCpu(cause: string, ms: number): void {
+    this.#scheduler.runningCpu?.charge(cause, ms)
+  }
+
   /** Adds one of the test's observations to the trace hash. */
   trace(text: string): void {
     this.#scheduler.traceText(text)

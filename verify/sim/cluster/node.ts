@@ -78,6 +78,8 @@ export class SimNode {
   readonly diskFaults = new Set<symbol>()
   #fatalsSeen = 0
   starts = 0
+  /** Whether the node's current or last process has begun to close, after any controlled shutdown. */
+  isStopping = false
   /** The build that the node runs from its next start on. */
   build: Build
   /** The build of the node's current or last process. */
@@ -185,6 +187,7 @@ export class SimNode {
     this.#chronik = undefined
     this.#shutdowns.ended(this.id)
     this.starts += 1
+    this.isStopping = false
     const product = this.#product()
     if (this.#plan.moves && this.starts > 1) this.#move()
     const env = this.host.boot()
@@ -366,6 +369,7 @@ export class SimNode {
         up.map(({ nodeId }) => nodeId),
       )
     }
+    if (starts === this.starts) this.isStopping = true
     // Kill the process if the graceful stop takes too long, as it may on a slow disk.
     const late = new Promise<void>((resolve) => this.#simulation.after(CLEAN_SHUTDOWN_TIMEOUT_MS, resolve))
     await Promise.race([chronik.stop(), late])

@@ -8,6 +8,7 @@ import { SnapshotSender } from '../../../src/replication/catch-up/snapshot-sende
 import { type Client, ignoreTransientError } from '../client/client.ts'
 import { loadServerBuilds } from '../cluster/builds.ts'
 import { requireLatestFeatureLevel, upgradeAll } from '../faults/upgrades.ts'
+import { requireQuiet } from '../invariants/quiet.ts'
 import type { Bug } from '../world/bug.ts'
 import type { FeatureHooks } from '../world/feature.ts'
 import { formatErrorStack } from '../world/problems.ts'
@@ -110,6 +111,7 @@ async function play(world: World, runs: readonly FeatureHooks[]): Promise<void> 
   cluster.downgrades.check((problem) => world.report(problem))
   if (cluster.tiers !== undefined) world.count('tiered segments', cluster.tiers.segments)
   await inTurn('audit')
+  if (world.problems.length === 0 && !runs.some((run) => run.checksQuiet)) await requireQuiet(world)
 }
 
 async function setUp(world: World, runs: readonly FeatureHooks[]): Promise<void> {

@@ -65,6 +65,8 @@ export interface FeatureHooks {
   readonly groups?: readonly FeatureGroup[]
   /** Set if the feature's checker needs a complete history, so that a finding does not end the seed. */
   readonly runsToEnd?: true
+  /** Set if the feature calls `requireQuiet` itself. Otherwise the runner does so, after `audit`. */
+  readonly checksQuiet?: true
   /** Runs once the topics exist. */
   setUp?(): Promise<unknown>
   /** Starts the clients. The cluster may still run a released build. */

@@ -93,6 +93,8 @@ export const problemMeanings = {
   'wrong-expiry':
     'Under a moving coordinator, a silent member or an open transaction did not expire, or a live member did.',
   'not-recovered': 'After its sickness had ended, a node stayed demoted or got no leadership back.',
+  'wrongly-down': 'A node was declared down while it was running and reachable.',
+  'not-quiet': 'After the faults had ended, elections, transfers, or heavy traffic or CPU use went on.',
   'no-progress': 'A client made no progress after the faults had ended.',
   stuck: 'A client, backup or restore did not finish.',
   'not-settled': 'After the faults had ended, a partition had no leader or a lagging replica.',

@@ -8,6 +8,7 @@ import type { SimInode } from '../../../../src/env/sim/sim-inode.ts'
 import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 import { consumeAllValues } from '../../../../src/server/testing/transaction-script.ts'
 import { shuffled } from '../../faults/cluster-faults.ts'
+import { requireQuiet } from '../../invariants/quiet.ts'
 import type { Feature } from '../../world/feature.ts'
 import type { World } from '../../world/world.ts'
 import { SCRUB_BUGS } from './bugs.ts'
@@ -35,7 +36,7 @@ export const scrub: Feature = {
   bugs: SCRUB_BUGS,
   isStandalone: true,
   counters: ['decayed leaders', 'decayed followers'],
-  create: (world) => ({ check: () => new DecayingCluster(world).run() }),
+  create: (world) => ({ checksQuiet: true, check: () => new DecayingCluster(world).run() }),
 }
 
 interface Decay {
@@ -68,6 +69,7 @@ class DecayingCluster {
       await this.#cluster.pass(2_000)
     }
     if (this.#world.problems.length === 0) await this.#readFromDisks()
+    if (this.#world.problems.length === 0) await requireQuiet(this.#world)
     for (const id of this.#cluster.up) await this.#cluster.stop(id)
   }
 

@@ -8,6 +8,7 @@ import { Producer } from '../../../../src/client/producer/producer.ts'
 import { ShutdownSequencer } from '../../../../src/peers/stop-order.ts'
 import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { FOUNDING_MACHINE_IDS, kafkaAddressOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
+import { requireQuiet } from '../../invariants/quiet.ts'
 import type { Feature } from '../../world/feature.ts'
 import { replaceMethod } from '../../world/replace.ts'
 
@@ -26,7 +27,15 @@ export const shards: Feature = {
       plant: () => replaceMethod(ShardNode.prototype, 'agreeOnStage', (_self, _original, [own]) => own),
     },
   ],
-  create: ({ simulation }) => ({ check: () => new Scenario(simulation).run() }),
+  create: (world) => ({
+    checksQuiet: true,
+    async check() {
+      const scenario = new Scenario(world.simulation)
+      await scenario.run()
+      await requireQuiet(world)
+      await scenario.shutDown()
+    },
+  }),
 }
 
 const SHARDS = 3
@@ -59,6 +68,9 @@ class Scenario {
       await step.call(this, one, chance.pick(this.#machines.filter((other) => other !== one)))
       await this.#check()
     }
+  }
+
+  async shutDown(): Promise<void> {
     await this.#finish('the shutdown of all', Promise.all(this.#machines.map(({ supervisor }) => supervisor.leave())))
   }
 

@@ -11,6 +11,7 @@ import { IDENTITY_BUGS } from './identity.ts'
 import { SNAPSHOT_INSTALL_BUGS } from './installs.ts'
 import { FEATURE_LEVEL_BUGS } from './levels.ts'
 import { MEMORY_BUGS } from './memory.ts'
+import { RESTLESS_BUGS } from './restless.ts'
 import { SEQUENCE_BUGS } from './sequences.ts'
 import { SHUTDOWN_BUGS } from './shutdown.ts'
 import { WIRE_BUGS } from './wire.ts'
@@ -29,4 +30,5 @@ export const REPLICATION_BUGS: readonly Bug[] = [
   ...SHUTDOWN_BUGS,
   ...DNS_BUGS,
   ...MEMORY_BUGS,
+  ...RESTLESS_BUGS,
 ]

@@ -1,0 +1,103 @@
+// Gives the nodes a finite CPU, and charges it for their work on partitions. The charges are patched into the classes of a replica, so
+// the product has no accounting code, a released build pays the same, and so does any new pass over all replicas.
+
+import { createRequire } from 'node:module'
+import path from 'node:path'
+import { CpuProfile } from '../../../../src/env/sim/cpu-profile.ts'
+import { SimDisk } from '../../../../src/env/sim/sim-disk.ts'
+import type { Raft } from '../../../../src/raft/raft.ts'
+import type { RaftGroup } from '../../../../src/replication/group/group.ts'
+import { ROOT } from '../../../../harness/paths.ts'
+import { releasedSources } from '../../../../harness/released/checkout.ts'
+import { replaceMethod } from '../../world/replace.ts'
+import type { World } from '../../world/world.ts'
+import { weightOf } from './plan.ts'
+
+/** The cost of one callback of the event loop. It is the only cost that is not multiplied by the weight of a partition. */
+const TASK_MS = 0.02
+/**
+ * The costs in microseconds. They are fitted to the duration of this profile's steps on three real nodes of release 0.3.0 that share
+ * two cores, so they include garbage collection, the thread pool and the wait for a core.
+ */
+const COST_US = {
+  /** Turning from one replica to another. */
+  visit: 0.4,
+  step: 8,
+  /** A Raft step that handles a message or an append, with its encoding and its journal record. */
+  message: 60,
+  /** Building the objects of a replica. */
+  start: 450,
+  /** An operation on a replica's files. */
+  file: 75,
+  /** Encoding or decoding one byte for a socket or a checkpoint. */
+  byte: 0.02,
+}
+
+/** The classes that have one instance for each replica, and their files. */
+const REPLICA_CLASSES = {
+  RaftGroup: 'replication/group/group.ts',
+  RaftLog: 'replicated-log/raft-log.ts',
+  Partition: 'partition/partition.ts',
+  Log: 'storage/log/log.ts',
+}
+
+type Charge = (cause: string, microseconds: number) => void
+
+/** Returns a class of the build that the nodes run. The module is loaded synchronously, because features are created that way. */
+function classOf<T>({ plan: { release } }: World, name: string, file: string): T {
+  const sources = release === undefined ? path.join(ROOT, 'src') : releasedSources(release)
+  return (createRequire(import.meta.url)(path.join(sources, file)) as Record<string, T>)[name]!
+}
+
+export const groupClassOf = (world: World): typeof RaftGroup => classOf(world, 'RaftGroup', REPLICA_CLASSES.RaftGroup)
+
+/** Returns the CPU profile of each node, by id. */
+export function limitCpus(world: World): ReadonlyMap<number, CpuProfile> {
+  const msPerUs = weightOf(world.spec) / 1000
+  const charge: Charge = (cause, microseconds) => world.simulation.chargeCpu(cause, microseconds * msPerUs)
+  for (const [name, file] of Object.entries(REPLICA_CLASSES)) {
+    world.instrument(...chargeVisits(classOf(world, name, file), charge))
+  }
+  world.instrument(
+    replaceMethod(classOf<typeof Raft>(world, 'Raft', 'raft/raft.ts').prototype, 'step', (_raft, step, [event]) => {
+      const isMessage = event.kind === 'message' || event.kind === 'appended'
+      const cause = event.kind === 'message' ? `${event.message.kind} messages` : `${event.kind} steps`
+      charge(cause, isMessage ? COST_US.message : COST_US.step)
+      return step(event)
+    }),
+    replaceMethod(groupClassOf(world).prototype, 'start', (_group, start) => {
+      charge('replica starts', COST_US.start)
+      start()
+    }),
+    replaceMethod(SimDisk.prototype, 'perform', (_disk, perform, [operation]) => {
+      if (operation.path.includes('/logs/')) charge('replica files', COST_US.file)
+      else if (operation.path.includes('/checkpoint')) charge('checkpoints', (operation.bytes ?? 0) * COST_US.byte)
+      return perform(operation)
+    }),
+  )
+  const profiles = new Map<number, CpuProfile>()
+  for (const { id, host } of world.cluster.machines) {
+    host.cpu = { taskMs: TASK_MS, socketByteMs: COST_US.byte * msPerUs, profile: new CpuProfile() }
+    profiles.set(id, host.cpu.profile)
+  }
+  return profiles
+}
+
+/** Charges a visit whenever a method or getter is called on another instance than the previous one. Returns the undo functions. */
+function chargeVisits({ name, prototype }: new () => object, charge: Charge): (() => void)[] {
+  const last: { instance?: object } = {}
+  const members = Object.entries(Object.getOwnPropertyDescriptors(prototype as object))
+  return members.flatMap(([member, descriptor]) => {
+    const kind = descriptor.get === undefined ? 'value' : 'get'
+    const original: unknown = Reflect.get(descriptor, kind)
+    if (member === 'constructor' || typeof original !== 'function') return []
+    const cause = `${name}.${member}`
+    function visit(this: object, ...args: unknown[]): unknown {
+      if (last.instance !== this) charge(cause, COST_US.visit)
+      last.instance = this
+      return Reflect.apply(original as () => unknown, this, args)
+    }
+    Object.defineProperty(prototype, member, { ...descriptor, [kind]: visit })
+    return () => void Object.defineProperty(prototype, member, descriptor)
+  })
+}

@@ -1,0 +1,29 @@
+// Scales the product's limits that count partitions, such as the elections in one turn. A simulated partition stands for many, so a turn
+// of 50 would otherwise cost as much as one of several thousand.
+
+import { LOG_CHANGES } from '../../../../src/broker/partitions.ts'
+import { type Release, RELEASE_0_3 } from '../../../../harness/released/releases.ts'
+
+/** Every member of these objects is a number of partitions. */
+const COUNTS: readonly Record<string, number>[] = [LOG_CHANGES]
+
+/** Divides the limits of today's build by the weight of a partition. Returns a function that restores them. */
+export function scaleLimits(weight: number): () => void {
+  const before = COUNTS.map((limits) => ({ ...limits }))
+  for (const limits of COUNTS) {
+    for (const [name, count] of Object.entries(limits)) limits[name] = Math.max(1, Math.round(count / weight))
+  }
+  return () => COUNTS.forEach((limits, i) => Object.assign(limits, before[i]))
+}
+
+/** Release 0.3.0, with its limits divided by about 100. */
+export const SCALED_RELEASE: Release = {
+  ...RELEASE_0_3,
+  edits: [
+    ['broker/partitions.ts', '{ begunPerTurn: 50, underWay: 2000 }', '{ begunPerTurn: 1, underWay: 20 }'],
+    ['broker/housekeeping.ts', 'PARTITIONS_PER_TURN = 200', 'PARTITIONS_PER_TURN = 2'],
+    ['broker/leader-balancer.ts', 'CONCURRENT_TRANSFERS_MAX = 4', 'CONCURRENT_TRANSFERS_MAX = 1'],
+    ['replication/group-scheduler.ts', 'WOKEN_PER_TICK_MAX = 64', 'WOKEN_PER_TICK_MAX = 1'],
+    ['replication/leader/leader-transfers.ts', 'CONCURRENT_TRANSFERS_MAX = 64', 'CONCURRENT_TRANSFERS_MAX = 1'],
+  ],
+}
