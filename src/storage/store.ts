@@ -222,6 +222,8 @@ export interface StoredLog {
    * working. The range shrinks when its offsets are removed from the log, and `repair` fixes the rest.
    */
   readonly damage: DamagedRange | undefined
+  /** All damaged ranges, ascending. Each lies in a segment of its own. */
+  readonly damagedRanges: readonly DamagedRange[]
   /** The end of the highest damaged range, or 0 if there is none. */
   readonly damagedTo: Offset
   /** Whether some of the damage comes from failed reads (EIO). Those bytes may be intact, which `reread` finds out. */
@@ -231,16 +233,21 @@ export interface StoredLog {
    * wrong. It must not run during a `repair`.
    */
   reread(): Promise<void>
+  /**
+   * Reads the log's segments past the page cache, and records any damage. Resolves to false if it finds some, or if the log is
+   * truncated or closed meanwhile.
+   */
+  verify(): Promise<boolean>
   /** Calls the listener for each damaged range found from now on, and again if a range turns out larger. It must not throw. */
   onDamage(listener: (damage: DamagedRange) => void): void
   /**
-   * Replaces the damaged range with whole batches from another replica, over one or more sequential calls. The first call starts at
-   * `damage.from`, or where the leader's batches begin if that is not above the local start. Each further call starts at the offset
-   * that the previous one resolved with, and the last must end exactly at `damage.to`. The bytes must not change until the call
-   * resolves.
+   * Replaces one of the `damagedRanges` with whole batches from another replica, over one or more sequential calls. The first call
+   * starts at the range's `from`, or where the leader's batches begin if that is not above the local start. Each further call starts
+   * at the offset that the previous one resolved with, and the last must end exactly at `to`. The bytes must not change until the
+   * call resolves.
    *
-   * A result of `damage.to` means that the repair is durable and has been read back, and `damage` is the next range or undefined. A
-   * result of `damage.from` means that the log changed, and the repair must restart.
+   * A result of `to` means that the repair is durable and has been read back. A result of `from` means that the log changed, and the
+   * repair must restart.
    *
    * It must also restart after a StoreError: `corrupt` (wrong epoch or CRC, or more of the segment is lost), `storage-full` or
    * `closed`. An `UnreadableError` means that the disk failed during the repair.
@@ -267,14 +274,14 @@ export interface StoredLog {
   readonly txnIndex: TxnIndexStore
 }
 
-/** The files of a log's aborted-transaction index, which can be rebuilt from the log. No call rejects because of a full or failing disk. */
+/** The files of a log's aborted-transaction index, which can be rebuilt from the log. No write rejects because of a full or failing disk. */
 export interface TxnIndexStore {
   /**
    * Increases with every `discard`. A snapshot install or a repair discards the index, because it may restore records that compaction
    * had removed.
    */
   readonly generation: number
-  /** Resolves to undefined if the checkpoint is missing or unreadable. */
+  /** Resolves to undefined if the file is missing, and fails with `UnreadableError` after an I/O error. So does `readFile`. */
   readCheckpoint(): Promise<Uint8Array | undefined>
   readFile(base: Offset): Promise<Uint8Array | undefined>
   /** Resolves to whether the update is durable. An update from an earlier generation is not written. */

@@ -6,6 +6,7 @@ import type { Prng } from './prng.ts'
 export type FaultyOperation =
   | 'open'
   | 'list'
+  | 'freeBytes'
   | 'read'
   | 'write'
   | 'sync'

@@ -16,7 +16,8 @@ import * as header from '../../records/batch-header.ts'
 import { isTransactionalOrControlAt, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { StoreError } from '../../storage/store.ts'
+import { UNREADABLE_LOST_MS, UNREADABLE_REPAIR_MS } from '../../storage/recovery/unreadable.ts'
+import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { runWithLimiter } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import { readBatchesUnlessDeleted } from '../producers/snapshot-store.ts'
@@ -62,8 +63,12 @@ export class AbortedTxnIndex {
   #loading: Promise<void> = Promise.resolve()
   /** Monotonic time at which the last load failed. */
   #failedAtMs: number | undefined
+  /** The monotonic times of the first and the latest read error, in the latest series of them. */
+  #readErrors: { readonly firstMs: number; lastMs: number } | undefined
   /** True once the log has had a transaction. Until then no index files are written. */
   #isUsed = false
+  /** True while a load ignores the files, because one stays unreadable. It overwrites them only once it has read the whole log. */
+  #skipsFiles = false
   #isSaveDue = false
   /** A checkpoint taken at the log end, to be written once that position is committed. */
   #pending: (TxnIndexCheckpoint & AbortedTxnListSnapshot) | undefined
@@ -106,6 +111,7 @@ export class AbortedTxnIndex {
     this.#loading = runWithLimiter(rebuilds, () => this.#rebuild(list)).catch((error: unknown) => {
       if (list !== this.#list) return
       this.#reset()
+      this.#skipsFiles = false
       this.#failedAtMs = clock.monotonicMs()
       logger.error('the aborted index could not be rebuilt from the log', { error: stackOfError(error) })
     })
@@ -121,8 +127,12 @@ export class AbortedTxnIndex {
     return found.catch((error: unknown) => {
       // If the log start has passed the file, it was deleted rather than damaged, so throw the range error instead of rebuilding.
       this.#checkCovers(list, from, to)
+      const isUnreadable = error instanceof UnreadableError
+      if (isUnreadable && !this.#noteReadError()) throw error
       this.#options.logger.warn('the aborted index is rebuilt', { error: stackOfError(error) })
-      void this.#log.txnIndex.discard()
+      this.#skipsFiles = isUnreadable
+      if (isUnreadable) this.#reset()
+      else void this.#log.txnIndex.discard()
       void this.load()
       throw error
     })
@@ -215,6 +225,7 @@ export class AbortedTxnIndex {
 
   #finishLoad(): void {
     this.#status = 'loaded'
+    this.#skipsFiles = false
     this.#failedAtMs = undefined
     this.#options.onLoaded()
   }
@@ -224,7 +235,7 @@ export class AbortedTxnIndex {
     if (list !== this.#list) return
     this.#generation = log.txnIndex.generation
     const { tombstonesRemovedBelow } = log
-    const checkpoint = await this.#restore(list)
+    const checkpoint = await this.#restoreIfReadable(list)
     if (list !== this.#list) return
     this.#isUsed = true
     this.#isSaveDue = checkpoint === undefined
@@ -255,6 +266,27 @@ export class AbortedTxnIndex {
     if (!isLoaded || state.ledger.lastMarkerOffset >= this.#log.localStart) return
     for (const open of state.ledger.allOpen()) this.#open.set(open.producerId, open.firstOffset)
     this.#next = this.#log.logEnd.offset
+  }
+
+  async #restoreIfReadable(list: AbortedTxnList): Promise<TxnIndexCheckpoint | undefined> {
+    if (this.#skipsFiles) return undefined
+    try {
+      return await this.#restore(list)
+    } catch (error) {
+      if (!(error instanceof UnreadableError) || list !== this.#list || !this.#noteReadError()) throw error
+      this.#skipsFiles = true
+      return undefined
+    }
+  }
+
+  /** Returns true once reads of the files have failed for so long that a bad sector is likelier than an outage (law R5). */
+  #noteReadError(): boolean {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (this.#readErrors === undefined || nowMs - this.#readErrors.lastMs > UNREADABLE_LOST_MS) {
+      this.#readErrors = { firstMs: nowMs, lastMs: nowMs }
+    }
+    this.#readErrors.lastMs = nowMs
+    return nowMs - this.#readErrors.firstMs >= UNREADABLE_REPAIR_MS
   }
 
   async #restore(list: AbortedTxnList): Promise<TxnIndexCheckpoint | undefined> {
@@ -307,7 +339,7 @@ export class AbortedTxnIndex {
   /** Saves a checkpoint if one is due. The write waits until its position is committed, so that no truncation can invalidate the files. */
   #save(): void {
     const log = this.#log
-    if (this.#isSaving) return
+    if (this.#isSaving || this.#skipsFiles) return
     if (this.#pending === undefined && this.#isSaveDue && this.#next > log.logStart) {
       const at = { epoch: log.epochs.epochAt(asOffset(this.#next - 1)), offset: this.#next }
       this.#pending = { at, open: new Map(this.#open), ...this.#list.image() }

@@ -10,7 +10,7 @@ import { Limiter } from '../../env/limiter.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { StoreError } from '../../storage/store.ts'
+import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
 import { batchOf, createPartitionFixture, NOW_MS } from '../testing/fixture.ts'
 import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
@@ -246,6 +246,37 @@ test('while the memory for aborted indexes is full, files end early and are read
   const restarted = createPartitionFixture({ log }).partition
   await restarted.stable.load()
   assert.equal((await fetchCommitted(restarted, 0)).aborted?.length, 1_000)
+})
+
+test('a read error discards no index file, and one that stays unreadable is replaced only by a complete rebuild', async () => {
+  const { log, clock, partition } = createPartitionFixture()
+  log.autoCommit = false
+  const [data, abort] = [dataBatch(1, 'x'.repeat(20)), markerBatch(1, false)]
+  for (let i = 0; i <= TXNINDEX_ENTRIES_MAX; i++) log.append(Buffer.concat([data, abort]))
+  log.commit()
+  for (let i = 0; i < 3; i++) await turn().then(() => partition.checkpoint())
+  const { checkpoint } = log.txnIndex
+  const fetched = async () => {
+    const { error } = await fetchCommitted(partition, 0, 1)
+    await partition.stable.load()
+    return error
+  }
+  log.txnIndex.readFile = () => Promise.reject(new UnreadableError('EIO'))
+  for (let i = 0; i < 2; i++) assert.equal(await fetched(), ErrorCode.KAFKA_STORAGE_ERROR)
+
+  const read = log.read.bind(log)
+  log.read = (request) => {
+    if (request.from >= TXNINDEX_ENTRIES_MAX) throw new UnreadableError('EIO')
+    return read({ ...request, maxBytes: Math.min(request.maxBytes, 50_000) })
+  }
+  await clock.advance(30_000)
+  await fetched()
+  assert.equal(log.txnIndex.checkpoint, checkpoint)
+
+  log.read = read
+  await clock.advance(1_000)
+  await partition.stable.load()
+  assert.equal((await fetchCommitted(partition, 2, 1)).aborted?.[0]?.lastOffset, 3)
 })
 
 test('markers and aborted records do not count as lag', async () => {

@@ -20,7 +20,7 @@ import type { Lane } from '../../peers/transport/transport.ts'
 
 export interface RaftGroupServices {
   readonly nodeId: NodeId
-  readonly store: Pick<Store, 'admits' | 'directoryId' | 'flush' | 'level'>
+  readonly store: Pick<Store, 'admits' | 'directoryId' | 'level'>
   readonly clock: Clock
   readonly random: Random
   readonly timing: RaftTiming

@@ -5,9 +5,9 @@ import type { StoredLog } from '../../storage/store.ts'
 import type { RaftGroupServices } from './group-services.ts'
 
 export interface LogStartTrackerOptions {
-  readonly node: Pick<RaftGroupServices, 'store' | 'failed'>
+  readonly node: Pick<RaftGroupServices, 'failed'>
   readonly group: LogId
-  readonly stored: Pick<StoredLog, 'logStart'>
+  readonly stored: Pick<StoredLog, 'logStart' | 'settled'>
   /** Returns the log start that a majority has reached, given this replica's own. */
   readonly onMajority: (own: Offset) => Offset
   /** Called when `durable` has advanced. */
@@ -34,11 +34,11 @@ export class LogStartTracker {
     return this.#durable
   }
 
-  /** Call this when the stored log's start has moved. Updates `durable` after the next flush. */
+  /** Call this when the stored log's start has moved. Updates `durable` once the move is durable. */
   moved(): void {
     const { node, group, stored, onDurable } = this.#options
     const { logStart } = stored
-    const durable = node.store.flush().then(() => {
+    const durable = stored.settled().then(() => {
       this.#durable = logStart
       onDurable()
       this.settle()

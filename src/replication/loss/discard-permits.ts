@@ -1,8 +1,10 @@
 // Lets damaged replicas discard their logs, one at a time (law R5). A replica that discards its log becomes a suspect, and two suspects
-// of three could never be healed. The leader first reads its own log, because the discarded one may hold the last intact copy of a batch.
+// of three could never be healed. The leader first verifies its own log on disk, because the discarded one may hold the last intact copy of a batch.
 
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
+import { NO_EPOCH } from '../../base/epoch-table.ts'
+import type { Position } from '../../base/position.ts'
 import type { Timers } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -11,7 +13,7 @@ import { jsonBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
 import { json } from '../../protocol/json.ts'
 import type { Progress } from '../../raft/progress.ts'
-import { type StoredLog, StoreError } from '../../storage/store.ts'
+import type { StoredLog } from '../../storage/store.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { mayDiscardReplicaLog } from './spare.ts'
 
@@ -26,7 +28,10 @@ export const DISCARD_PERMIT_RPC = defineRpc({
   response: jsonBody(json.oneOf(...ANSWERS)),
 })
 
-const READ_BYTES = 1024 * 1024
+/** How long, and how often, a request waits for the other voters to reach the commit position. It must end within the RPC's timeout. */
+const CATCH_UP_WAIT_MS = 50
+const CATCH_UP_WAITS_MAX = 40
+const EMPTY_LOG: Position = { epoch: NO_EPOCH, offset: asOffset(0) }
 /** How long a verification of the leader's log counts. */
 const VERIFIED_MS = 10_000
 /** After this many requests were refused because of a permit that seems unused, the leader ends its term, which voids the permit. */
@@ -55,17 +60,31 @@ export class DiscardPermits {
 
   constructor(options: DiscardPermitsOptions) {
     this.#options = options
-    DISCARD_PERMIT_RPC.serve(options.calls, ({ log, term }, from) => {
-      const group = options.groupOf(log)
-      return group?.raft.term === term ? this.request(group, from) : 'refused'
-    })
+    DISCARD_PERMIT_RPC.serve(options.calls, ({ log, term }, from) => this.answer(log, term, from))
   }
 
-  request(group: RaftGroup, from: NodeId, { verifiesLog = true } = {}): DiscardAnswer {
+  /**
+   * Under steady load some voter always lags behind the latest commit. So the other voters must reach the commit position of the
+   * request's arrival, by which time the caller had stopped acknowledging.
+   */
+  async answer(log: LogId, term: LeaderEpoch, from: NodeId): Promise<DiscardAnswer> {
+    const { groupOf, timers, closing } = this.#options
+    const group = groupOf(log)
+    if (group === undefined) return 'refused'
+    const { commit } = group.raft
+    const isOnlyLagging = (): boolean =>
+      mayDiscardReplicaLog(group, from, EMPTY_LOG) && !mayDiscardReplicaLog(group, from, commit)
+    for (let waits = 0; waits < CATCH_UP_WAITS_MAX && isOnlyLagging(); waits++) {
+      await sleepFor(timers, CATCH_UP_WAIT_MS, closing)
+    }
+    return groupOf(log) === group && group.raft.term === term ? this.request(group, from, { commit }) : 'refused'
+  }
+
+  request(group: RaftGroup, from: NodeId, { verifiesLog = true, commit = group.raft.commit } = {}): DiscardAnswer {
     const { raft, stored } = group
     const progress = raft.followers.get(from)
     const isIntact = stored.damage === undefined && !group.needsSnapshot
-    if (progress === undefined || !isIntact || !mayDiscardReplicaLog(group, from)) return 'refused'
+    if (progress === undefined || !isIntact || !mayDiscardReplicaLog(group, from, commit)) return 'refused'
     const permits = this.#permitsOf(group)
     if (this.#isHeldByOther(group, from)) {
       if (++permits.permit!.refusals % REFUSALS_MAX === 0) this.#options.handOver(group)
@@ -97,25 +116,8 @@ export class DiscardPermits {
     const { timers, closing } = this.#options
     const verification = { isPassed: false }
     permits.verification = verification
-    verification.isPassed = await this.#verifications.within(() => isReadable(stored))
+    verification.isPassed = await this.#verifications.within(() => stored.verify())
     await sleepFor(timers, VERIFIED_MS, closing)
     permits.verification = undefined
-  }
-}
-
-/** Reads the whole local log. The log records any damage that this finds. */
-async function isReadable(stored: StoredLog): Promise<boolean> {
-  const below = stored.end.offset
-  try {
-    for (let next = 0; Math.max(next, stored.localStart) < below;) {
-      const read = await stored.read({ from: asOffset(Math.max(next, stored.localStart)), below, maxBytes: READ_BYTES })
-      read.release?.()
-      if (read.bytes === 0) return false
-      next = read.next
-    }
-    return true
-  } catch (error) {
-    if (error instanceof StoreError) return false
-    throw error
   }
 }

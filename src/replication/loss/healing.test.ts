@@ -8,7 +8,7 @@ import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
-import { StoreError } from '../../storage/store.ts'
+import { StoreError, UnreadableError } from '../../storage/store.ts'
 import { CallError, type RawRpcHandler } from '../../peers/rpc.ts'
 import { tieredDamageEndOffset, ReplicaRepairer } from './healing.ts'
 import { RpcMethodId } from '../../peers/methods.ts'
@@ -188,6 +188,51 @@ test('repair waits for a remote leader, and a damaged leader transfers its leade
   await leader.heal()
   await leader.retry()
   assert.deepEqual([leader.asked, leader.handedOver], [[], 2])
+})
+
+/** A follower with three damaged ranges of one record each. `repair` decides what becomes of the one at an offset. */
+function thriceSick(repair: (from: number) => void = () => {}) {
+  const ward = sick()
+  const { log } = ward.group
+  const left = new Set([1, 3, 5])
+  const ranges = () => [...left].map((from) => ({ from, to: from + 1 }))
+  Object.defineProperties(log, {
+    damagedRanges: { get: ranges },
+    damage: { get: () => ranges()[0], set: () => left.clear() },
+  })
+  log.repair = async (_, [batch]) => {
+    repair(batch!.baseOffset)
+    left.delete(batch!.baseOffset)
+    return asOffset(batch!.baseOffset + 1)
+  }
+  const askedFrom = (): number => parseInt(ward.asked.at(-1)!)
+  ward.answer = () => records(askedFrom())
+  const run = async (retries: number): Promise<number[]> => {
+    await ward.heal()
+    for (let i = 0; i < retries; i++) await ward.retry()
+    return [...left]
+  }
+  return { ward, askedFrom, run }
+}
+
+test('a range that no replica can supply does not keep later ones from being repaired', async () => {
+  const { ward, askedFrom, run } = thriceSick()
+  ward.answer = () => (askedFrom() === 1 ? records() : records(askedFrom()))
+  assert.deepEqual(await run(5), [1])
+})
+
+test('neither do ranges in whose repair the disk fails', async () => {
+  const { run } = thriceSick((from) => {
+    if (from < 5) throw new UnreadableError('EIO')
+  })
+  assert.deepEqual(await run(75), [1, 3])
+})
+
+test('a replica that does not respond is not asked for the other ranges', async () => {
+  const { ward, run } = thriceSick()
+  ward.answer = () => (ward.asked.at(-1)!.endsWith('2') ? Promise.reject(new CallError('gone')) : records())
+  await run(4)
+  assert.deepEqual(ward.asked.slice(-4), ['1 to 2 of 2', '1 to 2 of 3', '3 to 4 of 3', '5 to 6 of 3'])
 })
 
 const FRUITLESS: Readonly<Record<string, (ward: Ward) => void>> = {

@@ -20,7 +20,7 @@ import type { Env, Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import { batchBytesAt, lastOffsetAt, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
-import { type StoredLog, UnreadableError } from '../../storage/store.ts'
+import { type DamagedRange, type StoredLog, UnreadableError } from '../../storage/store.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { sleepFor } from '../../env/retry.ts'
 import { defineRpc, type PeerBuild } from '../../peers/define-rpc.ts'
@@ -56,6 +56,15 @@ export interface ReplicaRepairerOptions {
   readonly handOver: (group: RaftGroup, allowed?: (node: NodeId) => boolean) => void
   /** Ends the process. */
   readonly failed: (what: string, error: unknown) => void
+}
+
+/** One round of requests for a replica's damaged ranges. */
+interface RepairAttempt {
+  readonly group: RaftGroup
+  readonly repair: ReplicaRepair
+  /** The replicas to ask, in order. One that fails to respond is removed, so that its timeout is not repeated for each range. */
+  readonly sources: Set<NodeId>
+  hasAskedForPermit: boolean
 }
 
 /** The highest position that a log may acknowledge: its durable end, or the last position before any damage. */
@@ -185,14 +194,18 @@ export class ReplicaRepairer {
     return this.#damaged.has(group) && this.#options.groupOf(group.id) === group
   }
 
-  /** Fetches the damaged range from the leader or, when that is due, from any voter. Returns true if it made progress. */
+  /**
+   * Fetches the lowest damaged range from the leader or, when that is due, every range from any voter. Returns true if it made
+   * progress.
+   */
   async #fetchFromAny(group: RaftGroup, repair: ReplicaRepair, leader: NodeId | undefined): Promise<boolean> {
     const { raft, stored } = group
     const asksAll = stored.damage !== undefined && repair.pacing.takeWiderSearch()
     const others = asksAll ? raft.voters.nodes.filter((node) => node !== raft.self && node !== leader) : []
-    const sources = leader === undefined ? others : [leader, ...others]
-    if (sources.length === 0) return false
-    if (await this.#fetches.within(() => this.#fetchRange(group, repair, sources))) return true
+    const sources = new Set(leader === undefined ? others : [leader, ...others])
+    if (sources.size === 0) return false
+    const attempt = { group, repair, sources, hasAskedForPermit: false }
+    if (await this.#fetches.within(() => this.#fetchRanges(attempt, asksAll))) return true
     if (!asksAll || !this.#isUnderRepair(group)) return false
     if (repair.stuck()) {
       const fields = { event: 'damage', log: group.id, from: stored.damage?.from, to: stored.damage?.to }
@@ -202,37 +215,52 @@ export class ReplicaRepairer {
     return false
   }
 
-  async #fetchRange(group: RaftGroup, repair: ReplicaRepair, sources: readonly NodeId[]): Promise<boolean> {
+  async #fetchRanges(attempt: RepairAttempt, triesAll: boolean): Promise<boolean> {
+    const { group, repair } = attempt
     const { stored } = group
     // The disk may have returned while this replica waited for its turn.
     if (stored.isUnreadable) await this.#reread(group)
-    const { damage } = stored
-    if (damage === undefined) return true
+    if (stored.damage === undefined) return true
+    const { withholdsAcks } = repair
+    let hasProgressed = false
+    for (const range of triesAll ? repair.inTurn(stored.damagedRanges) : [stored.damage]) {
+      try {
+        if (await this.#fetchRange(attempt, range)) hasProgressed = true
+      } catch (error) {
+        this.#warnNotYet(group, error)
+        if (error instanceof UnreadableError) {
+          repair.pacing.readBackFailed()
+          if (triesAll) repair.resumeAfter(range)
+          break
+        }
+      }
+      if (!this.#isUnderRepair(group)) return false
+      if (stored.damage === undefined) return true
+      // The second request for a permit must follow a wait (`#discard`).
+      if (repair.withholdsAcks && !withholdsAcks) return false
+    }
+    return hasProgressed
+  }
+
+  /** Returns true if the range was repaired. */
+  async #fetchRange(attempt: RepairAttempt, range: DamagedRange): Promise<boolean> {
+    const { stored } = attempt.group
     // Skip damage below the local start. The leader may no longer have those records, and the damage disappears when its segment is
     // deleted.
-    let from = asOffset(Math.max(damage.from, stored.localStart))
-    try {
-      while (from < damage.to) {
-        const bytes = await this.#fetchPiece(group, repair, { from, to: damage.to, sources })
-        if (bytes === undefined) return this.#isUnderRepair(group) && stored.damage === undefined
-        const next = await stored.repair(bytes, summarizeBatches(bytes))
-        if (next <= from) return false
-        from = next
-      }
-      return true
-    } catch (error) {
-      if (error instanceof UnreadableError) repair.pacing.readBackFailed()
-      this.#warnNotYet(group, error)
-      return false
+    let from = asOffset(Math.max(range.from, stored.localStart))
+    while (from < range.to) {
+      const bytes = await this.#fetchPiece(attempt, { from, to: range.to })
+      if (bytes === undefined) return false
+      const next = await stored.repair(bytes, summarizeBatches(bytes))
+      if (next <= from) return false
+      from = next
     }
+    return true
   }
 
   /** Returns the first usable batches that a source has. It may discard the log instead. */
-  async #fetchPiece(
-    group: RaftGroup,
-    repair: ReplicaRepair,
-    { from, to, sources }: { readonly from: Offset; readonly to: Offset; readonly sources: readonly NodeId[] },
-  ): Promise<Uint8Array | undefined> {
+  async #fetchPiece(attempt: RepairAttempt, { from, to }: DamagedRange): Promise<Uint8Array | undefined> {
+    const { group, repair, sources } = attempt
     const { id, raft, stored } = group
     for (const source of sources) {
       const { term } = raft
@@ -240,15 +268,20 @@ export class ReplicaRepairer {
         (error: unknown) => (source === raft.leader ? this.#warnNotYet(group, error) : undefined),
       )
       if (!this.#isUnderRepair(group) || stored.damage === undefined) return undefined
-      if (answer === undefined) continue
+      if (answer === undefined) {
+        sources.delete(source)
+        continue
+      }
       repair.heard(source, answer)
       const isLeader = source === raft.leader && term === raft.term
       if (answer.elsewhere) {
-        // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete instead
-        // (`tieredDamageEndOffset`).
-        await this.#askForSnapshot(group, source)
+        // The range is only in tiered storage. Request an install, which tells this replica up to where it can delete its lowest range
+        // instead (`tieredDamageEndOffset`).
+        if (from < stored.damage.to) await this.#askForSnapshot(group, source)
       } else if (answer.tombstonesRemovedBelow > from || stored.tombstonesRemovedBelow > to) {
-        if (isLeader && repair.pacing.mayDiscard && (await this.#discard(group, repair, answer))) return undefined
+        if (!isLeader || !repair.pacing.mayDiscard || attempt.hasAskedForPermit) continue
+        attempt.hasAskedForPermit = true
+        if (await this.#discard(group, repair, answer)) return undefined
       } else if (answer.bytes.length > 0 && (isLeader || hasOwnEpochs(stored, answer.bytes))) {
         return answer.bytes
       }

@@ -3,6 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { RepairState } from '../../base/scrub-terms.ts'
+import type { DamagedRange } from '../../storage/store.ts'
 import type { RaftGroup } from '../group/group.ts'
 import type { DiscardAnswer } from './discard-permits.ts'
 import type { FetchRangeResponse } from './fetch-range.ts'
@@ -25,6 +26,8 @@ export class ReplicaRepair {
   #wasStuck = false
   /** The log end offset at which all voters first turned out to be corrupt. */
   #strandedAt: number | undefined
+  /** The end of the range in whose repair the disk last failed. */
+  #failedBelow = 0
   /** Set while the replica is about to discard its log, so that no new commit relies on its copy. */
   withholdsAcks = false
 
@@ -36,6 +39,16 @@ export class ReplicaRepair {
     const { idleMs } = this.pacing
     if (this.#isStranded && idleMs >= UNREPAIRABLE_MS) return 'unrepairable'
     return idleMs >= WAITING_MS && this.#permit !== 'verifying' ? 'waiting' : 'repairing'
+  }
+
+  /** The order in which to repair the ascending ranges. A failure of the disk ends an attempt, so the next begins after that range. */
+  inTurn(ranges: readonly DamagedRange[]): DamagedRange[] {
+    const isLater = ({ from }: DamagedRange): boolean => from >= this.#failedBelow
+    return [...ranges.filter(isLater), ...ranges.filter((range) => !isLater(range))]
+  }
+
+  resumeAfter({ to }: DamagedRange): void {
+    this.#failedBelow = to
   }
 
   isCorrupt(node: NodeId): boolean {

@@ -1,7 +1,7 @@
 // Decides when a group can remove tombstones (law R10), and when a damaged replica may discard its log and replicate it again (law R5).
 
 import { asOffset, type NodeId, type Offset } from '../../base/brand.ts'
-import { comparePositions } from '../../base/position.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { RaftGroup } from '../group/group.ts'
 
@@ -21,14 +21,18 @@ export function tombstoneRetentionOffset({ raft }: Pick<RaftGroup, 'raft'>): Off
 
 /**
  * Leader only. Whether this follower may discard its log, which requires that all other voters are intact, reachable and have all
- * committed records.
+ * records up to `commit`.
  */
-export function mayDiscardReplicaLog({ raft }: Pick<RaftGroup, 'raft'>, node: NodeId): boolean {
+export function mayDiscardReplicaLog(
+  { raft }: Pick<RaftGroup, 'raft'>,
+  node: NodeId,
+  commit: Position = raft.commit,
+): boolean {
   const { role, voters: voterSet } = raft
   if (role !== 'leader' || !hasQuorumWithout(voterSet, node)) return false
   for (const [other, { answered, suspect, match }] of raft.followers) {
     if (other === node || !voterSet.has(other)) continue
-    if (!answered || suspect || comparePositions(match, raft.commit) < 0) return false
+    if (!answered || suspect || comparePositions(match, commit) < 0) return false
   }
   return true
 }

@@ -86,6 +86,7 @@ export class RaftGroupHarness {
     this.level = level
     for (const peer of up) this.up.add(peer)
     this.log = new FakeLog(options, tell)
+    this.log.settled = () => new Promise<void>((resolve) => this.#flushes.push(resolve))
     this.group = new RaftGroup({
       node: this.#node(tell),
       stored: this.log,
@@ -121,7 +122,7 @@ export class RaftGroupHarness {
     this.log.sync()
   }
 
-  /** Resolves the store's pending flushes. Their callbacks run in the next turn. */
+  /** Resolves the log's pending `settled` calls. Their callbacks run in the next turn. */
   flush(): void {
     for (const resolve of this.#flushes.splice(0)) resolve()
   }
@@ -224,12 +225,7 @@ export class RaftGroupHarness {
   #node(tell: (what: string) => void): RaftGroupServices {
     return {
       nodeId: asNodeId(1),
-      store: {
-        admits: (bytes, priority) => this.admits(bytes, priority),
-        flush: () => new Promise<void>((resolve) => this.#flushes.push(resolve)),
-        level: this.level,
-        directoryId: 'd1',
-      },
+      store: { admits: (bytes, priority) => this.admits(bytes, priority), level: this.level, directoryId: 'd1' },
       throttle: this.throttle,
       remoteStarts: { ask: (_, __, range) => this.remoteStart(range) },
       established: () => {},

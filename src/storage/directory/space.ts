@@ -7,6 +7,7 @@
 import type { Disk } from '../../env/disk.ts'
 import type { Clock, LogFields, Logger, Timer, Timers } from '../../env/env.ts'
 import { areControlBatches } from '../../records/markers.ts'
+import { isDiskError } from '../files.ts'
 import type { JournalSlots } from '../journal/journal-slots.ts'
 import type { StoreOptions } from '../options.ts'
 import { StoreError, type LogPriority } from '../store.ts'
@@ -276,17 +277,22 @@ export class DiskSpaceManager {
   }
 
   #measure(): Promise<void> {
+    return (this.#measuring ??= this.#measureNow())
+  }
+
+  async #measureNow(): Promise<void> {
     const { disk, options, clock } = this.#deps
-    if (this.#measuring !== undefined) return this.#measuring
     const writtenBefore = this.#writtenBytes
-    this.#measuring = measureDiskSpace(disk, options).then((measured) => {
-      this.#measured = measured
-      this.#measuredMs = clock.monotonicMs()
+    try {
+      this.#measured = await measureDiskSpace(disk, options)
       this.#writtenBytes -= writtenBefore
-      this.#measuring = undefined
-      this.check()
-    })
-    return this.#measuring
+    } catch (error) {
+      // During an outage of network storage, go on with the last measurement, less what has been written since.
+      if (!isDiskError(error, 'EIO')) throw error
+    }
+    this.#measuredMs = clock.monotonicMs()
+    this.#measuring = undefined
+    this.check()
   }
 
   #schedule(): void {

@@ -8,7 +8,7 @@ import type { Host, Logger } from '../../env/env.ts'
 import { isDiskError, readFileIfExists, unlinkIfExists, writeFileAtomically } from '../files.ts'
 import { listIfExists } from '../segments/log-files.ts'
 import { TXNINDEX_CHECKPOINT, txnIndexName } from '../segments/segment-files.ts'
-import type { TxnIndexStore, TxnIndexUpdate } from '../store.ts'
+import { type TxnIndexStore, type TxnIndexUpdate, UnreadableError } from '../store.ts'
 
 export interface TxnIndexFilesOptions {
   readonly disk: Disk
@@ -91,6 +91,7 @@ export class TxnIndexFiles implements TxnIndexStore {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       logger.warn('an index file could not be read', { directory, name, why: error.code })
+      if (error.code === 'EIO') throw new UnreadableError(`${directory}/${name} can't be read`)
       return undefined
     }
   }

@@ -11,6 +11,7 @@ import type { ReadAheadCache } from '../cache/read-ahead.ts'
 import { findWrongEpoch, type SegmentReadResult, type SequentialReadPosition } from '../segments/read-batches.ts'
 import { isDiskError } from '../files.ts'
 import { isSegmentDamageError, type SegmentReader } from '../segments/segment-reader.ts'
+import { isGone, watchSegment } from '../segments/segment-watch.ts'
 import type { SegmentDamage, SegmentToVerify } from '../recovery/find-damage.ts'
 import { StoreError, type ReadRequest, type SegmentInfo, type LogReadResult, UnreadableError } from '../store.ts'
 
@@ -187,6 +188,30 @@ export class LogReadPath {
     if (isStale()) return
     if (found === undefined) log.damages.healed(segment.baseOffset)
     else log.damages.report(found, log.cleanBelow)
+  }
+
+  /** See `StoredLog.verify`. */
+  async verify(log: Log): Promise<boolean> {
+    const { fileEnd } = log.state
+    for (let next = 0; !log.lifecycle.isClosed;) {
+      const from = Math.max(next, log.localStart)
+      const segment = segmentAt(log.state.segments, asOffset(from))
+      if (segment === undefined || from >= fileEnd) return true
+      const swap = log.files.swapOf(segment.baseOffset)
+      if (swap !== undefined) await swap
+      const isUnchanged = watchSegment(log, segment)
+      const expected = segmentToVerify(log, segment)
+      const found = await this.#reader.findDamageOnDisk(log.path, expected)
+      // Retention or compaction has removed the segment, so go on with the one that now holds the offset.
+      if (isGone(log, segment)) continue
+      if (found !== undefined && found.to > log.localStart) {
+        if (isUnchanged()) log.damages.report(found, log.cleanBelow)
+        return false
+      }
+      if (log.cleanBelow < expected.end) return false
+      next = expected.end
+    }
+    return false
   }
 
   forget(log: Log): void {

@@ -255,6 +255,10 @@ export class Log implements StoredLog {
     return first === undefined ? undefined : { from: first.from, to: first.to }
   }
 
+  get damagedRanges(): readonly DamagedRange[] {
+    return this.damages.live.map(({ from, to }) => ({ from, to })).sort((a, b) => a.from - b.from)
+  }
+
   get damagedTo(): Offset {
     return asOffset(this.damages.live.reduce((highest, { to }) => Math.max(highest, to), 0))
   }
@@ -268,6 +272,10 @@ export class Log implements StoredLog {
     this.#host.damageChanged(this)
   }
 
+  verify(): Promise<boolean> {
+    return this.#reads.verify(this)
+  }
+
   onDamage(listener: (damage: DamagedRange) => void): void {
     this.damages.onDamage(listener)
   }
@@ -278,8 +286,8 @@ export class Log implements StoredLog {
       return await this.#host.repair(this, batches, summary)
     } catch (error) {
       // The repair copies the rest of the segment, which may have failed since the damage was found.
-      const { first } = this.damages
-      if (error instanceof UnreadableError && first !== undefined) await this.#reads.rescan(this, first)
+      const damage = error instanceof UnreadableError ? this.damages.at(summary[0]!.baseOffset) : undefined
+      if (damage !== undefined) await this.#reads.rescan(this, damage)
       throw error
     }
   }

@@ -301,7 +301,7 @@ test('a repair succeeds if the leader has the damaged range only from its log st
   log.advanceLogStart(asOffset(3))
   assert.deepEqual(log.damage, { from: 2, to: 4 })
   const bytes = sent[3]!
-  await assert.rejects(world.do(log.repair(sent[4]!, summarizeBatches(sent[4]!))), /repair from 4/)
+  await assert.rejects(world.do(log.repair(sent[4]!, summarizeBatches(sent[4]!))), /nothing to repair from 4/)
   assert.equal(await world.do(log.repair(bytes, summarizeBatches(bytes))), 4)
   world.host.powerCut('lose')
   const again = existingLog(await world.open(UNCACHED))

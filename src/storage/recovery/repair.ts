@@ -6,7 +6,13 @@ import { assert } from '../../base/assert.ts'
 import { crc32c } from '../../base/crc32c.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { ATTRIBUTES_FIELD_POS, crcAt, leaderEpochAt, type BatchSummary } from '../../records/batch-header.ts'
+import {
+  ATTRIBUTES_FIELD_POS,
+  crcAt,
+  leaderEpochAt,
+  recordCountAt,
+  type BatchSummary,
+} from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import { isDiskError } from '../files.ts'
@@ -24,6 +30,8 @@ interface Job {
   next: Offset
   /** The repaired segment's max timestamp. It can rise, because the leader's batches may hold records that compaction had removed here. */
   maxTimestampMs: number
+  /** True while no fetched batch has lost records to compaction. */
+  isUncompacted: boolean
 }
 
 export class SegmentRepairs {
@@ -63,7 +71,7 @@ export class SegmentRepairs {
   changed(log: Log): void {
     const job = this.#jobs.get(log)
     if (job === undefined || this.#running.has(log)) return
-    if (!log.lifecycle.isDropped && log.damages.first === job.damage) return
+    if (!log.lifecycle.isDropped && log.damages.live.includes(job.damage)) return
     const closing = this.#abandon(log)
       .catch((error: unknown) => {
         // Ignore disk errors, because the next startup deletes any leftover file.
@@ -95,16 +103,19 @@ export class SegmentRepairs {
   }
 
   async #repair(log: Log, batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset> {
-    const damage = log.damages.first
-    const first = summary[0]
-    assert(damage !== undefined && first !== undefined, () => `nothing to repair in ${log.id}`)
-    const job = await this.#job(log, damage, first.baseOffset)
-    if (job === undefined) return log.damages.first?.from ?? damage.to
+    const from = summary[0]?.baseOffset
+    const damage = from === undefined ? undefined : log.damages.at(from)
+    assert(from !== undefined && damage !== undefined, () => `nothing to repair from ${from} in ${log.id}`)
+    const job = await this.#job(log, damage, from)
+    if (job === undefined) return damage.from
     const fitting = upTo(damage.to, batches, summary)
     checkBatches(log, job, fitting.bytes, fitting.summary)
     await job.rewrite.write([fitting.bytes])
+    let at = 0
     for (const batch of fitting.summary) {
       job.maxTimestampMs = Math.max(job.maxTimestampMs, batch.maxTimestampMs)
+      job.isUncompacted &&= recordCountAt(fitting.bytes, at) === batch.lastOffset - batch.baseOffset + 1
+      at += batch.bytes
     }
     job.next = asOffset(fitting.summary.at(-1)!.lastOffset + 1)
     if (job.next < damage.to) return job.next
@@ -129,7 +140,7 @@ export class SegmentRepairs {
       revision: log.files.nextRevision(segment),
     })
     const { maxTimestampMs } = segment
-    const job: Job = { damage, segment: { ...segment }, rewrite, next: from, maxTimestampMs }
+    const job: Job = { damage, segment: { ...segment }, rewrite, next: from, maxTimestampMs, isUncompacted: true }
     this.#jobs.set(log, job)
     if (!(await rewrite.copy(damage.segment, 0, damage.position))) {
       throw new StoreError(
@@ -158,8 +169,9 @@ export class SegmentRepairs {
     }
     this.#jobs.delete(log)
     // Discard the aborted-transaction index. The leader's batches may hold aborted records that were compacted away here and so are
-    // missing from the index.
-    await log.txnIndex.discard()
+    // missing from the index. But other damage would prevent its rebuild, so it stays if neither copy was compacted.
+    const keepsTxnIndex = log.damages.live.length > 1 && job.isUncompacted && rewrite.bytes === segment.bytes
+    if (!keepsTxnIndex) await log.txnIndex.discard()
     const counts = await log.replaceSegments({
       replaced: [segment],
       revision: rewrite.revision,
@@ -168,7 +180,7 @@ export class SegmentRepairs {
       maxTimestampMs: job.maxTimestampMs,
       tombstonesRemovedBelow: asOffset(0),
     })
-    await log.txnIndex.discard()
+    if (!keepsTxnIndex) await log.txnIndex.discard()
     if (counts) return damage.to
     await rewrite.remove()
     return damage.from

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import type { FaultyOperation } from '../../env/sim/sim-disk-faults.ts'
 import { MAGIC_FIELD_POS, summarizeBatches } from '../../records/batch-header.ts'
-import { UnreadableError } from '../store.ts'
+import { type StoredLog, UnreadableError } from '../store.ts'
 import { SMALL_STORE_OPTIONS } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 import { UNREADABLE_LOST_MS } from './unreadable.ts'
@@ -129,18 +129,62 @@ test('a truncation during an outage waits, and keeps the records before the cut'
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 2)))
 })
 
-test('a truncation within bytes that stay unreadable goes ahead, and they remain damage until they are repaired', async () => {
-  const { world, store, log, sent, fail, repair } = await storedLog()
+test('a truncation within bytes that stay unreadable cuts nothing, however long that takes', async () => {
+  const { world, store, log, sent, fail } = await storedLog()
   const recover = fail('read')
   log.truncate(position(1, 2))
-  await world.pass(UNREADABLE_LOST_MS + 5_000)
-  assert.equal(log.durable.offset, asOffset(2))
-  await world.do(store.flush())
+  await world.pass(2 * UNREADABLE_LOST_MS)
   recover()
+  await world.do(store.flush())
   await world.do(log.reread())
-  assert.deepEqual([log.damage, log.isUnreadable], [{ from: 0, to: 2 }, false])
-  await repair()
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 2)))
+})
+
+test('a truncation within a bad sector goes ahead once another replica has supplied the records before it', async () => {
+  const { world, log, sent, fail, repair } = await storedLog()
+  const recover = fail('read')
+  log.truncate(position(1, 2))
+  await world.pass(10_000)
+  assert.equal(await repair(), 0)
+  await world.do(log.settled())
+  assert.equal(await repair(), 2)
+  recover()
+  assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 2)))
+})
+
+for (const [what, remove] of Object.entries<(log: StoredLog) => void>({
+  'a later truncation': (log) => log.truncate(position(1, 0)),
+  'the log start': (log) => log.advanceLogStart(asOffset(2)),
+})) {
+  test(`a truncation stops waiting for unreadable records that ${what} has removed`, async () => {
+    const { world, store, log, fail } = await storedLog()
+    fail('read')
+    log.truncate(position(1, 2))
+    await world.pass(1_000)
+    remove(log)
+    await world.do(store.flush())
+    assert.deepEqual([log.damage, log.durable], [undefined, log.end])
+  })
+}
+
+test('the store survives an outage in which it can neither measure free space nor list a dropped log', async () => {
+  const { world, store, log, fail } = await storedLog()
+  const ends = [fail('freeBytes', /data/), fail('list', /logs/)]
+  await world.pass(10_000)
+  store.drop(log.id)
+  await world.do(store.flush())
+  await world.pass(1_000)
+  for (const end of ends) end()
+  const other = createTestLog(store, 'b')
+  appendTestBatch(other)
+  await world.do(other.settled())
+})
+
+test('an unreadable transaction index is not reported as missing', async () => {
+  const { world, log, fail } = await storedLog()
+  fail('open', /txnindex/)
+  await assert.rejects(world.do(log.txnIndex.readCheckpoint()), UnreadableError)
+  await assert.rejects(world.do(log.txnIndex.readFile(asOffset(0))), UnreadableError)
 })
 
 test('a repair that fails to copy the rest of its segment widens the damage', async () => {

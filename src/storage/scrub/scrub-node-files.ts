@@ -4,6 +4,7 @@
 // The journal's frames are not read. A new checkpoint makes them unnecessary, except for recent appends, which reach a segment
 // within seconds.
 
+import { isDiskError } from '../files.ts'
 import { CHECKPOINT_FILE, CHECKPOINT_HEADER_BYTES, checkpointBodyOf } from '../journal/checkpoint.ts'
 import { SLOT_HEADER_BYTES } from '../journal/journal-frame.ts'
 import { StoreError } from '../store.ts'
@@ -64,7 +65,18 @@ function activeJournalHeader({ reader, target }: ScrubContext): NodeFile[] {
     )
     return isSame === true || target.journal.active !== slot
   }
-  return [{ path, isIntact, rewrite: () => target.rewriteJournalHeader(slot) }]
+  const rewrite = async (): Promise<void> => {
+    if (target.journal.active !== slot) return
+    // To write part of a page, the OS must read the page first. If it can't, the write fails, and that would end the process (law R4).
+    try {
+      await slot.file.read(new Uint8Array(SLOT_HEADER_BYTES), 0)
+    } catch (error) {
+      if (isDiskError(error, 'EIO')) return
+      throw error
+    }
+    await target.rewriteJournalHeader(slot)
+  }
+  return [{ path, isIntact, rewrite }]
 }
 
 function checkedFile({ reader, target }: ScrubContext, { name, isExpected, check, rewrite }: CheckedFile): NodeFile {

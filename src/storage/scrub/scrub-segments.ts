@@ -7,6 +7,7 @@ import { segmentToVerify } from '../log/log-reads.ts'
 import type { Log } from '../log/log.ts'
 import { damageOfFailedOpen, findDamage } from '../recovery/find-damage.ts'
 import { segmentFile } from '../segments/segment-files.ts'
+import { isGone, watchSegment } from '../segments/segment-watch.ts'
 import { IndexCheck } from './index-check.ts'
 import type { ScrubCursor } from './scrub-state.ts'
 import type { ScrubContext } from './scrub-target.ts'
@@ -101,21 +102,5 @@ export class SegmentScrub {
     // The index of an active segment is rebuilt by its next read, or after further writes.
     if (segment === log.state.segments.at(-1) || isGone(log, segment)) return
     await target.files.sealIndex(log, { base: segment.baseOffset, bytes: segment.bytes, scan: true })
-  }
-}
-
-const isGone = (log: Log, segment: SegmentState): boolean =>
-  log.lifecycle.isDropped || !log.state.segments.includes(segment)
-
-/** Returns a test of whether the segment's file still holds what its state says now. Appends don't count as a change. */
-function watchSegment(log: Log, segment: SegmentState): () => boolean {
-  const { truncations } = log
-  const { baseOffset, endOffset, bytes, revision } = segment
-  const isClosed = segment !== log.state.segments.at(-1)
-  return () => {
-    if (isGone(log, segment) || segment.revision !== revision || log.cleanBelow < endOffset) return false
-    if (log.files.swapOf(baseOffset) !== undefined || segment.bytes < bytes) return false
-    // The counter also rises whenever compaction replaces another segment, which must not hold up the scrub of a closed one.
-    return log.truncations === truncations || (isClosed && segment.endOffset === endOffset && segment.bytes === bytes)
   }
 }

@@ -95,6 +95,15 @@ test('an outage of the disk is waited for, but a file that stays unreadable is d
   assert.deepEqual([await pass(), log.isUnreadable], [[`${SEGMENT}.log`], true])
 })
 
+test('a journal header that stays unreadable is not written, because that write would fail too', async () => {
+  const { world, store, scrubber, pass } = await scrubbed()
+  const path = `/data/journal/${store.scrubTarget.journal.active!.name}`
+  for (const operation of ['read', 'write'] as const) {
+    world.host.faults.add({ operation, path: new RegExp(path), code: 'EIO' })
+  }
+  assert.deepEqual([await pass(), scrubber.unrepairedFiles.map((file) => file.path)], [[path], [path]])
+})
+
 test('truncation, retention and deletion at any moment of a pass are no findings', async () => {
   for (let delayMs = 0; delayMs < 600; delayMs += 40) {
     const { world, store, scrubber, log, finish } = await scrubbed({ bytesPerSecondMax: 1e6 })

@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Env, Host, Logger } from '../../env/env.ts'
-import { Deadline, RetryLoop } from '../../env/retry.ts'
+import { RetryLoop } from '../../env/retry.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { isDiskError, unlinkIfExists } from '../files.ts'
 import type { FileCache } from './file-cache.ts'
@@ -17,7 +17,8 @@ import { indexedSegmentOf } from '../log/log-reads.ts'
 import type { SegmentState } from '../journal/log-state.ts'
 import type { JournaledNodeState } from '../journal/node-state.ts'
 import { coalesceAppendBuffers, type TailAppend } from '../cache/tail-append.ts'
-import { REREAD_BACKOFF, UNREADABLE_LOST_MS, UNREADABLE_REPAIR_MS } from '../recovery/unreadable.ts'
+import type { SegmentDamage } from '../recovery/find-damage.ts'
+import { REREAD_BACKOFF } from '../recovery/unreadable.ts'
 import { StoreError } from '../store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
@@ -127,24 +128,21 @@ export class LogFiles {
   }
 
   /**
-   * A cut within a damaged range discards the records of that range that lie before the cut, too. So while reads fail, this waits for
-   * the disk to return, and longest if the whole file is unreadable, which suggests an outage rather than a bad sector.
+   * A cut within a damaged range discards the records of that range that lie before the cut, too. So if the range is only unreadable,
+   * this waits until the disk returns or another replica has supplied those records (law R5).
    */
   async #positionOfCut(log: Log, segment: SegmentState, offset: Offset): Promise<number> {
-    const loop = new RetryLoop(this.#time, { delay: REREAD_BACKOFF, timeoutMs: UNREADABLE_LOST_MS })
-    const badSector = new Deadline(this.#time.clock, UNREADABLE_REPAIR_MS)
+    const loop = new RetryLoop(this.#time, { delay: REREAD_BACKOFF })
     // A drop discards the truncation, so its position does not matter.
-    while (!log.lifecycle.isDropped) {
+    for (; !log.lifecycle.isDropped; await loop.again()) {
       try {
         const cut = { offset, end: segment.endOffset }
         const { position, damage } = await this.#reader.positionOf(indexedSegmentOf(log, segment), cut)
         if (damage === undefined) return position
         log.damages.report(damage, log.cleanBelow)
-        const discardsUnread = damage.failedRead !== undefined && offset > damage.from && offset < damage.to
-        const isWholeFile = damage.position === 0 && damage.to === cut.end
-        if (!discardsUnread || (!isWholeFile && badSector.isExpired) || !(await loop.again())) return position
+        if (!losesUnreadRecords(log, damage, offset)) return position
       } catch (error) {
-        if (!isDiskError(error, 'EIO') || !(await loop.again())) throw error
+        if (!isDiskError(error, 'EIO')) throw error
       }
     }
     return 0
@@ -175,7 +173,10 @@ export class LogFiles {
   async #removeFolder(directory: string): Promise<void> {
     const path = `${this.#logsDirectory}/${directory}`
     this.#writer.forgetDirectory(path)
-    const names = await listIfExists(this.#disk, path)
+    const names = await listIfExists(this.#disk, path).catch((error: unknown) => {
+      if (!isDiskError(error, 'EIO')) throw error
+      this.#logger.warn('the folder of a deleted log is unreadable, and is left until the next startup', { directory })
+    })
     if (names === undefined) return
     for (const name of names.filter(isLogFile)) {
       const segment = parseSegmentFile(name)
@@ -336,6 +337,16 @@ export class LogFiles {
     this.#running.add(running)
     return running
   }
+}
+
+/** Whether a cut at `offset` would discard records that are only unreadable, and that the log still needs. */
+function losesUnreadRecords(log: Log, damage: SegmentDamage, offset: Offset): boolean {
+  if (damage.failedRead === undefined || offset <= damage.from || offset >= damage.to) return false
+  // A later truncation, an install or the log start may remove those records anyway.
+  const keptTo = Math.min(offset, log.cleanBelow)
+  if (keptTo <= Math.max(damage.from, log.localStart)) return false
+  // A queued replacement shows that a repair has fetched them from another replica, and has read them back.
+  return ![...log.queue].some((op) => op.kind === 'replace' && op.replaced[0]?.baseOffset === damage.segment)
 }
 
 export async function listIfExists(disk: Disk, path: string): Promise<string[] | undefined> {

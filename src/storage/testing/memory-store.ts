@@ -245,6 +245,14 @@ export class MemoryStoredLog implements StoredLog {
     this.#store.accepted()
   }
 
+  get damagedRanges(): readonly DamagedRange[] {
+    return this.damage === undefined ? [] : [this.damage]
+  }
+
+  verify(): Promise<boolean> {
+    return Promise.resolve(this.damage === undefined)
+  }
+
   get damagedTo(): Offset {
     return this.damage?.to ?? asOffset(0)
   }

@@ -196,6 +196,7 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
     localStart: asOffset(0),
     tombstonesRemovedBelow: asOffset(0),
     damage: id === 'lacks a snapshot' ? undefined : damage,
+    damagedRanges: [damage],
     repair: (bytes: Uint8Array) => {
       learn(bytes)
       Object.assign(stored, { damage: undefined })
