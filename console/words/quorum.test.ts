@@ -102,3 +102,12 @@ test('with shards, the summary counts machines', () => {
   assert.match(sharded([true, true, false, true, true, false], 0), /^warn: 2 of 3 machines/)
   assert.match(sharded([true, true, true, true, true, false], 0), /^warn: 5 of 6 shards/)
 })
+
+test('damage is named with its node, partition and offsets', () => {
+  const status = cluster([true])
+  const ranges = [{ topic: 't', partition: 2, from: 5, to: 8, state: 'unrepairable' as const }]
+  const nodes = [{ ...status.nodes[0]!, damage: { replicas: 1, ranges, hasMore: false } }]
+  assert.deepEqual(clusterProblems({ ...status, nodes }), [
+    'Offsets 5 to 7 of t-2 are damaged on node 1: no replica can supply them.',
+  ])
+})

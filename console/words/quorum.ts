@@ -92,6 +92,23 @@ function outlook(
   return { mood: all ? 'good' : 'warn', detail: `Writes are accepted. ${more} can fail without stopping them.` }
 }
 
+const REPAIR_TEXTS = {
+  repairing: 'they are being fetched from another replica',
+  waiting: 'the repair waits for another replica or for the disk',
+  unrepairable: 'no replica can supply them',
+} as const
+
+function damageProblems({ nodeId, damage }: NodeStatus): string[] {
+  if (damage === undefined) return []
+  const problems = damage.ranges.map(({ topic, partition, from, to, state }) => {
+    const name = topic === null ? 'a hidden partition' : `${topic}-${partition}`
+    return `Offsets ${from} to ${to - 1} of ${name} are damaged on node ${nodeId}: ${REPAIR_TEXTS[state]}.`
+  })
+  if (damage.hasMore)
+    problems.push(`Node ${nodeId} has more damage, in ${pluralize(damage.replicas, 'replica')} in all.`)
+  return problems
+}
+
 /** The cluster's current problems, most urgent first. Each states its cause or consequence. */
 export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): string[] {
   const { underMinInSync, underReplicated } = partitions
@@ -103,6 +120,7 @@ export function clusterProblems({ nodes, partitions, joining }: ClusterStatus): 
         `Node ${nodeId} is ${health?.isDemoted === true ? 'demoted' : 'degraded'} (${cause}): ${detail}.`,
     ),
   )
+  troubles.unshift(...nodes.flatMap(damageProblems))
   if (underMinInSync > 0) {
     const refuse = underMinInSync === 1 ? 'rejects' : 'reject'
     const why = 'the ISR is smaller than min.insync.replicas'

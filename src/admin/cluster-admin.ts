@@ -1,5 +1,6 @@
 // The node's cluster administration interface. It is independent of HTTP; the HTTP API (`api/`) is one of its callers.
 
+import type { NodeDamage } from '../base/scrub-terms.ts'
 import type { HealthVerdict } from '../health/verdict.ts'
 import type { ScalingAdmin } from './scaling/scaling-admin.ts'
 
@@ -108,6 +109,8 @@ export interface NodeView {
   readonly trouble?: string
   /** Absent if the node is down, or runs a version that does not report its health. */
   readonly health?: HealthVerdict
+  /** Absent if the node reports no damaged replica. */
+  readonly damage?: NodeDamage
   /** `host:port`, as advertised; by listener name. */
   readonly kafka: Readonly<Record<string, string>>
   readonly raft: string | null

@@ -10,3 +10,24 @@ export type ScrubFindingKind = (typeof SCRUB_FINDING_KINDS)[number]
  */
 export const REPAIR_STATES = ['repairing', 'waiting', 'unrepairable'] as const
 export type RepairState = (typeof REPAIR_STATES)[number]
+
+/** A damaged offset range of one replica. */
+export interface ReplicaDamage {
+  /** Null if the topic is unknown, or if the caller may not describe it. */
+  readonly topic: string | null
+  readonly partition: number
+  readonly from: number
+  /** Exclusive. */
+  readonly to: number
+  readonly state: RepairState
+}
+
+/** A node's damage that is not repaired yet. */
+export interface NodeDamage {
+  /** The number of damaged replicas. */
+  readonly replicas: number
+  /** Their first ranges, beginning with the unrepairable ones. */
+  readonly ranges: readonly ReplicaDamage[]
+  /** Whether ranges were left out. */
+  readonly hasMore: boolean
+}

@@ -45,6 +45,7 @@ export interface ControllerOptions {
   readonly members?: readonly Voter[]
   /** Whether a node is reachable and can take a new replica. By default, every node is. */
   readonly isUp?: (node: NodeId) => boolean
+  readonly isDemoted?: (node: NodeId) => boolean
   /** The feature levels that this build supports. Tests override it. */
   readonly levels?: FeatureLevelRange
   /** By default, every node is assumed to run this build. */
@@ -61,6 +62,7 @@ export class Controller extends CommandMethods implements MetadataView {
   readonly #configs: EffectiveConfigCache
   readonly #bounds: BoundLog
   readonly #isUp: (node: NodeId) => boolean
+  readonly #isDemoted: (node: NodeId) => boolean
   readonly knownLevels: FeatureLevelRange
   readonly #buildOf: NodeBuildLookup
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
@@ -79,11 +81,13 @@ export class Controller extends CommandMethods implements MetadataView {
     clusterId,
     members = [],
     isUp = () => true,
+    isDemoted = () => false,
     levels = SUPPORTED_FEATURE_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
     super((name, args) => this.#run(name, args))
     this.#isUp = isUp
+    this.#isDemoted = isDemoted
     this.knownLevels = levels
     this.#buildOf = buildOf
     this.#nodeId = nodeId
@@ -126,6 +130,7 @@ export class Controller extends CommandMethods implements MetadataView {
       machine: this.#machine,
       configs: () => this.brokerConfigs(),
       health: { isUp, isReachable: (node) => buildOf(node) !== undefined },
+      isDemoted,
     })
   }
 
@@ -232,7 +237,7 @@ export class Controller extends CommandMethods implements MetadataView {
   #context(state: MetadataState): CommandContext {
     const broker = this.brokerConfigs()
     return {
-      nodes: nodesEligibleForReplicas(state, this.#isUp),
+      nodes: nodesEligibleForReplicas(state, this.#isUp, this.#isDemoted),
       founders: this.#log.voters,
       buildOf: this.#buildOf,
       broker,

@@ -97,3 +97,14 @@ test('leaders alternate between machines, and their shards get equal shares', ()
   for (const replicas of assignments) assert.equal(new Set(replicas.map((id) => machines[id - 1])).size, 3)
   for (const { nodeId } of nodes) assert.equal(assignments.flat().filter((id) => id === nodeId).length, 6)
 })
+
+test('a demoted node gets replicas, but is a preferred leader only if no other node is up', () => {
+  const demoted = { ...node(1), isDemoted: true }
+  const spread = assignmentsOf([demoted, node(2), node(3)], { count: 4, replicationFactor: 3 })
+  assert.deepEqual(
+    spread.map(([leader]) => leader),
+    [2, 3, 2, 3],
+  )
+  assert.ok(spread.every((replicas) => replicas.includes(1)))
+  assert.deepEqual(assignmentsOf([demoted, node(2, null, false)], { count: 2, replicationFactor: 1 }), [[1], [1]])
+})

@@ -17,6 +17,8 @@ export interface PlacementNode {
   readonly machine?: string | null
   /** Whether the controller can reach the node. Such nodes are chosen as preferred leaders, and are favored for replicas. */
   readonly up: boolean
+  /** A demoted node is a preferred leader only if every node that is up is demoted (law R8). */
+  readonly isDemoted?: boolean
 }
 
 /** Returns the name of the node's machine, which is the node id of the machine's first shard (decision 0051). */
@@ -27,11 +29,12 @@ export const machineNameOf = (image: Pick<MetadataImage, 'members'>, nodeId: Nod
 export function nodesEligibleForReplicas(
   image: Pick<MetadataImage, 'brokers' | 'members'>,
   isUp: (node: NodeId) => boolean,
+  isDemoted: (node: NodeId) => boolean = () => false,
 ): PlacementNode[] {
   return [...image.brokers.values()]
     .filter(({ nodeId }) => !isLeaving(image, nodeId))
     .map(({ nodeId, rack }) => {
-      return { nodeId, rack, machine: machineNameOf(image, nodeId), up: isUp(nodeId) }
+      return { nodeId, rack, machine: machineNameOf(image, nodeId), up: isUp(nodeId), isDemoted: isDemoted(nodeId) }
     })
     .toSorted((a, b) => a.nodeId - b.nodeId)
 }
@@ -66,8 +69,9 @@ export function placeReplicas(
     return { ok: false, error }
   }
   const up = nodes.filter((node) => node.up)
-  const leaders = interleaveRacks(up.length > 0 ? up : nodes)
-  const pool = machineCount(up) >= replicationFactor ? leaders : interleaveRacks(nodes)
+  const healthy = up.filter(({ isDemoted }) => isDemoted !== true)
+  const leaders = interleaveRacks([healthy, up].find(({ length }) => length > 0) ?? nodes)
+  const pool = interleaveRacks(machineCount(up) >= replicationFactor ? up : nodes)
   // The replicas depend only on the leader and the shift. There are few such combinations, so cache them.
   const others = Math.max(1, pool.length - 1)
   const chosen = new Map<number, readonly NodeId[]>()

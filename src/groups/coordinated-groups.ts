@@ -3,6 +3,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
+import { type AwakeTime, awakeTime } from './awake-time.ts'
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
@@ -36,6 +37,7 @@ export class CoordinatedGroups {
   readonly offsets: GroupOffsetStore
   readonly limits: GroupLimits
   readonly classic: ClassicGroups
+  readonly awake: AwakeTime
   readonly inherited: InheritedTimeouts
   /** True once this node's metadata is at least as new as any that an earlier coordinator acted on. */
   isMetadataCurrent = false
@@ -51,7 +53,8 @@ export class CoordinatedGroups {
     this.stored = options.stored
     this.offsets = options.offsets
     this.limits = options.limits
-    this.inherited = new InheritedTimeouts(options.env.clock)
+    this.awake = awakeTime(options.env, options.frozenMs ?? (() => 0))
+    this.inherited = new InheritedTimeouts(this.awake.clock)
     this.classic = new ClassicGroups(this)
   }
 

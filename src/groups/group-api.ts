@@ -127,6 +127,8 @@ export interface GroupMetadataPort {
 
 export interface GroupCoordinatorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host' | 'log'>
+  /** Returns for how long the process has been frozen in all. That time does not count towards members' timeouts. */
+  readonly frozenMs?: () => number
   /** Returns the current broker configs. */
   readonly configs: () => BrokerConfigs
   readonly metadata: GroupMetadataPort

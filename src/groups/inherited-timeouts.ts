@@ -2,7 +2,7 @@
 // last the coordinator. Heartbeats are not in the log, so each coordinator would otherwise start afresh, and a dead member would keep
 // its partitions for as long as the coordinator keeps moving.
 
-import type { Clock } from '../env/env.ts'
+import type { AwakeTime } from './awake-time.ts'
 
 /** However long a member has been silent, it gets this long to find the new coordinator. */
 const GRACE_MS = 1_000
@@ -20,10 +20,10 @@ interface Silence {
 }
 
 export class InheritedTimeouts {
-  readonly #clock: Clock
+  readonly #clock: AwakeTime['clock']
   readonly #silences = new Map<string, Silence>()
 
-  constructor(clock: Clock) {
+  constructor(clock: AwakeTime['clock']) {
     this.#clock = clock
   }
 

@@ -3,12 +3,14 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
+import type { NodeDamage } from '../base/scrub-terms.ts'
 import type { Env } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { Demotion } from './demotion.ts'
-import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport } from './health-rpc.ts'
+import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
 import { type SignalLimits, signalLimits, symptomsOf, Urgency } from './judge.ts'
-import { type LoopSample, LoopWatch } from './loop-watch.ts'
+import { LinkCapacity } from './link-capacity.ts'
+import { FROZEN_MS, type LoopSample, LoopWatch } from './loop-watch.ts'
 import { MetadataFreshness, type MetadataProgress } from './metadata-freshness.ts'
 import { MovingBacklog } from './moving-backlog.ts'
 import { PeerLink } from './peer-link.ts'
@@ -20,14 +22,14 @@ import type { DiskWatch } from './watched-disk.ts'
 
 /** An older report no longer describes its node. */
 const REPORT_AGE_MS_MAX = 15_000
-/** A pause of this length makes the peers time out. */
-const OWN_PAUSE_MS = 500
 /** How long a flapping peer needs after it comes up to learn of its outages, and to report its demotion. */
 const VERDICT_DELAY_MS = 10_000
 /** After this many checks, a demoted node forces the transfers for which no follower has caught up. */
 const GRACEFUL_CHECKS = 3
 /** After this many checks, a sick node closes its client connections even if it still leads. */
 const HANDING_OVER_CHECKS = 6
+
+const LINK_CAUSES = ['link-latency', 'link-backlog'] as const
 
 export interface HealthMonitorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -43,6 +45,7 @@ export interface HealthMonitorOptions {
   readonly linkLatencyMs: number
   /** Starts transferring this node's leaderships to healthy nodes. See `LeaderTransfers.evacuate`. */
   readonly evacuate: (options: { readonly isForced: boolean }) => void
+  readonly damage: () => NodeDamage | undefined
 }
 
 export class HealthMonitor implements NodeHealthView {
@@ -51,12 +54,15 @@ export class HealthMonitor implements NodeHealthView {
   readonly #meter = new SignalMeter()
   readonly #outages = new PeerOutages()
   readonly #backlog = new MovingBacklog()
+  readonly #capacity = new LinkCapacity()
   readonly #demotion: Demotion
   readonly #freshness: MetadataFreshness
-  readonly #probe: ReadProbe
+  /** One reads as consumers do, and one reads the device past the page cache. */
+  readonly #probes: readonly ReadProbe[]
   readonly #links = new Map<NodeId, PeerLink>()
   readonly #shedListeners: (() => void)[] = []
   #loop: LoopWatch | undefined
+  #damage: NodeDamage | undefined
   #wasStale = false
   /** For how many checks this node has been demoted or stale. */
   #evacuatingChecks = 0
@@ -68,7 +74,9 @@ export class HealthMonitor implements NodeHealthView {
     this.#options = options
     this.#limits = signalLimits(options.linkLatencyMs)
     this.#demotion = new Demotion(cluster.nodeId)
-    this.#probe = new ReadProbe(disk.disk, options.probePath)
+    this.#probes = (['read', 'direct'] as const).map(
+      (mode) => new ReadProbe(() => disk.openProbe(options.probePath, mode)),
+    )
     this.#freshness = new MetadataFreshness({
       clock: env.clock,
       appliedOffset: metadata.appliedOffset,
@@ -76,6 +84,7 @@ export class HealthMonitor implements NodeHealthView {
     })
     HEALTH_REPORT_RPC.serve(cluster.calls, (_, from) => this.#reportFor(from))
     DATA_LANE_PING_RPC.serve(cluster.calls, () => null)
+    LINK_TEST_RPC.serve(cluster.calls, () => null)
     cluster.setHealthPolicy({ isDemoted: (node) => this.#isAvoided(node), onPeerDown: (peer) => this.#peerDown(peer) })
   }
 
@@ -87,12 +96,22 @@ export class HealthMonitor implements NodeHealthView {
 
   async close(): Promise<void> {
     this.#loop?.close()
-    await this.#probe.close()
+    for (const probe of this.#probes) await probe.close()
   }
 
   /** Undefined for a peer that is down, runs an older version, or has not reported yet. */
   verdictOf(node: NodeId): HealthVerdict | undefined {
     return node === this.#options.cluster.nodeId ? this.#demotion.verdict : this.#reportOf(node)?.verdict
+  }
+
+  /** As of the node's latest check. */
+  damageOf(node: NodeId): NodeDamage | undefined {
+    return node === this.#options.cluster.nodeId ? this.#damage : this.#reportOf(node)?.damage
+  }
+
+  /** See `LoopWatch.frozenMs`. */
+  get frozenMs(): number {
+    return this.#loop?.frozenMs ?? 0
   }
 
   staleness(): Staleness | undefined {
@@ -162,6 +181,8 @@ export class HealthMonitor implements NodeHealthView {
       isController: isController && applied >= committed,
       loopLagMs: this.#meter.loopLagMs,
       peakBytesPerSecond: this.#meter.peakBytesPerSecond,
+      ...this.#capacity.report,
+      damage: this.#damage,
       caller: { backlogMs: this.#meter.backlogBlamedOn(caller, this.#links), outages, backOffMs },
     }
   }
@@ -170,7 +191,7 @@ export class HealthMonitor implements NodeHealthView {
     const { env, cluster, disk, metadata, mayDemote } = this.#options
     const nowMs = this.#nowMs
     const nodes = cluster.peers.length + 1
-    if (loop.lagMs >= OWN_PAUSE_MS) this.#outages.paused(nowMs)
+    if (loop.lagMs >= FROZEN_MS) this.#outages.paused(nowMs)
     this.#outages.settle(nowMs, nodes)
     this.#freshness.check(metadata.progress())
     const links = this.#probedLinks()
@@ -182,7 +203,14 @@ export class HealthMonitor implements NodeHealthView {
     const { stalls } = cluster
     const metadataLagMs = this.#freshness.lagMs
     meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, reports: peers, nowMs })
-    if (nodes > 1) this.#probe.read().catch((error: unknown) => env.host.fatal('the disk could not be probed', error))
+    const failed = (error: unknown): void => env.host.fatal('a health probe failed', error)
+    if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
+    this.#damage = this.#options.damage()
+    const isSlow = LINK_CAUSES.some(
+      (cause) => Math.max(meter.current[cause] ?? 0, meter.signals[cause] ?? 0) >= this.#limits[cause].floor,
+    )
+    this.#capacity.check({ isSlow, links: [...links.values()], nowMs }).catch(failed)
+    const explained: readonly string[] = this.#capacity.isShared(peers) ? LINK_CAUSES : []
 
     const others = peers.map(({ signals }) => signals)
     const symptoms = symptomsOf(meter.signals, others, this.#limits)
@@ -198,7 +226,8 @@ export class HealthMonitor implements NodeHealthView {
     this.#demotion.check({
       symptoms: symptoms
         .filter(({ cause }) => cause !== 'flapping' || meter.flappingBackOffMs > 0)
-        .filter(({ cause }) => cause !== 'link-backlog' || !isLoad),
+        .filter(({ cause }) => cause !== 'link-backlog' || !isLoad)
+        .filter(({ cause }) => !explained.includes(cause)),
       isCurrent: (cause) => (meter.current[cause] ?? 0) >= this.#limits[cause].floor,
       describe: (symptom) => meter.describe(symptom),
       peers: mayDemote && !hasOlderPeer ? peers : [],

@@ -1,8 +1,9 @@
 // The RPCs by which nodes exchange their health reports and measure their links.
 
 import { FeatureLevel } from '../base/format-level.ts'
+import { type NodeDamage, REPAIR_STATES } from '../base/scrub-terms.ts'
 import { defineRpc } from '../peers/define-rpc.ts'
-import { emptyBody, jsonBody } from '../peers/rpc-bodies.ts'
+import { emptyBody, jsonBody, opaqueBody } from '../peers/rpc-bodies.ts'
 import { json } from '../protocol/json.ts'
 import type { HealthSignals } from './judge.ts'
 import type { HealthVerdict } from './verdict.ts'
@@ -22,6 +23,11 @@ export interface HealthReport {
   readonly loopLagMs: number
   /** The highest rate at which the node has recently sent to one peer. */
   readonly peakBytesPerSecond: number
+  /** Set while the node's links are slow under load: the rate that they carry. It asks the peers to test theirs (`link-capacity.ts`). */
+  readonly congestedBytesPerSecond?: number | undefined
+  /** The result of the node's latest such test. */
+  readonly testedBytesPerSecond?: number | undefined
+  readonly damage?: NodeDamage | undefined
   /** What the node has observed of the caller. */
   readonly caller: {
     /** The queueing delay on the link to the caller, or 0 if the node's other links have one too. */
@@ -50,6 +56,23 @@ export const HEALTH_REPORT_RPC = defineRpc({
       isController: json.boolean,
       loopLagMs: json.number,
       peakBytesPerSecond: json.number,
+      congestedBytesPerSecond: json.optional(json.number),
+      testedBytesPerSecond: json.optional(json.number),
+      damage: json.optional(
+        json.object({
+          replicas: json.integer,
+          ranges: json.array(
+            json.object({
+              topic: json.nullable(json.string),
+              partition: json.integer,
+              from: json.number,
+              to: json.number,
+              state: json.oneOf(...REPAIR_STATES),
+            }),
+          ),
+          hasMore: json.boolean,
+        }),
+      ),
       caller: json.object({ backlogMs: json.number, outages: json.integer, backOffMs: json.number }),
     }),
   ),
@@ -61,5 +84,14 @@ export const DATA_LANE_PING_RPC = defineRpc({
   kind: 1,
   since: FeatureLevel.FIRST,
   request: emptyBody,
+  response: emptyBody,
+})
+
+/** Sent on the data lane to measure a link's bandwidth. The receiver ignores the bytes. */
+export const LINK_TEST_RPC = defineRpc({
+  name: 'HEALTH',
+  kind: 2,
+  since: FeatureLevel.FIRST,
+  request: opaqueBody,
   response: emptyBody,
 })

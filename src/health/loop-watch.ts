@@ -9,6 +9,9 @@ const SAMPLE_MS = 950
 /** A process that has used this share of a CPU was busy, however late its timer was. */
 const BUSY_SHARE = 1 / 3
 
+/** A timer that is this late shows that the process was frozen. Its peers time out then, and its clients are not heard. */
+export const FROZEN_MS = 500
+
 export interface LoopSample {
   /** The mean delay of a timer while the process was not running. A request would have waited as long. */
   readonly pausedMs: number
@@ -21,6 +24,8 @@ export class LoopWatch {
   readonly #onSample: (sample: LoopSample) => void
   #timer: Timer | undefined
   #turn = 0
+  #dueMs = Infinity
+  #earlierFrozenMs = 0
 
   /** Calls `onSample` about once a second, until `close`. */
   constructor(
@@ -32,7 +37,18 @@ export class LoopWatch {
     this.#measure(env.clock.monotonicMs(), [])
   }
 
+  /**
+   * For how long the event loop has been frozen in all, not counting the first `FROZEN_MS` of each freeze. It includes a freeze that has
+   * just ended, whichever timer fires first.
+   */
+  get frozenMs(): number {
+    const lagMs = this.#env.clock.monotonicMs() - this.#dueMs
+    return this.#earlierFrozenMs + Math.max(0, lagMs - FROZEN_MS)
+  }
+
   close(): void {
+    this.#earlierFrozenMs = this.frozenMs
+    this.#dueMs = Infinity
     this.#timer?.cancel()
   }
 
@@ -41,6 +57,8 @@ export class LoopWatch {
     const intervalMs = INTERVALS_MS[this.#turn++ % INTERVALS_MS.length]!
     const startMs = clock.monotonicMs()
     const startCpuSeconds = host.cpuSeconds()
+    this.#earlierFrozenMs = this.frozenMs
+    this.#dueMs = startMs + intervalMs
     this.#timer = timers.after(intervalMs, () => {
       const nowMs = clock.monotonicMs()
       const lagMs = Math.max(0, nowMs - startMs - intervalMs)

@@ -1,5 +1,6 @@
 // Recognizes a link backlog that has moved here with the leaderships of a demoted peer. The links of a node that leads nothing are idle
 // and look healthy. If all links are too narrow for the load, each leader would therefore stand out and be demoted in turn.
+// `link-capacity.ts` usually prevents the first demotion, but a traffic shaper may let its burst pass.
 
 import { type HealthVerdict, isSick } from './verdict.ts'
 

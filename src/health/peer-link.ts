@@ -3,7 +3,7 @@
 import type { NodeId } from '../base/brand.ts'
 import type { Clock } from '../env/env.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
-import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport } from './health-rpc.ts'
+import { DATA_LANE_PING_RPC, HEALTH_REPORT_RPC, type HealthReport, LINK_TEST_RPC } from './health-rpc.ts'
 import { RecentSamples } from './recent-samples.ts'
 
 const PROBE_MS_MAX = 60_000
@@ -67,6 +67,8 @@ export class PeerLink {
   readonly #control: RoundTrips
   readonly #data: RoundTrips
   #sent = { bytes: 0, atMs: -Infinity }
+  /** The latest round-trip time of the control lane, or that of the event loops' turns if it is longer. */
+  #roundTripMs = 0
 
   constructor(options: PeerLinkOptions) {
     this.#options = options
@@ -89,6 +91,7 @@ export class PeerLink {
     const turnsMs = TURNS_PER_ROUND_TRIP * (loopLagMs + (this.report?.loopLagMs ?? 0))
     const controlMs = this.#control.take()
     const dataMs = this.#data.take()
+    this.#roundTripMs = Math.max(controlMs ?? 0, turnsMs)
     const queuedMs = Math.max(0, (dataMs ?? 0) - (controlMs ?? 0) - turnsMs)
     this.latency.add(controlMs === undefined ? undefined : Math.max(0, controlMs - turnsMs))
     const backlogMs = this.bytesPerSecond < narrowBytesPerSecond ? queuedMs : 0
@@ -98,6 +101,18 @@ export class PeerLink {
     // The OS may hold seconds of data, so a lane that was slow is probed again even if it has taken no bytes since.
     const isUsed = bytes > IDLE_BYTES_MAX || pendingBytes > 0 || this.#data.isWaiting || queuedMs > turnsMs + 1
     if (isUsed) void this.#data.measure(() => this.#ping())
+  }
+
+  /** Sends a burst on the data lane, and returns the link's rate in bytes per second. Undefined if the burst was not answered. */
+  async testBandwidth(bytes: number): Promise<number | undefined> {
+    const { peer, clock, cluster } = this.#options
+    const roundTripMs = this.#roundTripMs
+    const startMs = clock.monotonicMs()
+    const response = await LINK_TEST_RPC.tryCall(cluster.calls.onDataLane, peer, new Uint8Array(bytes), PROBE_MS_MAX)
+    if (response === undefined) return undefined
+    const sendingMs = Math.max(1, clock.monotonicMs() - startMs - roundTripMs)
+    // On a busy link the burst waits in the queue, and what the link carries says more.
+    return Math.max((1000 * bytes) / sendingMs, this.bytesPerSecond)
   }
 
   /** Records a second in which the peer was down. */

@@ -1,20 +1,18 @@
 // Reads a small file of the data directory, so that a node without consumers measures its reads too. Otherwise a fault of storage that
 // all nodes share would look like a fault of the one node that has consumers.
 
-import { type Disk, DiskError, type DiskFile } from '../env/disk.ts'
+import { DiskError, type DiskFile } from '../env/disk.ts'
 
 export class ReadProbe {
-  readonly #disk: Disk
-  readonly #path: string
+  readonly #open: () => Promise<DiskFile>
   readonly #target = new Uint8Array(1)
   #file: DiskFile | undefined
   #isReading = false
   #closed = false
 
-  /** `disk` is a watched disk, which records the duration and the failure of each read. */
-  constructor(disk: Disk, path: string) {
-    this.#disk = disk
-    this.#path = path
+  /** `open` returns a watched file, which records the duration and the failure of each read. */
+  constructor(open: () => Promise<DiskFile>) {
+    this.#open = open
   }
 
   /** Starts a read, unless the last one is still pending. */
@@ -22,10 +20,12 @@ export class ReadProbe {
     if (this.#isReading || this.#closed) return
     this.#isReading = true
     try {
-      this.#file ??= await this.#disk.open(this.#path, 'read')
+      this.#file ??= await this.#open()
       await this.#file.read(this.#target, 0)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
+      // The file system lacks direct I/O, so only the probe through the page cache remains.
+      if (error.code === 'UNSUPPORTED') this.#closed = true
       // The handle may be stale, so the next read opens the file again.
       await this.#release()
     }

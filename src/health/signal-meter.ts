@@ -5,14 +5,14 @@ import type { DiskStalls } from '../peers/disk-health.ts'
 import type { HealthReport } from './health-rpc.ts'
 import { Incidents } from './incidents.ts'
 import { BACKLOG_FLOOR_MS, type HealthSignals, lowerMedian, type Symptom } from './judge.ts'
+import { WIDE_BYTES_PER_SECOND } from './link-capacity.ts'
 import type { LoopSample } from './loop-watch.ts'
 import type { PeerLink } from './peer-link.ts'
 import { RecentSamples } from './recent-samples.ts'
 import type { HealthCause } from './verdict.ts'
 import type { DiskSample } from './watched-disk.ts'
 
-/** A link that carries this much is not narrow, unless a peer's link has recently carried `NARROW_FACTOR` times as much. */
-const WIDE_BYTES_PER_SECOND = 8 << 20
+/** A link is narrow, whatever it carries, if a peer's link has recently carried this many times as much. */
 const NARROW_FACTOR = 4
 /** Per sample. The peak rate halves in about ten minutes. */
 const PEAK_DECAY = 0.999

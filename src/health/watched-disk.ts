@@ -78,10 +78,14 @@ export class DiskWatch {
   readonly #commits: ProgressMeter
   readonly #reads: ProgressMeter
   readonly #background: ProgressMeter
+  readonly #deviceReads: ProgressMeter
+  readonly #unwatched: Disk
 
   constructor({ disk, clock }: { readonly disk: Disk; readonly clock: Clock }) {
     this.#commits = new ProgressMeter(clock)
     this.#reads = new ProgressMeter(clock)
+    this.#deviceReads = new ProgressMeter(clock)
+    this.#unwatched = disk
     const background = (this.#background = new ProgressMeter(clock))
     this.disk = {
       open: async (path, mode, options) => {
@@ -105,17 +109,32 @@ export class DiskWatch {
     }
   }
 
+  /** Opens the file of a `ReadProbe`. A failed open counts as a failed read. */
+  async openProbe(path: string, mode: 'read' | 'direct'): Promise<DiskFile> {
+    const reads = mode === 'direct' ? this.#deviceReads : this.#reads
+    return new WatchedFile(await this.#deviceReads.track(this.#unwatched.open(path, mode)), reads, this.#background)
+  }
+
   /** Describes the time since the last call. */
   sample(): DiskSample {
     const reads = this.#reads.take()
     const { waitMs: commitMs } = this.#commits.take()
     // No acknowledgement waits for a background write, and the fsync of a whole segment may take seconds.
-    const { waitMs: backgroundMs = 0 } = this.#background.take()
-    const readsMs = reads.oldestMs >= HUNG_MS ? reads.oldestMs : reads.waitMs
+    const { waitMs: backgroundMs } = this.#background.take()
+    // A direct read shares the queue of background operations, so its wait counts only if they can't explain it.
+    const device = this.#deviceReads.take()
+    const isDeviceTimed = backgroundMs === undefined || (device.oldestMs >= HUNG_MS && backgroundMs < SEVERE_DISK_MS)
+    const haveReadsFailed = reads.hasFailed || device.hasFailed
+    const waits = [
+      reads.oldestMs >= HUNG_MS ? reads.oldestMs : reads.waitMs,
+      isDeviceTimed ? device.waitMs : undefined,
+      haveReadsFailed ? SEVERE_DISK_MS : undefined,
+    ].filter((ms) => ms !== undefined)
     return {
-      writesMs: backgroundMs >= HUNG_MS ? Math.max(backgroundMs, commitMs ?? 0) : commitMs,
-      readsMs: reads.hasFailed ? Math.max(readsMs ?? 0, SEVERE_DISK_MS) : readsMs,
-      haveReadsFailed: reads.hasFailed,
+      writesMs:
+        backgroundMs !== undefined && backgroundMs >= HUNG_MS ? Math.max(backgroundMs, commitMs ?? 0) : commitMs,
+      readsMs: waits.length === 0 ? undefined : Math.max(...waits),
+      haveReadsFailed,
     }
   }
 }

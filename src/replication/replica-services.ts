@@ -19,7 +19,7 @@ import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-thrott
 import { CatchUpReadScheduler } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { RaftGroupServices } from './group/group-services.ts'
-import { ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
+import { type DamagedReplica, ReplicaRepairer, type ReplicaRepairerOptions } from './loss/healing.ts'
 import type { DamagedActivity } from './loss/replica-repair.ts'
 import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
@@ -159,6 +159,10 @@ export class ReplicaServices implements RaftGroupServices {
 
   repairStateOf(id: LogId): RepairState {
     return this.#healing.stateOf(id)
+  }
+
+  damagedReplicas(): Iterable<DamagedReplica> {
+    return this.#healing.damaged()
   }
 
   established(group: RaftGroup): void {

@@ -307,7 +307,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
 
   // `broker` is created below. This is safe, because the group coordinator loads no partition until the broker opens.
   const shareState = (): ShareStatePort => broker.share.state
-  const groups = openGroups(env, { controller, host, shareState, memory: member.memory }, closing)
+  const groups = openGroups(env, { controller, host, shareState, memory: member.memory, health }, closing)
   const objects = await openObjectStorage({
     env,
     nodeId,
@@ -398,16 +398,19 @@ function openGroups(
     host,
     shareState,
     memory,
+    health,
   }: {
     readonly controller: MetadataView
     readonly host: ReplicatedLogHost
     readonly shareState: () => ShareStatePort
     readonly memory: MemoryBudget
+    readonly health: HealthMonitor
   },
   closing: CleanupStack,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
     env,
+    frozenMs: () => health.frozenMs,
     configs: () => controller.brokerConfigs(),
     metadata: createCoordinatorMetadataView(controller, host),
     shareState,

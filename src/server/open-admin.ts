@@ -56,6 +56,7 @@ function factsOf(
   const encrypted = node.cluster.encryptsWith(of)
   const trouble = node.cluster.connectionProblemOf(of)
   const health = here.health.verdictOf(of)
+  const damage = here.health.damageOf(of)
   return {
     up: isSelf || node.cluster.isUp(of),
     bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
@@ -64,6 +65,7 @@ function factsOf(
     ...(encrypted === undefined ? {} : { encrypted }),
     ...(trouble === undefined ? {} : { trouble }),
     ...(health === undefined ? {} : { health }),
+    ...(damage === undefined ? {} : { damage }),
     raft: registered?.raft ?? null,
     http: registered?.http ?? null,
   }

@@ -14,6 +14,7 @@ import type { MultiRaft } from '../replication/multiraft.ts'
 import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { IDENTITY_FILE } from '../storage/directory/identity.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
+import { describeDamage } from './node-damage.ts'
 
 export function openHealth(parts: {
   readonly env: Env
@@ -41,7 +42,9 @@ export function openHealth(parts: {
     enforcesAcls: parts.authorizer !== ALLOWS_ALL,
     mayDemote: config['chronik.health.demotion.enable'],
     linkLatencyMs: config['chronik.health.link.latency.ms'],
-    evacuate: (options) => node.transfers.evacuate(options),
+    evacuate: ({ isForced }) =>
+      node.transfers.evacuate({ isForced, isDraining: (peer) => controller.image.draining.has(peer) }),
+    damage: () => describeDamage(node.services.damagedReplicas(), controller.image),
   })
   declareHealthMetrics(parts.metrics, health, node.nodeId)
   parts.closing.add('health', () => health.close())

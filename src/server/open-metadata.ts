@@ -77,6 +77,7 @@ export async function openMetadata(
       levels,
       ...(isCluster ? { members: voters } : {}),
       isUp: (peer) => node.cluster.takesReplicas(peer),
+      isDemoted: (peer) => node.cluster.isDemoted(peer),
       buildOf: (peer) => node.cluster.buildOf(peer),
       ...(formed === undefined ? {} : { clusterId: formed }),
     }),

@@ -274,7 +274,7 @@ export interface StoredLog {
   readonly txnIndex: TxnIndexStore
 }
 
-/** The files of a log's aborted-transaction index, which can be rebuilt from the log. No write rejects because of a full or failing disk. */
+/** The files of a log's aborted-transaction index, which can be rebuilt from the log. A full or failing disk rejects no write. */
 export interface TxnIndexStore {
   /**
    * Increases with every `discard`. A snapshot install or a repair discards the index, because it may restore records that compaction

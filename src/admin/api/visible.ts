@@ -1,9 +1,10 @@
-// Filters events and metrics by the caller's ACLs. They name topics, groups and configs, which the Describe ACL on the cluster does
-// not reveal in the Kafka protocol.
+// Filters events, metrics and the status by the caller's ACLs. They name topics, groups and configs, which the Describe ACL on the
+// cluster does not reveal in the Kafka protocol.
 
 import type { SeriesFilter } from '../../base/metrics/text-format.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
+import type { ClusterStatus } from '../cluster-status.ts'
 import type { Event } from '../watch/cluster-monitor.ts'
 import type { IsAuthorized } from './operation.ts'
 
@@ -50,6 +51,18 @@ function mayDescribeAll(may: IsAuthorized, admin: Pick<ClusterAdmin, 'topics'>):
   // Check every topic as well, because a deny ACL on one topic overrides the wildcard ACL.
   for (const name of admin.topics()) if (!mayDescribeTopic(may, name)) return false
   return true
+}
+
+/** Hides the names of the damaged topics that the caller may not describe. */
+export function visibleStatus(status: ClusterStatus, may: IsAuthorized): ClusterStatus {
+  const nodes = status.nodes.map((node) => {
+    if (node.damage === undefined) return node
+    const ranges = node.damage.ranges.map((range) =>
+      range.topic === null || mayDescribeTopic(may, range.topic) ? range : { ...range, topic: null },
+    )
+    return { ...node, damage: { ...node.damage, ranges } }
+  })
+  return { ...status, nodes }
 }
 
 export function seriesFilter(may: IsAuthorized): SeriesFilter {

@@ -15,7 +15,7 @@ import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>
   readonly dataDir: string
-  readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isLeaderEligible'>
+  readonly host: Pick<ReplicatedLogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isDemoted' | 'isLeaderEligible'>
   readonly calls: RpcTransport
   readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly isTrusted: (nodeId: NodeId) => boolean
@@ -51,6 +51,10 @@ export class NodeClusterProbe implements ClusterProbe {
 
   isUp(nodeId: NodeId): boolean {
     return this.#options.host.isUp(nodeId)
+  }
+
+  isDemoted(nodeId: NodeId): boolean {
+    return this.#options.host.isDemoted(nodeId)
   }
 
   takesReplicas(nodeId: NodeId): boolean {

@@ -58,7 +58,13 @@ export function explainStalledNodeRemoval(parts: Parts, departure: LeavingNodes)
 }
 
 function planOf({ controller, probe }: Parts, { nodes }: LeavingNodes): EvacuationPlan {
-  return planEvacuation(controller.image, nodes, (id) => probe.isUp(id), controller.brokerConfigs())
+  return planEvacuation(
+    controller.image,
+    nodes,
+    (id) => probe.isUp(id),
+    controller.brokerConfigs(),
+    (id) => probe.isDemoted(id),
+  )
 }
 
 /** Finds machines without enough free disk space for the incoming replicas. The shards of a machine share its disk. */

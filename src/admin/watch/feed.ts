@@ -3,6 +3,7 @@
 
 import { stackOfError } from '../../base/error-text.ts'
 import type { Logger, Timer, Timers } from '../../env/env.ts'
+import type { ClusterStatus } from '../cluster-status.ts'
 import { ApiError } from '../errors.ts'
 import type { ClusterMonitor, Event } from './cluster-monitor.ts'
 
@@ -16,6 +17,9 @@ export interface ClusterEventStreamOptions {
 
 /** Called for each batch of events, since the reader's ACLs may have changed. */
 type NewFilter = () => (event: Event) => boolean
+
+/** Returns the part of the status that the reader may see. */
+type StatusFilter = (status: ClusterStatus) => ClusterStatus
 
 const TICK_MS = 1_000
 /** Statistics come with every second tick. */
@@ -38,14 +42,14 @@ export class ClusterEventStream {
   }
 
   /** Throws ApiError `TOO_MANY_STREAMS`. The caller counts as a reader once it starts iterating. */
-  open(newFilter: NewFilter = () => () => true): AsyncIterable<string> {
+  open(newFilter: NewFilter = () => () => true, visible?: StatusFilter): AsyncIterable<string> {
     if (this.#readers.size >= EVENT_STREAM_READERS_MAX) {
       throw new ApiError(
         'TOO_MANY_STREAMS',
         `this node already serves its maximum of ${EVENT_STREAM_READERS_MAX} streams; use another node`,
       )
     }
-    return { [Symbol.asyncIterator]: () => this.#join(newFilter) }
+    return { [Symbol.asyncIterator]: () => this.#join(newFilter, visible) }
   }
 
   /** Ends all streams. */
@@ -55,14 +59,14 @@ export class ClusterEventStream {
     this.#readers.clear()
   }
 
-  #join(newFilter: NewFilter): Reader {
-    const reader = new Reader(() => this.#leave(reader), newFilter)
+  #join(newFilter: NewFilter, visible: StatusFilter | undefined): Reader {
+    const reader = new Reader(() => this.#leave(reader), newFilter, visible)
     this.#readers.add(reader)
     this.#run(async () => {
       const { cluster, watch } = this.#options
       const now = await cluster()
       if (this.#cluster === '') this.#cluster = now
-      reader.give(frame('cluster', now))
+      reader.giveStatus(now)
       reader.give(frame('stats', { nodes: await watch.stats() }))
     })
     if (this.#timer === undefined) {
@@ -103,7 +107,7 @@ export class ClusterEventStream {
   async #tick(): Promise<void> {
     const { watch, cluster } = this.#options
     const now = await cluster()
-    if (now !== this.#cluster) this.#broadcast(frame('cluster', now))
+    if (now !== this.#cluster) for (const reader of this.#readers) reader.giveStatus(now)
     this.#cluster = now
     const events = (await this.#newEvents()).map((event) => ({ event, text: frame('event', event) }))
     for (const reader of this.#readers) {
@@ -139,15 +143,21 @@ function frame(event: string, data: unknown): string {
 /** One client's stream. The HTTP server pulls the next chunk when the client has consumed enough of the earlier ones. */
 class Reader implements AsyncIterator<string, undefined> {
   readonly newFilter: NewFilter
+  readonly #visible: StatusFilter | undefined
   readonly #left: () => void
   #waiting: string[] = []
   #bytes = 0
   #ended = false
   #wake: (() => void) | undefined
 
-  constructor(left: () => void, newFilter: NewFilter) {
+  constructor(left: () => void, newFilter: NewFilter, visible: StatusFilter | undefined) {
     this.newFilter = newFilter
+    this.#visible = visible
     this.#left = left
+  }
+
+  giveStatus(json: string): void {
+    this.give(frame('cluster', this.#visible?.(JSON.parse(json) as ClusterStatus) ?? json))
   }
 
   give(text: string): void {

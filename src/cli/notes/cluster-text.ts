@@ -16,6 +16,7 @@ export function clusterText(status: ClusterStatus): string {
     ...encryptionRow(status.nodes),
     ...troubleRows(status.nodes),
     ...healthRows(status.nodes),
+    ...damageRows(status.nodes),
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]
@@ -89,6 +90,17 @@ const healthRows = (nodes: readonly NodeStatus[]): [string, string][] =>
       `node ${nodeId}, ${cause}: ${detail}`,
     ]),
   )
+
+/** One row for each damaged range. */
+const damageRows = (nodes: readonly NodeStatus[]): [string, string][] =>
+  nodes.flatMap(({ nodeId, damage }) => {
+    if (damage === undefined) return []
+    const lines = damage.ranges.map(({ topic, partition, from, to, state }) => {
+      return `partition ${topic ?? '(hidden)'}-${partition}, offsets ${from} to ${to - 1}: ${state}`
+    })
+    if (damage.hasMore) lines.push(`${plural(damage.replicas, 'replica')} in all, see "chronik cluster scrub --status"`)
+    return lines.map((line): [string, string] => ['damaged', `node ${nodeId}, ${line}`])
+  })
 
 function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']>): string {
   const waiting = `${plural(replicas, 'replica')} of this node excluded from quorums until recovered`

@@ -18,6 +18,7 @@ export interface DiskUsage {
 /** Queries the health, disk usage and partition sizes of the cluster's nodes, as seen from this node. */
 export interface ClusterProbe {
   isUp(nodeId: NodeId): boolean
+  isDemoted(nodeId: NodeId): boolean
   /** Whether the node can take new replicas: it is up, is not recovering from data loss, and has a responsive disk. */
   takesReplicas(nodeId: NodeId): boolean
   /** Resolves with undefined if the node does not respond. */

@@ -37,6 +37,7 @@ export interface ReassignmentDriverOptions {
   readonly machine: Pick<ReplicatedStateMachine<MetadataState, MetadataRecord>, 'state' | 'serving' | 'submit'>
   readonly configs: () => BrokerConfigs
   readonly health: Omit<NodeHealth, 'isGone'>
+  readonly isDemoted?: (node: NodeId) => boolean
 }
 
 /** Polling is needed because nodes go up and down without a metadata change. */
@@ -141,8 +142,8 @@ export class ReassignmentDriver {
     { isUp, isGone }: NodeHealth,
     moment: ReassignmentStepStamp,
   ): Map<LogId, RaftGroupMembership> {
-    const { nodeId: controllerId, log, configs } = this.#options
-    const nodes = nodesEligibleForReplicas(image, isUp)
+    const { nodeId: controllerId, log, configs, isDemoted } = this.#options
+    const nodes = nodesEligibleForReplicas(image, isUp, isDemoted)
     const targets = new Map<LogId, RaftGroupMembership>()
     const quorum = haveMachinesChanged(image, log.voters) ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {

@@ -52,9 +52,10 @@ export function planEvacuation(
   leaving: readonly NodeId[],
   isUp: (node: NodeId) => boolean,
   broker: BrokerConfigs,
+  isDemoted?: (node: NodeId) => boolean,
 ): EvacuationPlan {
   const leaves = (nodeId: NodeId): boolean => leaving.includes(nodeId)
-  const nodes = nodesEligibleForReplicas(image, isUp).filter(({ nodeId }) => !leaves(nodeId))
+  const nodes = nodesEligibleForReplicas(image, isUp, isDemoted).filter(({ nodeId }) => !leaves(nodeId))
   const planner = new TargetPlanner(image, { nodes, broker, isGone: () => false })
   const moves: PlannedMove[] = []
   const refusals: EvacuationRefusal[] = []
@@ -189,6 +190,7 @@ class TargetPlanner {
       Number(!node.up),
       Number(!target.includes(node.nodeId)),
       others.filter((other) => rackOf(other) === rackOf(node)).length,
+      Number(node.isDemoted === true || this.#image.draining.has(node.nodeId)),
       Number(!holders.includes(node.nodeId)),
       this.#loadOf(node.nodeId),
     ]

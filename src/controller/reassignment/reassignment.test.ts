@@ -261,3 +261,14 @@ test('replicas that come to share a machine after a removal are moved apart', as
   await cluster.finish()
   assert.deepEqual(holders(), [1, 2, 4])
 })
+
+for (const state of ['demoted', 'draining']) {
+  test(`the replicas of a leaving node avoid a ${state} node`, async () => {
+    const { cluster, holders } = await withTopic(5, [1, 2, 3])
+    if (state === 'demoted') cluster.demoted.add(4)
+    else await cluster.settle(cluster.controller.setDraining(asNodeId(4), true))
+    await leave(cluster, 3)
+    await cluster.finish()
+    assert.deepEqual(holders(), [1, 2, 5])
+  })
+}

@@ -21,7 +21,7 @@ import { type ClassicGroupContext, Rebalancer } from './rebalance.ts'
 
 export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupContext {
   readonly clock: ClassicGroupContext['clock']
-  readonly timers: ClassicGroupContext['timers']
+  readonly awake: ClassicGroupContext['awake']
   readonly log: ClassicGroupContext['log']
   readonly configs: ClassicGroupContext['configs']
   readonly inherited: ClassicGroupContext['inherited']
@@ -34,7 +34,7 @@ export class ClassicGroups implements ClassicProtocolHandlers, ClassicGroupConte
   constructor(host: CoordinatedGroups) {
     this.#host = host
     this.clock = host.env.clock
-    this.timers = host.env.timers
+    this.awake = host.awake
     this.log = host.env.log
     this.configs = host.configs
     this.inherited = host.inherited

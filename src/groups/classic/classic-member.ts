@@ -50,7 +50,7 @@ export class ClassicMember {
   awaitingSync: ((response: SyncGroupResponse) => void) | undefined
   /** True until the member's first join completes. A new member expires after a fixed time, even while its JoinGroup is pending. */
   isNew = false
-  /** The session deadline, on the monotonic clock. */
+  /** The session deadline, in `AwakeTime`. */
   expiresAtMs = Infinity
   /**
    * The session timer, which fires at `expiryAtMs`. A heartbeat only moves the deadline `expiresAtMs`; a timer that fires before the

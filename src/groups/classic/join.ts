@@ -114,7 +114,7 @@ export class JoinGroupHandler {
       // Clients retry this error, and the pending ids expire with their session timeouts.
       return join.answer({ ...joinGroupErrorFields(''), errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS })
     }
-    const timer = this.#context.timers.after(join.sessionTimeoutMs, () => {
+    const timer = this.#context.awake.timers.after(join.sessionTimeoutMs, () => {
       if (group.members.isPending(memberId)) this.#rebalancer.removePending(group, memberId)
     })
     group.members.addPending(memberId, timer)

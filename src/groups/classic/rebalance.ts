@@ -2,7 +2,8 @@
 // SyncGroup requests. Also manages session timeouts. Follows Kafka's GroupMetadataManager.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import type { Clock, Logger, Timers } from '../../env/env.ts'
+import type { Clock, Logger } from '../../env/env.ts'
+import type { AwakeTime } from '../awake-time.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { InheritedTimeouts } from '../inherited-timeouts.ts'
 import type { ClassicGroup } from './classic-group.ts'
@@ -14,7 +15,7 @@ import type { GroupMetadata } from '../group-records.ts'
 /** The services that classic group logic needs from its coordinator partition. */
 export interface ClassicGroupContext {
   readonly clock: Clock
-  readonly timers: Timers
+  readonly awake: AwakeTime
   readonly log: Logger
   readonly configs: () => BrokerConfigs
   readonly inherited: InheritedTimeouts
@@ -110,7 +111,7 @@ export class Rebalancer {
     }
     const { generation } = group
     const timeoutMs = clampMs(group.members.rebalanceTimeoutMs)
-    group.syncTimer = this.#context.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
+    group.syncTimer = this.#context.awake.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
   }
 
   /** Removes members that joined but did not send SyncGroup in time. */
@@ -172,7 +173,7 @@ export class Rebalancer {
   }
 
   #expireAfter(group: ClassicGroup, member: ClassicMember, timeoutMs: number): void {
-    member.expiresAtMs = this.#context.clock.monotonicMs() + timeoutMs
+    member.expiresAtMs = this.#context.awake.clock.monotonicMs() + timeoutMs
     if (member.expiry !== undefined && member.expiryAtMs <= member.expiresAtMs) return
     member.expiry?.cancel()
     this.#setExpiry(group, member)
@@ -180,14 +181,14 @@ export class Rebalancer {
 
   #setExpiry(group: ClassicGroup, member: ClassicMember): void {
     member.expiryAtMs = member.expiresAtMs
-    const delayMs = clampMs(member.expiresAtMs - this.#context.clock.monotonicMs())
-    member.expiry = this.#context.timers.after(delayMs, () => this.#expire(group, member))
+    const delayMs = clampMs(member.expiresAtMs - this.#context.awake.clock.monotonicMs())
+    member.expiry = this.#context.awake.timers.after(delayMs, () => this.#expire(group, member))
   }
 
   #expire(group: ClassicGroup, member: ClassicMember): void {
     member.expiry = undefined
     if (group.members.get(member.memberId) !== member) return
-    if (this.#context.clock.monotonicMs() < member.expiresAtMs) {
+    if (this.#context.awake.clock.monotonicMs() < member.expiresAtMs) {
       this.#setExpiry(group, member)
       return
     }
@@ -237,7 +238,7 @@ export class Rebalancer {
 
   #setJoinTimer(group: ClassicGroup, delayMs: number, callback: () => void): void {
     group.joinTimer?.cancel()
-    group.joinTimer = this.#context.timers.after(clampMs(delayMs), () => {
+    group.joinTimer = this.#context.awake.timers.after(clampMs(delayMs), () => {
       group.joinTimer = undefined
       callback()
     })

@@ -207,7 +207,7 @@ export abstract class HeartbeatGroup<
   /** Creates per-member timeouts that remove the member on expiry. They are cancelled when the member or the group goes away. */
   protected memberTimers(reason: string): MemberTimers {
     const { host, groupId } = this
-    const timers = new MemberTimers(host.env, (memberId) => {
+    const timers = new MemberTimers(host.awake, (memberId) => {
       // Re-arm the timer in case the log rejects the removal. A successful append cancels the timer.
       timers.set(memberId, EXPIRY_RETRY_MS)
       void host.write(groupId, (batch) => {

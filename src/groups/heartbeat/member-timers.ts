@@ -1,7 +1,8 @@
 // Per-member timeouts of a group, such as session timeouts. Extending a timeout only moves its deadline, and the timer re-arms when
 // it fires, so a heartbeat creates no timer.
 
-import { type Env, TIMER_MS_MAX, type Timer } from '../../env/env.ts'
+import { TIMER_MS_MAX, type Timer } from '../../env/env.ts'
+import type { AwakeTime } from '../awake-time.ts'
 
 interface Timeout {
   /** On the monotonic clock. */
@@ -11,11 +12,11 @@ interface Timeout {
 }
 
 export class MemberTimers {
-  readonly #env: Pick<Env, 'clock' | 'timers'>
+  readonly #env: AwakeTime
   readonly #expire: (memberId: string) => void
   readonly #timeouts = new Map<string, Timeout>()
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, expire: (memberId: string) => void) {
+  constructor(env: AwakeTime, expire: (memberId: string) => void) {
     this.#env = env
     this.#expire = expire
   }

@@ -411,3 +411,13 @@ test('a forced evacuation is an ordinary transfer while a follower is caught up'
   node.transfers.evacuate({ isForced: true })
   assert.deepEqual([timeoutsNow(node.group), node.group.raft.acceptsAppends], [[], false])
 })
+
+test('an evacuation picks a draining node only when it is forced and has no other choice', () => {
+  const targets = (isForced: boolean, draining: readonly number[]): number[] => {
+    const node = leading()
+    node.transfers.evacuate({ isForced, isDraining: (peer) => draining.includes(peer) })
+    return timeoutsNow(node.group)
+  }
+  assert.deepEqual([targets(false, [2]), targets(true, [2])], [[3], [3]])
+  assert.deepEqual([targets(false, [2, 3]), targets(true, [2, 3])], [[], [2]])
+})

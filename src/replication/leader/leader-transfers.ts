@@ -103,13 +103,21 @@ export class LeaderTransfers {
    * Transfers each of this node's leaderships to the first allowed voter that can take it. Resolves when all transfers have ended, or
    * after `withinMs`.
    */
-  async handOver(options: { readonly withinMs: number; readonly allowed?: (node: NodeId) => boolean }): Promise<void> {
-    const { withinMs, allowed = () => true } = options
+  async handOver(options: {
+    readonly withinMs: number
+    readonly allowed?: (node: NodeId) => boolean
+    /** The nodes to use if no allowed one can take a leadership. */
+    readonly fallback?: ((node: NodeId) => boolean) | undefined
+  }): Promise<void> {
+    const { withinMs, allowed = () => true, fallback } = options
     const untilMs = this.#nowMs + withinMs
     const queue = [...this.#node.groups()].values()
     const moveEach = async (): Promise<void> => {
       for (const group of queue) {
-        const to = this.#nowMs < untilMs ? this.targetOf(group, allowed) : undefined
+        const to =
+          this.#nowMs < untilMs
+            ? (this.targetOf(group, allowed) ?? (fallback && this.targetOf(group, fallback)))
+            : undefined
         if (to !== undefined) await this.#transferLocal(group.id, to)
       }
     }
@@ -119,15 +127,20 @@ export class LeaderTransfers {
 
   /**
    * Starts moving the leaderships of this demoted node to nodes that are not demoted. With `isForced`, a group whose followers do not
-   * catch up, as behind a narrow link, is made to elect one of them anyway.
+   * catch up, as behind a narrow link, is made to elect one of them anyway, and a draining node is the last choice.
    */
-  evacuate({ isForced }: { readonly isForced: boolean }): void {
+  evacuate(options: { readonly isForced: boolean; readonly isDraining?: (node: NodeId) => boolean }): void {
+    const { isForced, isDraining = () => false } = options
     const allowed = (node: NodeId): boolean => !this.#node.isDemoted(node)
-    if (isForced) for (const group of [...this.#node.groups()]) this.#forceIfStuck(group, allowed)
-    void this.handOver({ withinMs: this.#node.timing.transferMs, allowed })
+    if (isForced) for (const group of [...this.#node.groups()]) this.#forceIfStuck(group, allowed, isDraining)
+    void this.handOver({
+      withinMs: this.#node.timing.transferMs,
+      allowed: (node) => allowed(node) && !isDraining(node),
+      fallback: isForced ? allowed : undefined,
+    })
   }
 
-  #forceIfStuck(group: RaftGroup, allowed: (node: NodeId) => boolean): void {
+  #forceIfStuck(group: RaftGroup, allowed: (node: NodeId) => boolean, isDraining: (node: NodeId) => boolean): void {
     const { role, followers, voters } = group.raft
     if (role !== 'leader' || this.#nowMs - (this.#forcedMs.get(group) ?? -Infinity) < FORCE_INTERVAL_MS) return
     if (!this.#declined.has(group) && this.targetOf(group, allowed) !== undefined) return
@@ -137,6 +150,7 @@ export class LeaderTransfers {
     )
     // This replica's log is the longest, so it refuses its vote. The others must be a majority without it.
     if (!voters.hasQuorum((voter) => able.some(([node]) => node === voter))) return
+    able.sort(([a], [b]) => Number(isDraining(a)) - Number(isDraining(b)))
     const [to] = able.reduce((best, one) => (comparePositions(one[1].match, best[1].match) > 0 ? one : best))
     this.#forcedMs.set(group, this.#nowMs)
     group.transfer(to, true)

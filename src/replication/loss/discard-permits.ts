@@ -1,5 +1,6 @@
 // Lets damaged replicas discard their logs, one at a time (law R5). A replica that discards its log becomes a suspect, and two suspects
-// of three could never be healed. The leader first verifies its own log on disk, because the discarded one may hold the last intact copy of a batch.
+// of three could never be healed. The leader first verifies its own log on disk, because the discarded one may hold the last
+// intact copy of a batch.
 
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'

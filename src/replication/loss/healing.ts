@@ -58,6 +58,12 @@ export interface ReplicaRepairerOptions {
   readonly failed: (what: string, error: unknown) => void
 }
 
+export interface DamagedReplica {
+  readonly id: LogId
+  readonly stored: Pick<StoredLog, 'damagedRanges'>
+  readonly state: RepairState
+}
+
 /** One round of requests for a replica's damaged ranges. */
 interface RepairAttempt {
   readonly group: RaftGroup
@@ -94,6 +100,8 @@ export class ReplicaRepairer {
   readonly #rereads = new Limiter(REREADING_MAX)
   /** The replicas that are being repaired or are waiting for repair. */
   readonly #damaged = new Map<RaftGroup, ReplicaRepair>()
+  /** The corrupt replicas that had no other replica to repair from. */
+  readonly #soleVoters = new Set<RaftGroup>()
   readonly #closing = new AbortController()
   readonly #permits: DiscardPermits
 
@@ -125,8 +133,10 @@ export class ReplicaRepairer {
     const range = { event: 'damage', log: id, from: stored.damage?.from, to: stored.damage?.to }
     if (!canRecover(group)) {
       log?.error('the only replica of a partition has corrupt data', range)
+      this.#soleVoters.add(group)
       return
     }
+    this.#soleVoters.delete(group)
     const repair = new ReplicaRepair(group)
     this.#damaged.set(group, repair)
     if (stored.isUnreadable) log?.error('the disk failed to read a replica, and the read will be retried', range)
@@ -144,6 +154,15 @@ export class ReplicaRepairer {
     const group = this.#options.groupOf(id)
     if (group === undefined) return 'waiting'
     return this.#damaged.get(group)?.state ?? (canRecover(group) ? 'waiting' : 'unrepairable')
+  }
+
+  /** The replicas that have damage now. */
+  *damaged(): Iterable<DamagedReplica> {
+    for (const group of [...this.#soleVoters, ...this.#damaged.keys()]) {
+      const { id, stored } = group
+      if (this.#options.groupOf(id) !== group || stored.damage === undefined) this.#soleVoters.delete(group)
+      else yield { id, stored, state: this.stateOf(id) }
+    }
   }
 
   close(): void {

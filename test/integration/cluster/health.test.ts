@@ -10,7 +10,10 @@ import type { Sickness } from '../../../src/env/sickness.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { createAcls } from '../../../src/protocol/messages/create-acls.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
+import { describeGroups } from '../../../src/protocol/messages/describe-groups.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
+import { joinGroup } from '../../../src/protocol/messages/join-group.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { SIM_SASL_PORT, SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
 
@@ -132,16 +135,47 @@ test('a node with demotion switched off does not keep a sick peer from being dem
   assert.deepEqual([demoted(cluster), causesOf(cluster, 1)], [[3], ['link-latency']])
 })
 
-test('if all links are too narrow for the load, the leaders are not demoted in turn', async () => {
+test('if all links are too narrow for the load, no leader is demoted', async () => {
   const cluster = await start()
   for (const id of cluster.ids) cluster.sicken(id, 'narrow-links')
-  const seen = new Set<number>()
   for (let second = 0; second < 36; second++) {
     await load(cluster, { ms: 1_000, bytes: 7_000 })
-    for (const id of demoted(cluster)) seen.add(id)
+    assert.deepEqual(demoted(cluster), [])
   }
-  // The first leader cannot know that its idle peers would do no better.
-  assert.deepEqual([...seen], [1])
+})
+
+test('a new topic has no preferred leader on a demoted node', async () => {
+  const cluster = await start()
+  cluster.sicken(3, 'slow-links')
+  await cluster.until('it is demoted', () => verdictOf(cluster, 3, 1)?.isDemoted === true, 15_000)
+  await cluster.create('new', { partitions: 3 })
+  const preferred = [0, 1, 2].map((index) => cluster.partition(1, 'new', index).replicas[0])
+  assert.deepEqual(new Set(preferred), new Set([1, 2]))
+})
+
+test('a freeze of the coordinator does not count towards a session, which still expires afterwards', async () => {
+  const cluster = await SimCluster.start({ nodes: 1, config: { 'group.initial.rebalance.delay.ms': '0' } })
+  const client = await cluster.connect(1)
+  const send = <Response>(response: Promise<Response>) => cluster.settle(response)
+  const protocols = [{ name: 'range', metadata: new Uint8Array() }]
+  const request = {
+    groupId: 'g',
+    memberId: '',
+    sessionTimeoutMs: 6_000,
+    rebalanceTimeoutMs: 60_000,
+    protocolType: 'p',
+    protocols,
+  }
+  await send(client.send(findCoordinator, 2, { key: 'g' }))
+  await cluster.pass(2_000)
+  assert.equal((await send(client.send(joinGroup, 3, request))).errorCode, ErrorCode.NONE)
+  const members = async () => (await send(client.send(describeGroups, 3, { groups: ['g'] }))).groups[0]!.members.length
+  const resume = cluster.host(1).pauseRepeatedly({ pausedMs: 20_000, runningMs: 60_000 })
+  await cluster.pass(23_000)
+  assert.equal(await members(), 1)
+  resume()
+  await cluster.pass(3_500)
+  assert.equal(await members(), 0)
 })
 
 test('a fetch that hangs in a read ends when the node is demoted', async () => {

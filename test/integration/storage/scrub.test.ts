@@ -2,8 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { computeClusterStatus } from '../../../src/admin/cluster-status.ts'
+import { clusterText } from '../../../src/cli/notes/cluster-text.ts'
 import type { Isolation } from '../../../src/client/consumer/consumer-options.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
+import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
 import { corruptBatch, scrubAll } from '../../../src/server/testing/scrubbed.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import {
@@ -18,6 +22,12 @@ async function restartAll(cluster: SimCluster): Promise<void> {
   for (const id of cluster.ids) await cluster.stop(id)
   await cluster.boot(...cluster.ids)
   await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1, 60_000)
+}
+
+async function damageInStatus(cluster: SimCluster): Promise<string[]> {
+  await cluster.pass(2_500)
+  const status = await computeClusterStatus(cluster.node(1).admin, new FakeClock())
+  return clusterText(status).match(/(?<=^damaged +)node.*/gm) ?? []
 }
 
 /** A cluster with one partition on three replicas, whose records are only on disk. Node 1 leads. */
@@ -58,6 +68,10 @@ test('a batch that is corrupt on every replica is named, and the partition keeps
   const { cluster, corrupt, scrub, read } = await clusterOf()
   for (const id of cluster.ids) corrupt(id, 1)
   assert.deepEqual(await scrub(), ['unrepairable', 'unrepairable', 'unrepairable'])
+  assert.deepEqual(
+    await damageInStatus(cluster),
+    [1, 2, 3].map((id) => `node ${id}, partition t-0, offsets 1 to 1: unrepairable`),
+  )
   await cluster.writeEach('t', ['e'])
   for (const id of cluster.ids) await cluster.stop(id)
   await cluster.boot(...cluster.ids)
@@ -69,6 +83,28 @@ test('a batch that is corrupt on every replica is named, and the partition keeps
   )
   await cluster.writeEach('t', ['f'])
   assert.deepEqual(await read(2, 'read_uncommitted'), ['c', 'd', 'e', 'f'])
+})
+
+test("the status names the damage of a partition's only replica, until its topic is deleted", async () => {
+  const { cluster, scrub } = await clusterOf({}, async (started) => {
+    await started.create('alone', { assignments: [[2]] })
+    await started.writeEach('alone', VALUES)
+  })
+  corruptBatch(cluster.host(2), 'alone', 2)
+  await scrub()
+  assert.deepEqual(await damageInStatus(cluster), ['node 2, partition alone-0, offsets 2 to 2: unrepairable'])
+  const client = await cluster.connect(1)
+  await cluster.settle(client.send(deleteTopics, 4, { topicNames: ['alone'], timeoutMs: 5_000 }))
+  assert.deepEqual(await damageInStatus(cluster), [])
+})
+
+test('a batch that is corrupt on every replica does not keep a later segment from being repaired', async () => {
+  const { cluster, corrupt, scrub } = await clusterOf({ 'segment.ms': '1000' }, async (started) => {
+    for (const value of VALUES) await started.writeEach('t', [value]).then(() => started.pass(3_000))
+  })
+  for (const id of cluster.ids) corrupt(id, 0)
+  for (const id of [1, 2]) corrupt(id, 2)
+  assert.deepEqual(await scrub(), ['unrepairable', 'unrepairable', 'unrepairable'])
 })
 
 test('while the only intact replica is down, the other two take writes, and are repaired when it returns', async () => {

@@ -7,11 +7,11 @@ import { type PageRequest, partitionPageOf, computeClusterStatus } from '../../c
 import { authorizationError } from '../access.ts'
 import type { Handlers } from '../context.ts'
 import type { clusterOperations } from '../operations/cluster.ts'
-import { mayDescribeTopic } from '../visible.ts'
+import { mayDescribeTopic, visibleStatus } from '../visible.ts'
 
 export const clusterHandlers: Handlers<typeof clusterOperations> = {
   cluster: async ({ query }, { admin, timers }, may) => {
-    const status = await computeClusterStatus(admin, timers)
+    const status = visibleStatus(await computeClusterStatus(admin, timers), may)
     if (!query.partitions) return status
     const { topic, limit } = query
     const shows = (name: string): boolean => mayDescribeTopic(may, name)

@@ -4,7 +4,7 @@ import { parseEventCursor } from '../../watch/feed.ts'
 import { STATS_INTERVAL_MS } from '../../watch/node-stats.ts'
 import type { Handlers } from '../context.ts'
 import type { monitoringOperations } from '../operations/watch.ts'
-import { eventFilter } from '../visible.ts'
+import { eventFilter, visibleStatus } from '../visible.ts'
 
 export const monitoringHandlers: Handlers<typeof monitoringOperations> = {
   stats: async (_input, { watch }) => ({ nodes: await watch.stats() }),
@@ -19,5 +19,9 @@ export const monitoringHandlers: Handlers<typeof monitoringOperations> = {
     return { events: events.filter(eventFilter(may, admin)), next }
   },
 
-  stream: (_input, { admin, feed }, may) => feed.open(() => eventFilter(may, admin)),
+  stream: (_input, { admin, feed }, may) =>
+    feed.open(
+      () => eventFilter(may, admin),
+      (status) => visibleStatus(status, may),
+    ),
 }

@@ -1,6 +1,7 @@
 // Cluster-wide operations: status and partition leadership.
 
 import * as z from 'zod/mini'
+import { REPAIR_STATES } from '../../../base/scrub-terms.ts'
 import { HEALTH_CAUSES } from '../../../health/verdict.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import {
@@ -73,6 +74,26 @@ const health = z.strictObject({
   ),
 })
 
+const damage = z.strictObject({
+  replicas: withDescription('The number of damaged replicas.', integerField()),
+  ranges: withDescription(
+    'Up to ten damaged offset ranges, beginning with the unrepairable ones.',
+    z.array(
+      z.strictObject({
+        topic: withDescription(
+          'Null if the topic is unknown, or if the caller may not describe it.',
+          z.nullable(z.string()),
+        ),
+        partition: nodeIdOrPartitionField(),
+        from: integerField(),
+        to: withDescription('The offset after the last damaged one.', integerField()),
+        state: withDescription('With `unrepairable`, no replica can supply the records.', z.enum(REPAIR_STATES)),
+      }),
+    ),
+  ),
+  hasMore: withDescription('Whether the node has further ranges, which the scrub status lists.', z.boolean()),
+})
+
 const node = namedSchema(
   'Node',
   z.strictObject({
@@ -112,6 +133,10 @@ const node = namedSchema(
     health: withDescription(
       "The node's health verdict; absent if the node is down, or runs a version that does not report one.",
       z.optional(health),
+    ),
+    damage: withDescription(
+      'Corrupt or unreadable records on the node that are not repaired yet; absent if it reports none.',
+      z.optional(damage),
     ),
     kafka: withDescription('Addresses for Kafka clients, by listener name.', z.record(z.string(), z.string())),
     raft: z.nullable(z.string()),

@@ -18,6 +18,7 @@ export const voterOn = (id: number): Voter => ({ nodeId: asNodeId(id), directory
 
 export class ReassignmentTestCluster {
   readonly down = new Set<number>()
+  readonly demoted = new Set<number>()
   readonly #time = new FakeClock()
   readonly #ports = { ...fakeEnvOf(this.#time), log: new FakeLogger() }
   readonly #log = new ReplicatedLogDouble({ id: METADATA_LOG_ID })
@@ -59,6 +60,7 @@ export class ReassignmentTestCluster {
         staticConfigs: this.#configs,
         levels,
         isUp: (node) => !this.down.has(node),
+        isDemoted: (node) => this.demoted.has(node),
         buildOf: (node) => (this.down.has(node) ? undefined : { levels, version: null }),
       }),
     )
