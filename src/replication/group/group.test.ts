@@ -169,7 +169,6 @@ test('a closed group ignores all events', async () => {
   group.group.pump()
   group.log.sync()
   group.log.damaged(2, 3)
-  group.flush()
   await turn()
   assert.deepEqual(group.write(), { kind: 'rejected', reason: 'not-leader' })
   assert.equal(await Promise.race([group.group.advanceLogStart(asOffset(4)), turn()]), false)

@@ -78,7 +78,6 @@ export class RaftGroupHarness {
   remoteStart = ({ to }: SegmentRange): Promise<Offset | undefined> => Promise.resolve(to)
   /** The result of the listener's `remoteEnd`. */
   remoteEnd: Offset | undefined
-  #flushes: (() => void)[] = []
 
   constructor(options: RaftGroupHarnessOptions = {}) {
     const tell = (what: string): void => void this.trace.push(what)
@@ -86,7 +85,6 @@ export class RaftGroupHarness {
     this.level = level
     for (const peer of up) this.up.add(peer)
     this.log = new FakeLog(options, tell)
-    this.log.settled = () => new Promise<void>((resolve) => this.#flushes.push(resolve))
     this.group = new RaftGroup({
       node: this.#node(tell),
       stored: this.log,
@@ -120,11 +118,6 @@ export class RaftGroupHarness {
   /** Makes all accepted writes durable. */
   sync(): void {
     this.log.sync()
-  }
-
-  /** Resolves the log's pending `settled` calls. Their callbacks run in the next turn. */
-  flush(): void {
-    for (const resolve of this.#flushes.splice(0)) resolve()
   }
 
   comesUp(peer: number): void {

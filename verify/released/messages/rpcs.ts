@@ -113,6 +113,7 @@ const diskUsage: WireMessageSample = async () => {
       nodeId: one,
       isUp: () => true,
       isLeaderEligible: () => true,
+      isDemoted: () => false,
       get: (id) => (id === log ? ({ bytes: 7 } as ReplicatedLog) : undefined),
       leaderOf: () => leader,
     },
