@@ -1,4 +1,4 @@
-// Writes the tables of scenarios, variants and violations into pages that are otherwise written by hand, as part of `npm run docs`.
+// Writes the tables of scenarios, variants, violations and sizes into pages that are otherwise written by hand, as part of `npm run docs`.
 // Each table stands between two comments, `<!-- table: NAME -->` and `<!-- end -->`.
 
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -11,6 +11,7 @@ import { membershipVariants } from './model/membership/variants.ts'
 import { variants } from './model/replication/variants.ts'
 import { transactionVariants } from './model/transactions/variants.ts'
 import { problemMeanings } from './sim/world/problems.ts'
+import { sizingTable } from './sizing-table.ts'
 import { markdownTable } from '../harness/docs/markdown.ts'
 
 const meanings = (of: Readonly<Record<string, string>>): string =>
@@ -37,6 +38,7 @@ const tables: Readonly<Record<string, () => string>> = {
       ['scenario', 'what is done', 'what must hold'],
       scenarios.map(({ name, what, holds }) => [`\`${name}\``, what, holds]),
     ),
+  sizing: sizingTable,
   transactions: () =>
     markdownTable(
       ['variant', 'what is done instead of the rule'],
@@ -51,9 +53,13 @@ const tables: Readonly<Record<string, () => string>> = {
 
 const place = /(<!-- table: ([a-z]+) -->\n).*?(<!-- end -->)/gs
 
-export const PAGES = ['guides/chaos', 'internals/failures', 'internals/model', 'internals/simulation'].map((name) =>
-  join(ROOT, `docs/${name}.md`),
-)
+export const PAGES = [
+  'guides/chaos',
+  'internals/failures',
+  'internals/model',
+  'internals/simulation',
+  'operations/memory',
+].map((name) => join(ROOT, `docs/${name}.md`))
 
 /** Returns the page with its tables regenerated from the code. */
 export function regenerateDocTables(page: string): string {

@@ -1,6 +1,7 @@
 // Decides CreateTopics and automatic topic creation. The checks and their order follow Kafka's ReplicationControlManager, but the
 // error messages differ.
 
+import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
@@ -11,7 +12,7 @@ import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, va
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
-import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
+import { type MetadataRecord, newTopicRecords, type ReplicaAssignments } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import {
   checkAssignments,
@@ -176,7 +177,9 @@ function decideOne(state: MetadataState, topic: CreateTopicSpec, context: BatchC
   if (!placed.ok) return refused(topic, placed.error)
   const { assignments } = placed
   const added = { topics: 1, partitions: assignments.length }
-  const bound = isInternal ? undefined : checkTopicLimits(state, added, context)
+  const bound = isInternal
+    ? undefined
+    : (checkTopicLimits(state, added, context) ?? checkReplicaLimits(state, assignments, context))
   if (bound !== undefined) return refused(topic, bound)
 
   const id = context.newId()
@@ -340,6 +343,29 @@ export function checkTopicLimits(
     'POLICY_VIOLATION',
     `The cluster would have ${partitions} partitions, which exceeds the limit of ${partitionsMax} (chronik.partitions.max).`,
   )
+}
+
+/** Refuses new partitions that would give a node more replicas than it reports as its limit (decision 0097). */
+export function checkReplicaLimits(
+  { replicaCounts }: MetadataState,
+  assignments: ReplicaAssignments,
+  { buildOf, bounds }: Pick<BatchCommandContext, 'buildOf' | 'bounds'>,
+): CommandResult | undefined {
+  const counts = new Map<NodeId, number>()
+  for (const replicas of assignments) {
+    for (const node of replicas) counts.set(node, (counts.get(node) ?? replicaCounts.get(node) ?? 0) + 1)
+  }
+  for (const [node, count] of counts) {
+    const max = buildOf(node)?.replicasMax ?? 0
+    if (max === 0 || count <= max) continue
+    bounds.refused('a replica', 'chronik.memory.bytes', max, { node })
+    return commandError(
+      'POLICY_VIOLATION',
+      `Node ${node} would hold ${count} replicas, but its memory budget allows ${max}. Raise chronik.memory.bytes on that node ` +
+        '(and --max-old-space-size, if it is set), or set chronik.partitions.max there to override this limit.',
+    )
+  }
+  return undefined
 }
 
 function described(

@@ -7,7 +7,7 @@ import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, validateOnlyOption } from './commands.ts'
-import { checkTopicLimits } from './create-topics.ts'
+import { checkReplicaLimits, checkTopicLimits } from './create-topics.ts'
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
@@ -172,5 +172,5 @@ function decideOne(
           replicationFactor,
         )
   if (!placed.ok) return placed.error
-  return newPartitionRecords(topic.id, placed.assignments)
+  return checkReplicaLimits(state, placed.assignments, context) ?? newPartitionRecords(topic.id, placed.assignments)
 }

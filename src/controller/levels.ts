@@ -23,10 +23,10 @@ import {
 import { activeFeatureLevelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
-/** Returns the version and feature levels that a node reports, or undefined if it is not connected or has not reported yet. */
+/** Returns what a node reports about its process, or undefined if it is not connected or has not reported yet. */
 export type NodeBuildLookup = (
   node: NodeId,
-) => { readonly levels: FeatureLevelRange; readonly version: string | null } | undefined
+) => { readonly levels: FeatureLevelRange; readonly version: string | null; readonly replicasMax?: number } | undefined
 
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 

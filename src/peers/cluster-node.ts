@@ -42,6 +42,8 @@ export interface ClusterNodeOptions {
   readonly peers: readonly NodeId[]
   /** The feature levels that this node supports. */
   readonly levels: FeatureLevelRange
+  /** See `NodeBuildInfo`. */
+  readonly replicasMax?: number | undefined
 }
 
 export interface ClusterJoinOptions {
@@ -105,7 +107,7 @@ export class ClusterNode {
   #onMemberRequest: ((from: NodeIdentity, connection: Connection) => void) | undefined
 
   /** A standalone node is ready once constructed. A node with peers must also call `join`. */
-  constructor({ env, nodeId, store, peers, levels }: ClusterNodeOptions) {
+  constructor({ env, nodeId, store, peers, levels, replicasMax = 0 }: ClusterNodeOptions) {
     this.nodeId = nodeId
     this.store = store
     this.#peers = peers
@@ -115,7 +117,7 @@ export class ClusterNode {
       log: env.log,
       send: (to, frame, lane) => this.#hasRoomForCall(to) && this.send(to, lane, frame),
     })
-    const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
+    const own = { levels, version: VERSION, replicasMax, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerBuildTracker({ ...env, calls: this.calls, own })
     this.stopOrder = new ShutdownSequencer({
       nodeId,

@@ -29,7 +29,7 @@ class Requester {
         return this.answers.shift()?.() ?? new Promise(() => {})
       },
     },
-    own: { levels: { min: 1, max: 2 }, version: '0.2.0', knownForMs: () => 500 },
+    own: { levels: { min: 1, max: 2 }, version: '0.2.0', replicasMax: 0, knownForMs: () => 500 },
   })
 }
 
@@ -56,6 +56,7 @@ test('a build reports its feature levels and its version', async () => {
     version: '0.2.0',
     knownSinceMs,
     lastCall: HIGHEST_RPC_ID,
+    replicasMax: 0,
   })
 })
 
@@ -65,7 +66,13 @@ test('a later build may send additional fields', async () => {
   one.answers.push(() => Promise.resolve(later))
   one.levels.peerUp(PEER)
   await flushPromises()
-  assert.deepEqual(one.levels.of(PEER), { levels: { min: 2, max: 7 }, version: '9', knownSinceMs: 900, lastCall: 0 })
+  assert.deepEqual(one.levels.of(PEER), {
+    levels: { min: 2, max: 7 },
+    version: '9',
+    knownSinceMs: 900,
+    lastCall: 0,
+    replicasMax: 0,
+  })
 })
 
 test('a build that does not report how long it has supported its levels counts from the time of the request', async () => {
@@ -91,6 +98,7 @@ test('a build without the RPC is at the first level, and any other failure leave
     levels: { min: 1, max: 1 },
     version: null,
     lastCall: 0,
+    replicasMax: 0,
     knownSinceMs: one.timers.monotonicMs(),
   })
   assert.equal(one.timers.timerCount, 0)

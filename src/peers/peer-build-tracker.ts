@@ -4,7 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { FeatureLevel, type FeatureLevelRange } from '../base/format-level.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
-import { field, int16, int64, string } from '../protocol/schema.ts'
+import { field, int16, int32, int64, string } from '../protocol/schema.ts'
 import { defineRpc } from './define-rpc.ts'
 import { emptyBody, structBody } from './rpc-bodies.ts'
 import { isUnsupportedRpcError, type RpcTransport } from './rpc.ts'
@@ -19,10 +19,17 @@ export interface NodeBuildInfo {
   readonly knownSinceMs: number
   /** The highest RPC number that the build serves. 0 for builds that predate STOPPING, which do not report it. */
   readonly lastCall: number
+  /** The number of replicas beyond which the node should get no new partitions. 0 if it reports no limit. */
+  readonly replicasMax: number
 }
 
 /** The build info assumed for a peer that lacks the BUILD RPC. */
-const WITHOUT_LEVELS = { levels: { min: FeatureLevel.FIRST, max: FeatureLevel.FIRST }, version: null, lastCall: 0 }
+const WITHOUT_LEVELS = {
+  levels: { min: FeatureLevel.FIRST, max: FeatureLevel.FIRST },
+  version: null,
+  lastCall: 0,
+  replicasMax: 0,
+}
 
 const RPC_TIMEOUT_MS = 1_000
 const RETRY_MS = 200
@@ -40,6 +47,7 @@ export const BUILD_INFO_RPC = defineRpc({
       /** How long the node has supported its highest level. */
       field('knownForMs', int64, { since: 1, default: 0 }),
       field('lastCall', int16, { tag: 0, default: 0 }),
+      field('replicasMax', int32, { tag: 1, default: 0 }),
     ],
     { version: 1, newerAs: 'last' },
   ),
@@ -49,7 +57,10 @@ export interface PeerBuildTrackerOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: RpcTransport
-  readonly own: { readonly levels: FeatureLevelRange; readonly version: string; readonly knownForMs: () => number }
+  readonly own: Pick<NodeBuildInfo, 'levels' | 'replicasMax'> & {
+    readonly version: string
+    readonly knownForMs: () => number
+  }
 }
 
 export class PeerBuildTracker {
@@ -60,17 +71,17 @@ export class PeerBuildTracker {
   constructor(options: PeerBuildTrackerOptions) {
     this.#options = options
     BUILD_INFO_RPC.serve(options.calls, () => {
-      const { levels, version } = options.own
+      const { levels, version, replicasMax } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID }
+      return { ...levels, version, knownForMs, lastCall: HIGHEST_RPC_ID, replicasMax }
     })
   }
 
   get own(): NodeBuildInfo {
     const { clock, own } = this.#options
-    const { levels, version, knownForMs } = own
+    const { levels, version, knownForMs, replicasMax } = own
     const knownSinceMs = clock.monotonicMs() - knownForMs()
-    return { levels, version, knownSinceMs, lastCall: HIGHEST_RPC_ID }
+    return { levels, version, knownSinceMs, lastCall: HIGHEST_RPC_ID, replicasMax }
   }
 
   /** Returns undefined if the peer is down or has not reported its build yet. */
@@ -99,9 +110,9 @@ export class PeerBuildTracker {
     if (asked === undefined) return
     const { calls, clock } = this.#options
     try {
-      const { min, max, version, knownForMs, lastCall } = await BUILD_INFO_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
+      const { min, max, knownForMs, ...reported } = await BUILD_INFO_RPC.call(calls, peer, null, RPC_TIMEOUT_MS)
       const knownSinceMs = clock.monotonicMs() - knownForMs
-      asked.facts = { levels: { min, max }, version, knownSinceMs, lastCall }
+      asked.facts = { ...reported, levels: { min, max }, knownSinceMs }
     } catch (error) {
       if (isUnsupportedRpcError(error, BUILD_INFO_RPC.id)) {
         asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }

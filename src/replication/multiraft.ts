@@ -49,7 +49,7 @@ export class MultiRaft {
 
   private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
     const { env, nodeId, store, levels = SUPPORTED_FEATURE_LEVELS } = options
-    const cluster = new ClusterNode({ env, nodeId, store, peers, levels })
+    const cluster = new ClusterNode({ env, nodeId, store, peers, levels, replicasMax: options.replicasMax })
     const { calls } = cluster
     const { clock, timers } = env
     const get = (id: LogId): RaftGroup | undefined => this.#groups.get(id)

@@ -19,6 +19,8 @@ export interface StandaloneRaftOptions {
   readonly observer?: GroupObserver
   /** The supported feature levels. Defaults to those of this build; tests override it. */
   readonly levels?: FeatureLevelRange
+  /** See `NodeBuildInfo`. */
+  readonly replicasMax?: number | undefined
 }
 
 export interface MultiRaftOptions extends StandaloneRaftOptions {

@@ -54,6 +54,7 @@ import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts
 import { StartupCatchUpTracker } from './initial-sync-watch.ts'
 import { openObjectStorage } from './open-object-storage.ts'
 import { whenIcebergWriterNeeded } from './iceberg-demand.ts'
+import { fitToFileLimit } from './file-limits.ts'
 import { makeFirstUser } from './first-user.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { planNodeMemory } from './node-memory.ts'
@@ -207,7 +208,8 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const { nodeId, options, file, isJoining } = await resolveNodeIdentity(asked, world, dataDir)
   const { listeners = DEFAULT_LISTENERS, levels = SUPPORTED_FEATURE_LEVELS } = options
   const metrics = new Metrics()
-  const { memory, configs: given } = planNodeMemory(basis.given, world, options.shard?.count)
+  const { memory, configs, replicasMax } = planNodeMemory(basis.given, world, options.shard?.count)
+  const given = await fitToFileLimit(configs, world)
   const startConfig = resolveBrokerConfigs({ staticBroker: given })
   const trail = auditTrail(startConfig, { nodeId, metrics, clock: world.clock })
   const known: LateBoundComponents = { broker: Promise.withResolvers() }
@@ -261,6 +263,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
     file,
     encryption,
     memory,
+    replicasMax,
     cluster: options.cluster,
     shards: options.shard?.count ?? 1,
     kafkaPorts: listeners.map(({ port, advertisedPort = port }) => advertisedPort),

@@ -56,3 +56,9 @@ test('the share for producer state grows with the budget, unless it is set', () 
   assert.ok(plan(16_384).memory.bytesOf('producerState') > 512 * MIB)
   assert.equal(plan(16_384, { 'chronik.producer.state.bytes': 4_096 }).memory.bytesOf('producerState'), 4_096 * MIB)
 })
+
+test('a machine with 4 GiB allows the default number of partitions, and an explicit number lifts the limit', () => {
+  assert.ok(plan(4096).replicasMax! > 50_000)
+  assert.ok(plan(4096, {}, 2).replicasMax! <= plan(4096).replicasMax! / 2)
+  assert.equal(plan(4096, { 'chronik.partitions.max': 0.5 }).replicasMax, undefined)
+})

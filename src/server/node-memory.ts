@@ -8,6 +8,7 @@ import {
   MemoryBudget,
   type MemoryShare,
   OFFSETS_FRACTION_OF_GROUP_STATE,
+  replicasMaxOf,
 } from '../base/memory-budget.ts'
 import type { Env } from '../env/env.ts'
 import { OptionsError } from './options.ts'
@@ -35,13 +36,16 @@ export interface NodeMemory {
   readonly memory: MemoryBudget
   /** The given configs, plus those whose default the budget lowers. */
   readonly configs: RawConfigValues
+  /** The number of replicas beyond which the node gets no new partitions. Undefined if `chronik.partitions.max` is explicit. */
+  readonly replicasMax: number | undefined
 }
 
 /** The machine's `shards` split the budget evenly. Throws OptionsError if an explicit budget is too small for them. */
 export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | 'log'>, shards = 1): NodeMemory {
   const config = resolveBrokerConfigs({ staticBroker: given })
   const bytes = nodeBudgetBytes(config['chronik.memory.bytes'], env, shards)
-  const shares = { ...divideMemory(bytes, env.host.memoryLimits().heapBytes) }
+  const { heapBytes } = env.host.memoryLimits()
+  const shares = { ...divideMemory(bytes, heapBytes) }
   const configs = new Map(given)
   const raised: string[] = []
   for (const share of Object.keys(CONFIG_OF_SHARE) as (keyof typeof CONFIG_OF_SHARE)[]) {
@@ -64,7 +68,8 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
       budgetBytes: bytes,
     })
   }
-  return { memory: new MemoryBudget(bytes, shares), configs }
+  const replicasMax = given.has('chronik.partitions.max') ? undefined : replicasMaxOf(bytes, heapBytes)
+  return { memory: new MemoryBudget(bytes, shares), configs, replicasMax }
 }
 
 function nodeBudgetBytes(configured: number, { host, log }: Pick<Env, 'host' | 'log'>, shards: number): number {

@@ -64,6 +64,7 @@ export interface ReplicationOptions {
   readonly file: MemberFile | undefined
   readonly encryption: PeerEncryptionMode
   readonly memory: MemoryBudget
+  readonly replicasMax: number | undefined
   readonly newClusterId: () => string
   readonly observer: GroupObserver | undefined
   readonly levels: FeatureLevelRange
@@ -93,6 +94,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
     store,
     timing: DEFAULT_TIMING,
     levels: options.levels,
+    replicasMax: options.replicasMax,
     ...observing(options),
   })
   closing.add('replication', () => node.close())
@@ -132,6 +134,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     store,
     timing: DEFAULT_TIMING,
     levels: options.levels,
+    replicasMax: options.replicasMax,
     ...observing(options),
     cluster: {
       listen: cluster.raft,

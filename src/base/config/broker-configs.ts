@@ -167,7 +167,8 @@ export const brokerConfigs = {
     min: 0,
     dynamic: 'cluster-wide',
     documentation:
-      'The maximum number of connections across all listeners. Connections beyond the limit are closed immediately.',
+      'The maximum number of connections across all listeners. Connections beyond the limit are closed immediately. ' +
+      'A low limit on open files (ulimit -n) lowers the default.',
   }),
   'max.connections.per.ip': intConfig({
     default: 2 ** 31 - 1,
@@ -337,7 +338,8 @@ export const brokerConfigs = {
   'chronik.open.files.max': intConfig({
     default: 2048,
     min: 16,
-    documentation: 'The maximum number of open segment files.',
+    documentation:
+      'The maximum number of open segment files. A low limit on open files (ulimit -n) lowers the default.',
   }),
   'chronik.topics.max': intConfig({
     default: 20_000,
@@ -349,7 +351,9 @@ export const brokerConfigs = {
     default: 50_000,
     min: 1,
     max: 1_000_000,
-    documentation: 'The maximum number of partitions in the cluster.',
+    documentation:
+      'The maximum number of partitions in the cluster. Unless this config is set on a node, its memory budget also limits ' +
+      'the replicas that new partitions may add to it.',
   }),
   'metadata.log.max.record.bytes.between.snapshots': longConfig({
     default: 20 * MIB,

@@ -6,6 +6,7 @@ import type { TierState } from '../../base/tier-state.ts'
 import { AclIndex } from '../../security/acl-index.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { metadataRecordKindOf, type MetadataRecord } from './metadata-records.ts'
+import type { ReplicaCounts } from './replica-counts.ts'
 import type { PartitionKey } from '../reassignment/membership.ts'
 
 export interface MetadataState extends MetadataImage {
@@ -27,6 +28,7 @@ export interface MetadataState extends MetadataImage {
   readonly reassignments: PersistentMap<PartitionKey, LogId>
   /** Topics with '.' or '_' in their names, keyed by the name with those characters unified, to detect collisions. */
   readonly namesByCollision: PersistentMap<string>
+  readonly replicaCounts: ReplicaCounts
 }
 
 type MapOf<M> = M extends ReadonlyMap<string, infer V> ? PersistentMap<V> : never
@@ -50,6 +52,7 @@ export const EMPTY_METADATA: MetadataState = {
   reassignments: PersistentMap.empty(),
   metadataGroup: undefined,
   partitionCount: 0,
+  replicaCounts: new Map(),
   nextProducerId: 0,
   accessRules: AclIndex.EMPTY,
   clientQuotas: PersistentMap.empty(),

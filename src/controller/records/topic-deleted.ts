@@ -2,6 +2,7 @@
 
 import { asLogId } from '../../base/brand.ts'
 import { field, uuid } from '../../protocol/schema.ts'
+import { recountReplicas } from '../metadata/replica-counts.ts'
 import { hasCollisionCharacters, unifyCollisionCharacters } from '../topic-names.ts'
 import { defineRecord, recordFormat } from './definition.ts'
 import { topicOf } from './topics.ts'
@@ -25,6 +26,7 @@ export const topicDeleted = defineRecord({
       reassignments,
       links: state.links.without(id),
       partitionCount: state.partitionCount - partitions.length,
+      replicaCounts: recountReplicas(state.replicaCounts, partitions, []),
     }
   },
   snapshot: 'nothing',

@@ -4,6 +4,7 @@ import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
+import { recountReplicas } from '../metadata/replica-counts.ts'
 
 /** The codec limits the length of arrays, so a topic with more partitions needs several records. */
 export const PARTITIONS_PER_RECORD_MAX = 10_000
@@ -24,7 +25,13 @@ export function topicOf(state: MetadataState, id: string): TopicImage {
 }
 
 export function withTopic(state: MetadataState, topic: TopicImage): MetadataState {
-  return { ...state, topics: state.topics.with(topic.name, topic), topicsById: state.topicsById.with(topic.id, topic) }
+  const before = state.topicsById.get(topic.id)?.partitions ?? []
+  return {
+    ...state,
+    topics: state.topics.with(topic.name, topic),
+    topicsById: state.topicsById.with(topic.id, topic),
+    replicaCounts: recountReplicas(state.replicaCounts, before, topic.partitions),
+  }
 }
 
 /** Builds new partitions with the brokers' currently registered directory ids, which are the same on every node that replays the log. */

@@ -20,7 +20,7 @@ import { SimProcess } from './sim-process.ts'
 import { simWorkers } from './sim-workers.ts'
 
 const MEMORY_BYTES = 50 << 20
-const MEMORY_LIMITS = { machineBytes: 8 * 2 ** 30, heapBytes: 4 * 2 ** 30 }
+const MACHINE_BYTES = 8 * 2 ** 30
 
 /** The state that all hosts of a simulation share. */
 export interface SimWorld {
@@ -39,6 +39,8 @@ export class SimHost {
   cpu: CpuOptions | undefined
   /** Called after every step of every disk operation. It may kill the process or cut the power. */
   onDiskStep: ((operation: string) => void) | undefined
+  /** V8's heap limit, as the host reports it. */
+  heapBytes = 4 * 2 ** 30
   /** The messages passed to `fatal`, oldest first. */
   readonly fatals: string[] = []
   readonly #world: SimWorld
@@ -207,8 +209,8 @@ export class SimHost {
       },
       poisonsReleasedMemory: true,
       memoryBytes: () => MEMORY_BYTES,
-      memoryLimits: () => MEMORY_LIMITS,
       cpuSeconds: () => (state.cpu?.usedMs ?? 0) / 1000,
+      memoryLimits: () => ({ machineBytes: MACHINE_BYTES, heapBytes: this.heapBytes }),
       descriptors: () => Promise.resolve(undefined),
       activity: () => Promise.resolve(NO_ACTIVITY),
       // The lag only feeds a metric, which no simulation reads.

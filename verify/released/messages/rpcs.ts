@@ -163,6 +163,7 @@ function exchange<Request, Response>(
   return [`rpc ${rpc.name}`, sample]
 }
 
+const build = { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }
 const log = asLogId('t-0')
 const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const producer = { producerId: 7, producerEpoch: 3 }
@@ -195,7 +196,8 @@ export const rpcSamples: readonly (readonly [name: string, WireMessageSample])[]
   ),
   // Use placeholder bodies, because `commands.ts` covers the controller commands themselves.
   exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
-  exchange(BUILD_INFO_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
+  exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 0 }),
+  ['rpc BUILD with a replica limit', exchange(BUILD_INFO_RPC, null, { ...build, replicasMax: 87_381 })[1]],
   exchange(HEALTH_REPORT_RPC, null, {
     signals: { 'disk-reads': 4000, flapping: 1 },
     urgency: 4,

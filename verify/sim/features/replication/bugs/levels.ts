@@ -18,6 +18,7 @@ export const FEATURE_LEVEL_BUGS: readonly Bug[] = [
         levels: SUPPORTED_FEATURE_LEVELS,
         version: VERSION,
         lastCall: 0,
+        replicasMax: 0,
         knownSinceMs: 0,
       })),
   },
