@@ -78,7 +78,7 @@ export interface ConnectionHandlers {
   /** Called after `write` returned false, once the queued bytes have dropped below the low-water mark. */
   onDrain?(): void
   /**
-   * True if input may wait for a moment, as if the connection were paused, while the process accepts a burst of new connections. Set
+   * True if input, `onTaken` and `onDrain` may wait for a moment while the process accepts a burst of new connections. Set
    * it for clients, whose requests make a node busy, and not for peers, whose heartbeats must be prompt.
    */
   readonly yieldsToAccepts?: boolean

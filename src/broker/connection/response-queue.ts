@@ -25,6 +25,8 @@ const DESCRIBING_API_KEYS: ReadonlySet<number> = new Set(
   ),
 )
 
+const isFetch = (frame: Uint8Array): boolean => apiKeyOf(frame) === ALL_API_KEYS.Fetch.key
+
 export interface ResponseQueueCallbacks {
   /** Called when a request that `admits` has held back may be able to start. */
   readonly resume: () => void
@@ -34,6 +36,7 @@ export interface ResponseQueueCallbacks {
 export interface QueuedResponse {
   readonly requestBytes: number
   readonly isProduce: boolean
+  readonly isFetch: boolean
   /** Holds `requestBytes` until the request completes. */
   readonly budget: RequestBudget
   /** Charged to the node's decoded requests until the request completes. */
@@ -105,6 +108,8 @@ export class ResponseQueue {
     account.onRequest(arrivedMs)
     if (account.memory.isUnderPressure) {
       if (this.hasBacklog) return false
+      // A second fetch could get no records before the first has responded, and trying would take CPU time from other clients.
+      if (isFetch(frame) && this.#requests.some((request) => request.isFetch)) return false
       const mayGrow = !isProduce(frame) && (DESCRIBING_API_KEYS.has(apiKeyOf(frame)) || !isSmall(frame))
       if (mayGrow && account.memory.allowance(account, 'description') === 0) {
         account.memory.whenAvailable(account, 'description', this.#resume)
@@ -129,6 +134,7 @@ export class ResponseQueue {
     const request: QueuedResponse = {
       requestBytes: frame.length,
       isProduce: isProduce(frame),
+      isFetch: isFetch(frame),
       budget,
       decodedBytes: 0,
       answer: undefined,

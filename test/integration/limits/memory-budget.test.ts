@@ -5,6 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { divideMemory, MEMORY_BUDGET_BYTES_MIN } from '../../../src/base/memory-budget.ts'
 import { ClientConnection } from '../../../src/broker/connection/client-connection.ts'
 import { ResponseAccount, ResponseMemory } from '../../../src/broker/connection/response-memory.ts'
+import { FetchOperation } from '../../../src/broker/fetch/fetch-operation.ts'
 import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { batchOf, fetchRequest, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
@@ -67,6 +68,28 @@ test('that check finds a planted bug: responses are admitted without memory', as
 test('that check finds a planted bug: stalled connections are kept', async (t) => {
   t.mock.method(ResponseAccount.prototype, 'checkIsStalled', () => false)
   await assert.rejects(checkStuckConsumers(t), /a first fetch got no records/)
+})
+
+test('while memory is short, pipelined fetches run one at a time, and a new client is served meanwhile', async (t) => {
+  const { cluster, client } = await smallNode()
+  await cluster.write(client, 't', ['x'.repeat(BATCH_BYTES)])
+  const request = fetchRequest('t', 0, { maxWaitMs: 500 })
+  const openStuck = async (): Promise<void> => {
+    for (let i = 0; i < STUCK_CONSUMERS; i++) {
+      const stuck = await cluster.connect(1)
+      stuck.pause()
+      for (let fetch = 0; fetch < 16; fetch++) stuck.post(APIS.Fetch, 11, request)
+    }
+    await cluster.pass(50)
+  }
+  await openStuck()
+  const runs = t.mock.method(FetchOperation.prototype, 'run')
+  await openStuck()
+  assert.equal(runs.mock.callCount(), STUCK_CONSUMERS)
+  const newcomer = await cluster.connect(1)
+  await cluster.settle(produce(newcomer, 't', batchOf(['new'])), 500)
+  assert.deepEqual(await cluster.settle(fetchValues(newcomer, 't', 1), 500), ['1:new'])
+  await cluster.settle(Promise.all([1, 2, 3].map(() => newcomer.send(APIS.Fetch, 11, request))), 2_000)
 })
 
 test('a batch that is larger than the share is delivered', async () => {

@@ -1,19 +1,25 @@
 // Lets a busy process accept connections promptly.
 //
 // libuv accepts one connection per listener and event loop turn, and a turn that serves a thousand clients takes tens of milliseconds.
-// Node has no way to accept more, so the turns are made short instead: while connections keep arriving, established clients' input
-// waits. The event loop belongs to the process, so all listeners share one `AcceptBursts`.
+// Node has no way to accept more, so the turns are made short instead: while connections keep arriving, established clients'
+// requests wait. The event loop belongs to the process, so all listeners share one `AcceptBursts`.
 
 import type { Server } from 'node:net'
 
-/** The longest burst. An equally long period without a burst follows, so a flood of connections gets at most half of the time. */
-export const BURST_MS_MAX = 100
+/**
+ * A burst may always last `usual`, and an equally long period without a burst follows. That period ends only with a turn, which can be
+ * much longer, so the next burst may last as long, up to `max`. A flood of connections thus gets half of the time.
+ */
+export const BURST_MS = { usual: 100, max: 500 }
 
 class AcceptBursts {
   #hasAcceptedThisTurn = false
   /** The number of consecutive turns, including this one, that have accepted a connection. */
   #turns = 0
   #burstSinceMs: number | undefined
+  #burstLimitMs = 0
+  /** Since when connections have been arriving without a burst. */
+  #delayedSinceMs = 0
   #nextBurstMs = -Infinity
   #waiting = new Set<() => void>()
 
@@ -34,7 +40,10 @@ class AcceptBursts {
   }
 
   readonly #onAccepted = (): void => {
-    if (this.#turns === 0 && !this.#hasAcceptedThisTurn) setImmediate(this.#onTurnEnded)
+    if (this.#turns === 0 && !this.#hasAcceptedThisTurn) {
+      this.#delayedSinceMs = performance.now()
+      setImmediate(this.#onTurnEnded)
+    }
     this.#hasAcceptedThisTurn = true
   }
 
@@ -45,17 +54,23 @@ class AcceptBursts {
     if (this.#turns > 0) setImmediate(this.#onTurnEnded)
     if (this.#burstSinceMs === undefined) {
       // A lone connection delays nobody. Only a second one in the next turn suggests that more are queued.
-      if (this.#turns > 1 && nowMs >= this.#nextBurstMs) this.#burstSinceMs = nowMs
-    } else if (this.#turns === 0 || nowMs - this.#burstSinceMs >= BURST_MS_MAX) {
-      this.#endBurst(nowMs + Math.min(nowMs - this.#burstSinceMs, BURST_MS_MAX))
+      if (this.#turns > 1 && nowMs >= this.#nextBurstMs) this.#beginBurst(nowMs)
+    } else if (this.#turns === 0 || nowMs - this.#burstSinceMs >= this.#burstLimitMs) {
+      this.#endBurst(nowMs, nowMs - this.#burstSinceMs)
     }
   }
 
-  #endBurst(nextBurstMs: number): void {
+  #beginBurst(nowMs: number): void {
+    this.#burstSinceMs = nowMs
+    this.#burstLimitMs = Math.min(BURST_MS.max, Math.max(BURST_MS.usual, nowMs - this.#delayedSinceMs))
+  }
+
+  #endBurst(nowMs: number, lastedMs: number): void {
     const waiting = this.#waiting
     this.#waiting = new Set()
     this.#burstSinceMs = undefined
-    this.#nextBurstMs = nextBurstMs
+    this.#delayedSinceMs = nowMs
+    this.#nextBurstMs = nowMs + Math.min(lastedMs, BURST_MS.usual)
     for (const resume of waiting) resume()
   }
 }

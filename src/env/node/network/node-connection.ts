@@ -66,7 +66,7 @@ export class NodeConnection implements Connection {
     const onData = (chunk: Uint8Array, isBorrowed?: boolean): void => {
       if (this.#ending) return
       // A failed socket's stream takes no chunk back.
-      const yields = acceptBursts.isActive && handlers.yieldsToAccepts === true && !this.#socket.destroyed
+      const yields = this.#mustYield && !this.#socket.destroyed
       if (yields) this.#yieldToAccepts(isBorrowed === true ? copyOf(chunk) : chunk)
       else handlers.onData(chunk, isBorrowed)
     }
@@ -77,6 +77,10 @@ export class NodeConnection implements Connection {
       this.#finish()
     })
     if (!this.#paused) this.#socket.resume()
+  }
+
+  get #mustYield(): boolean {
+    return acceptBursts.isActive && this.#handlers?.yieldsToAccepts === true
   }
 
   /** Puts the chunk back into the socket's stream until the burst has ended. */
@@ -164,6 +168,9 @@ export class NodeConnection implements Connection {
   }
 
   #onTaken(awaiting: readonly (() => void)[] | undefined): void {
+    // These callbacks start pipelined requests, which would make the turns of a burst as long as new input does.
+    const startsWork = awaiting !== undefined || this.#wantsDrain
+    if (startsWork && this.#mustYield) return acceptBursts.afterBurst(this.#onTaken.bind(this, awaiting))
     if (awaiting !== undefined) for (const onTaken of awaiting) onTaken()
     this.#onWritten()
   }
