@@ -68,3 +68,23 @@ test('R5: a voter that always lags must only reach the commit position at which 
   assert.equal(await ask({ catchesUp: false }), 'refused')
   assert.equal(await ask({ catchesUp: true }), 'granted')
 })
+
+test('R5: the other voters must also reach what the caller has acknowledged, because that can still commit', async () => {
+  const leader = new RaftGroupHarness().established()
+  const time = new FakeClock()
+  const permits = permitsOf(leader, time)
+  const ask = async () => {
+    const answer = permits.answer(leader.group.id, leader.raft.term, asNodeId(3))
+    leader.sync()
+    await time.advance(2_000)
+    return answer
+  }
+  assert.equal(await ask(), 'verifying')
+  // The leader's own fsync is the slower one, and completes a majority with the caller.
+  leader.write()
+  leader.ack(3, { durable: leader.log.end })
+  assert.equal(await ask(), 'refused')
+  assert.deepEqual(leader.raft.commit, leader.log.end)
+  leader.ack(2)
+  assert.equal(await ask(), 'granted')
+})

@@ -5,7 +5,7 @@
 import { asOffset, type LeaderEpoch, type LogId, type NodeId } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
-import type { Position } from '../../base/position.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
 import type { Timers } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { sleepFor } from '../../env/retry.ts'
@@ -66,13 +66,14 @@ export class DiscardPermits {
 
   /**
    * Under steady load some voter always lags behind the latest commit. So the other voters must reach the commit position of the
-   * request's arrival, by which time the caller had stopped acknowledging.
+   * request's arrival, by which time the caller had stopped acknowledging. What it had acknowledged may still commit, and counts too.
    */
   async answer(log: LogId, term: LeaderEpoch, from: NodeId): Promise<DiscardAnswer> {
     const { groupOf, timers, closing } = this.#options
     const group = groupOf(log)
     if (group === undefined) return 'refused'
-    const { commit } = group.raft
+    const acknowledged = group.raft.followers.get(from)?.match ?? EMPTY_LOG
+    const commit = comparePositions(acknowledged, group.raft.commit) > 0 ? acknowledged : group.raft.commit
     const isOnlyLagging = (): boolean =>
       mayDiscardReplicaLog(group, from, EMPTY_LOG) && !mayDiscardReplicaLog(group, from, commit)
     for (let waits = 0; waits < CATCH_UP_WAITS_MAX && isOnlyLagging(); waits++) {
