@@ -10,7 +10,7 @@ import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { Partition } from '../partition.ts'
 import { acksAllProduceRequest, batchOf, createPartitionFixture } from '../testing/fixture.ts'
 import { expectAccepted, produceExpectingError } from '../testing/partition-requests.ts'
-import { dataBatch, markerBatch } from '../testing/transactional.ts'
+import { addToTransactionAt, dataBatch, markerBatch, sendBatch } from '../testing/transactional.ts'
 import type { ProducerMemoryOptions } from './producer-memory.ts'
 import { encodeProducerSnapshot } from './producer-snapshot.ts'
 
@@ -158,6 +158,15 @@ test('a follower evicts within the limit of its node or partition, and as leader
     assert.equal(expectAccepted(partition, batch(1, 2)).baseOffset, offset - 1)
     assert.equal(expectAccepted(partition, batch(1, 3)).baseOffset, offset)
   }
+})
+
+test('a transactional producer is not refused because its id lies between evicted ones', () => {
+  const { log, partition } = createPartitionFixture()
+  partition.producers.state.evicted.restore([{ firstId: 0, lastId: 2, producerEpochMax: 5, evictedMs: 0 }])
+  assert.equal(produceExpectingError(partition, batch(2)), ErrorCode.REQUEST_TIMED_OUT)
+  assert.equal(sendBatch(partition, dataBatch(1, 'v'), addToTransactionAt(partition, 0)), ErrorCode.NONE)
+  assert.equal(sendBatch(partition, dataBatch(1, 'v')), ErrorCode.NONE)
+  assert.equal(log.logEnd.offset, 1)
 })
 
 test('a log or an old snapshot with too many producers loads within the budget, and closing frees it', async () => {

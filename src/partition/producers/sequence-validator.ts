@@ -3,7 +3,13 @@
 
 import type { Offset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { baseSequenceAt, isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
+import {
+  baseSequenceAt,
+  isControlAt,
+  isTransactionalAt,
+  producerEpochAt,
+  producerIdAt,
+} from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type MissingBatchSlots, MissingBatchTracker } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
@@ -44,8 +50,7 @@ export class SequenceValidator {
     const mayBeEarly = verdict.kind === 'out-of-order' || (verdict.kind === 'next' && !isKnown)
     if (!mayBeEarly) return verdict
     // An out-of-order error is no safer than an append, because clients then resend the batch in a new epoch.
-    if (this.#options.state.evicted.mayHaveWritten(producerId, producerEpochAt(batch, 0), baseSequenceAt(batch, 0)))
-      return { kind: 'unprovable' }
+    if (this.#mayBeFromEvicted(batch)) return { kind: 'unprovable' }
     const nowMs = this.#options.nowMs()
     const expected =
       verdict.kind === 'out-of-order'
@@ -63,6 +68,13 @@ export class SequenceValidator {
     return mayBeUnknown && this.#missing.mayGapStillFill(batch, 0, { expected, hasState: isKnown }, nowMs)
       ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
       : verdict
+  }
+
+  /** A range may include a transactional producer's id, but such a producer is never evicted (law R12.6). */
+  #mayBeFromEvicted(batch: Uint8Array): boolean {
+    if (isTransactionalAt(batch, 0)) return false
+    const { evicted } = this.#options.state
+    return evicted.mayHaveWritten(producerIdAt(batch, 0), producerEpochAt(batch, 0), baseSequenceAt(batch, 0))
   }
 
   /**
