@@ -1,10 +1,11 @@
-// One broker on its own core, which keeps running through all workloads, and the passes that are run against it.
+// One system's broker, or its three brokers, on one core, and the passes that are run against it. It keeps running through all workloads
+// with that number of nodes.
 
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { Program } from '../../harness/program.ts'
-import { buildRelease } from '../../harness/released/checkout.ts'
-import { RELEASE_0_3_RC } from '../../harness/released/releases.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
@@ -14,6 +15,7 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import type { BenchMetricValues } from '../figures.ts'
 import { sampleProcess } from '../machine.ts'
 import { KafkaProcesses } from '../systems/kafka-processes.ts'
+import { authorityPath, nodeCertificatePath, securedPort, tlsListenerConfigs } from '../systems/secured.ts'
 import { type Cores, findCompilerThreads, pinThisProcess, pinThreads, threadCpuSeconds } from './cores.ts'
 import { Load, type LoadTarget, percentile } from './generator/load.ts'
 import { probePartitions } from './generator/producer.ts'
@@ -25,10 +27,13 @@ export type PinnedSystem = (typeof PINNED_SYSTEMS)[number]
 /** Kafka keeps the files of a deleted topic for a minute by default. These configs free the disk at once, and change nothing else. */
 const KAFKA_SETTINGS = ['log.segment.delete.delay.ms=200', 'log.initial.task.delay.ms=200']
 const LEAD_IN_MS = 300
-const NODE_ID = 1
+const LEADERS_MS_MAX = 120_000
 
 export interface PinnedBrokerOptions {
   readonly system: PinnedSystem
+  readonly nodes: number
+  /** The checkout of Chronik to run. Default: this one. */
+  readonly checkout: string | undefined
   readonly directory: string
   readonly portBase: number
   readonly cores: Cores
@@ -70,16 +75,22 @@ export class PinnedBroker {
   #compilerThreads: readonly string[] = []
 
   constructor(options: PinnedBrokerOptions) {
-    const { system, portBase } = options
-    const place = { directory: path.join(options.directory, system), nodes: 1, portBase }
+    const { system, nodes, checkout, portBase } = options
+    const place = { directory: path.join(options.directory, system), nodes, portBase }
+    const tlsListeners = nodes === 1 ? [`SSL://127.0.0.1:${securedPort(portBase)}`] : []
+    const tlsConfigs = nodes === 1 ? tlsListenerConfigs(nodeCertificatePath(options.directory)) : []
     this.system = system
     this.#options = options
     this.#processes =
       system === 'kafka'
-        ? new KafkaProcesses({ ...place, settings: KAFKA_SETTINGS })
+        ? new KafkaProcesses({ ...place, moreListeners: tlsListeners, settings: [...KAFKA_SETTINGS, ...tlsConfigs] })
         : new ClusterProcesses({
             ...place,
-            ...(system === 'release' ? { checkout: buildRelease(RELEASE_0_3_RC) } : {}),
+            ...(checkout === undefined ? {} : { checkout }),
+            settings: [
+              ...tlsListeners.flatMap((one) => ['--kafka', one]),
+              ...tlsConfigs.flatMap((one) => ['--set', one]),
+            ],
           })
   }
 
@@ -95,27 +106,30 @@ export class PinnedBroker {
       pinThisProcess(cores.generator)
       process.env['NODE_OPTIONS'] = inherited
     }
-    this.#compilerThreads = findCompilerThreads(this.#pid)
+    this.#compilerThreads = this.#pids.flatMap(findCompilerThreads)
   }
 
   /** Chronik shuts down cleanly, because Node.js writes a CPU profile on exit. */
   async stop(): Promise<void> {
-    if (this.#processes instanceof ClusterProcesses) await this.#processes.stop(NODE_ID)
-    await this.#processes.close()
+    const processes = this.#processes
+    if (processes instanceof ClusterProcesses) await Promise.all(processes.ids.map((id) => processes.stop(id)))
+    await processes.close()
   }
 
-  get #pid(): number {
-    const pid = this.#processes.pidOf(NODE_ID)
-    if (pid === undefined) throw new Error(`${this.system} has exited\n${this.logTail()}`)
-    return pid
+  get #pids(): number[] {
+    return this.#processes.ids.map((id) => {
+      const pid = this.#processes.pidOf(id)
+      if (pid === undefined) throw new Error(`node ${id} of ${this.system} has exited\n${this.#processes.tail(id)}`)
+      return pid
+    })
   }
 
   cpuSeconds(): number {
-    return sampleProcess(this.#pid).cpuSeconds
+    return this.#pids.reduce((sum, pid) => sum + sampleProcess(pid).cpuSeconds, 0)
   }
 
   logTail(): string {
-    return this.#processes.tail(NODE_ID)
+    return this.#processes.ids.map((id) => this.#processes.tail(id)).join('\n')
   }
 
   async runPass(workload: PinnedWorkload, options: PassOptions): Promise<PassResult> {
@@ -149,7 +163,7 @@ export class PinnedBroker {
     const perf =
       perfFile === undefined
         ? undefined
-        : new Program('perf', ['record', '-g', '-o', perfFile, '-p', String(this.#pid)])
+        : new Program('perf', ['record', '-g', '-o', perfFile, '-p', this.#pids.join()])
     if (act === undefined) await sleep(LEAD_IN_MS)
     const compilerBefore = threadCpuSeconds(this.#compilerThreads)
     const before = { cpu: this.cpuSeconds(), completed: load.completed, loop: performance.eventLoopUtilization() }
@@ -183,10 +197,16 @@ export class PinnedBroker {
     if (this.#target !== undefined) return this.#target
     const { partitions } = workload
     const topic = `${workload.name}-${this.#topics++}`
-    const { topicId } = await this.#withCluster((cluster) =>
-      createTopic(cluster, { name: topic, partitions, replicationFactor: 1 }),
-    )
-    this.#target = { port: this.#processes.kafkaPort(NODE_ID), topic, topicId, partitions }
+    const { nodes, directory, portBase } = this.#options
+    this.#target = await this.#withCluster(async (cluster) => {
+      const { topicId } = await createTopic(cluster, { name: topic, partitions, replicationFactor: nodes })
+      const leaders = await waitForPreferredLeaders(cluster, topic)
+      if (workload.usesTls !== true) {
+        return { topic, topicId, leaderPorts: leaders.map((id) => this.#processes.kafkaPort(id)) }
+      }
+      const ca = readFileSync(authorityPath(directory), 'utf8')
+      return { topic, topicId, leaderPorts: leaders.map(() => securedPort(portBase)), ca }
+    })
     const load = new Load(this.#target)
     await load.run(async () => {
       await probePartitions(load)
@@ -205,4 +225,13 @@ export class PinnedBroker {
   #withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T> {
     return withClusterAt(nodeEnv(), this.#processes.bootstrap(), use, { requestTimeoutMs: 120_000 })
   }
+}
+
+/** Returns the leader of each partition. The generator follows no change of leader, so it waits until none is due. */
+function waitForPreferredLeaders(cluster: Cluster, topic: string): Promise<number[]> {
+  return waitFor(`the preferred leaders of ${topic}`, LEADERS_MS_MAX, async () => {
+    const partitions = (await cluster.refresh([topic])).topics[0]?.partitions ?? []
+    const isSettled = partitions.length > 0 && partitions.every(({ leader, replicas }) => leader === replicas[0])
+    return isSettled ? partitions.map(({ leader }) => leader) : undefined
+  })
 }

@@ -33,8 +33,11 @@ const measuredWorkloads = (results: PinnedResults) =>
     return result === undefined ? [] : { workload, systems: result.systems }
   })
 
-function titleOf({ system }: SystemRounds): string {
-  const { title } = systemDefinitions[system]
+const nameOf = ({ system }: SystemRounds): string =>
+  system === 'release' ? 'baseline' : systemDefinitions[system].title
+
+function titleOf(system: SystemRounds): string {
+  const title = nameOf(system)
   return title.charAt(0).toUpperCase() + title.slice(1)
 }
 
@@ -50,7 +53,7 @@ function resultTable(
   })
   const note = (text: string, applies: (system: SystemRounds) => boolean): string[] => {
     const cases = measured.flatMap(({ workload, systems }) =>
-      systems.filter(applies).map((system) => `${workload.title} (${systemDefinitions[system.system].title})`),
+      systems.filter(applies).map((system) => `${workload.title} (${nameOf(system)})`),
     )
     return cases.length === 0 ? [] : [`${text}: ${cases.join('; ')}.`]
   }
@@ -88,10 +91,12 @@ function conditionsTable(results: PinnedResults): string {
 }
 
 function provenance(results: PinnedResults): string {
-  const runs = Object.values(results).map(
-    ({ at, commit, hardware }) => `on ${at.slice(0, 10)} at commit ${commit}, with ${hardware}`,
-  )
-  return `Measured ${[...new Set(runs)].join('; and ')}.`
+  const runs = Map.groupBy(Object.keys(results), (name) => {
+    const { at, commit, hardware } = results[name]!
+    return `on ${at.slice(0, 10)} at commit ${commit}, with ${hardware}`
+  })
+  if (runs.size === 1) return `Measured ${[...runs.keys()].join()}.`
+  return [...runs].map(([run, names]) => `- Measured ${run}: \`${names.join('`, `')}\`.`).join('\n')
 }
 
 function replaceBetweenMarkers(file: string, paragraphs: readonly string[]): void {
@@ -111,7 +116,8 @@ export function publishResults(root: string, added: PinnedResults): void {
   writeFileSync(file, `${JSON.stringify(results, null, 1)}\n`)
   replaceBetweenMarkers(path.join(root, 'README.md'), [LEGEND, summaryTable(results)])
   replaceBetweenMarkers(path.join(root, 'docs/reference/benchmarks.md'), [
-    `${provenance(results)}\n${LEGEND}`,
+    provenance(results),
+    LEGEND,
     fullTable(results),
     "The next table shows how busy each core was, as the median of the rounds. The compiler's share is part of the broker's.",
     conditionsTable(results),

@@ -1,10 +1,11 @@
-// `npm run bench [workload…]`: measures what one core carries, beside a warm Apache Kafka. Each broker is pinned to one core with all
-// its threads, and a generator of pre-encoded requests runs on another. An unknown workload name lists them all.
+// `npm run bench [workload…]`: measures what one core carries, beside a warm Apache Kafka. All brokers are pinned to one core with all
+// their threads, and a generator of pre-encoded requests runs on another. An unknown workload name lists them all.
 //   --save            stores each workload's result, and rewrites the tables in README.md and docs/reference/benchmarks.md
 //   --report          only rewrites those tables from the stored results
 //   --systems LIST    of chronik,kafka (default) and release (Chronik's latest)
+//   --baseline D      the checkout that `release` runs instead
 //   --rounds N (3)    --seconds N   of each round, instead of the workload's own
-//   --warmup N (60)   the most seconds for which to warm the brokers up for one workload
+//   --warmup N (180)  the most seconds for which to warm the brokers up for one workload
 //   --cpu-prof D      writes a V8 profile of Chronik's whole run to this directory
 //   --perf FILE       records the last round with `perf record -g`
 //   --directory D     for the data, on the disk to measure    --port P     the first of the 360 ports that the brokers use
@@ -15,14 +16,17 @@ import path from 'node:path'
 import { parseProgramArguments } from '../../harness/command-line.ts'
 import { install } from '../../harness/install/provide.ts'
 import { ROOT } from '../../harness/paths.ts'
+import { buildRelease } from '../../harness/released/checkout.ts'
+import { RELEASE_0_3 } from '../../harness/released/releases.ts'
 import { PORTS_PER_CLUSTER } from '../../src/chaos/processes/nodes.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
 import { describeHardware, formatMachineStatus, killChildren } from '../machine.ts'
-import { PINNED_SYSTEMS, PinnedBroker, type PinnedSystem } from './broker.ts'
+import { makeCertificate } from '../systems/secured.ts'
+import { PINNED_SYSTEMS, PinnedBroker, type PinnedBrokerOptions, type PinnedSystem } from './broker.ts'
 import { chooseCores } from './cores.ts'
-import { type PinnedResults, publishResults, summaryTable } from './report.ts'
+import { type PinnedResult, type PinnedResults, publishResults, summaryTable } from './report.ts'
 import { measureInRounds, type SystemRounds } from './rounds.ts'
-import type { PinnedWorkload } from './workloads/workload.ts'
+import { type PinnedWorkload, REPLICAS } from './workloads/workload.ts'
 import { pinnedWorkloads } from './workloads/workloads.ts'
 
 const { values: given, positionals } = parseProgramArguments(import.meta.filename, {
@@ -31,9 +35,10 @@ const { values: given, positionals } = parseProgramArguments(import.meta.filenam
     save: { type: 'boolean', default: false },
     report: { type: 'boolean', default: false },
     systems: { type: 'string', default: 'chronik,kafka' },
+    baseline: { type: 'string' },
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string' },
-    warmup: { type: 'string', default: '60' },
+    warmup: { type: 'string', default: '180' },
     'cpu-prof': { type: 'string' },
     perf: { type: 'string' },
     directory: { type: 'string' },
@@ -41,8 +46,8 @@ const { values: given, positionals } = parseProgramArguments(import.meta.filenam
   },
 })
 
-/** Keeps a full run under 13 minutes. Every workload can count on `WARM_UP_SECONDS_MIN` of it. */
-const RUN_WARM_UP_SECONDS_MAX = 300
+/** The warm-up time of all workloads with the same number of nodes. Each can count on `WARM_UP_SECONDS_MIN` of it. */
+const RUN_WARM_UP_SECONDS_MAX = 400
 const WARM_UP_SECONDS_MIN = 22
 
 /** Returns how long the next workload may warm up, given the results so far and the number of workloads after it. */
@@ -110,18 +115,18 @@ async function tryMeasure(
   }
 }
 
-async function main(directory: string): Promise<void> {
-  const workloads = chosenWorkloads()
-  const systems = chosenSystems()
-  if (given.save && systems.join() !== 'chronik,kafka') throw new Error('--save needs --systems chronik,kafka')
-  const cores = chooseCores()
-  const about = { hardware: describeHardware(), commit: await describeCommit(), at: new Date().toISOString() }
-  if (systems.includes('kafka')) await install('java')
-  const brokers = systems.map((system, i) => {
+/** Starts each system with `nodes` nodes, measures the workloads, and stops the systems. */
+async function measureOnNodes(
+  workloads: readonly PinnedWorkload[],
+  { nodes, directory, cores }: Pick<PinnedBrokerOptions, 'nodes' | 'directory' | 'cores'>,
+  about: Omit<PinnedResult, 'systems'>,
+): Promise<PinnedResults> {
+  await makeCertificate(directory)
+  const brokers = chosenSystems().map((system, i) => {
     const portBase = Number(given.port) + i * PORTS_PER_CLUSTER
-    return new PinnedBroker({ system, directory, portBase, cores, nodeOptions: profilingFlags() })
+    const checkout = system === 'release' ? path.resolve(given.baseline ?? buildRelease(RELEASE_0_3)) : undefined
+    return new PinnedBroker({ system, nodes, checkout, directory, portBase, cores, nodeOptions: profilingFlags() })
   })
-  console.log(formatMachineStatus())
   for (const broker of brokers) await broker.start()
   const results: PinnedResults = {}
   for (const [i, workload] of workloads.entries()) {
@@ -133,6 +138,22 @@ async function main(directory: string): Promise<void> {
     if (given.save) publishResults(ROOT, { [workload.name]: result })
   }
   for (const broker of brokers) await broker.stop()
+  return results
+}
+
+async function main(directory: string): Promise<void> {
+  const workloads = chosenWorkloads()
+  const systems = chosenSystems()
+  if (given.save && systems.join() !== 'chronik,kafka') throw new Error('--save needs --systems chronik,kafka')
+  const cores = chooseCores()
+  const about = { hardware: describeHardware(), commit: await describeCommit(), at: new Date().toISOString() }
+  if (systems.includes('kafka')) await install('java')
+  console.log(formatMachineStatus())
+  const results: PinnedResults = {}
+  for (const [nodes, some] of Map.groupBy(workloads, ({ isReplicated }) => (isReplicated === true ? REPLICAS : 1))) {
+    const place = { nodes, directory: path.join(directory, `${nodes}-nodes`), cores }
+    Object.assign(results, await measureOnNodes(some, place, about))
+  }
   console.log(`\n${summaryTable(results)}\n\nThe run took ${Math.round(process.uptime())} s.`)
   const failed = workloads.filter(({ name }) => results[name] === undefined)
   if (failed.length > 0) throw new Error(`failed: ${failed.map(({ name }) => name).join(', ')}`)

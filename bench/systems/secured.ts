@@ -23,18 +23,26 @@ const PORT_AT = 60
 
 export const securedPort = (portBase: number): number => portBase + PORT_AT
 
+export const tlsListenerConfigs = (certificate: string): readonly string[] => [
+  `ssl.keystore.location=${certificate}`,
+  'ssl.keystore.type=PEM',
+]
+
 /** Broker configs for the secured listener. The harness administers the system over the plaintext listener. */
 export const securedListenerConfigs = (certificate: string): readonly string[] => [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',
   'sasl.enabled.mechanisms=SCRAM-SHA-512',
-  `ssl.keystore.location=${certificate}`,
-  'ssl.keystore.type=PEM',
+  ...tlsListenerConfigs(certificate),
 ]
 
 /** Where `makeCertificate` puts the certificate of the node. */
 export const nodeCertificatePath = (directory: string): string =>
   path.join(directory, 'secure', 'node-1', NODE_PEM_FILE_NAMES.certificate)
+
+/** Where `makeCertificate` puts the certificate of the CA. */
+export const authorityPath = (directory: string): string =>
+  path.join(directory, 'secure', NODE_PEM_FILE_NAMES.authority)
 
 /** Creates the node's certificate. Call it before the node starts. */
 export async function makeCertificate(directory: string): Promise<void> {

@@ -150,8 +150,10 @@ const TIMING = node('--test --test-concurrency=1 test/timing/*.test.ts')
 export const processParts = (seed: number): Part[] => [
   {
     name: 'timing',
-    what: 'what must happen within a real time: stops, timers, HTTP timeouts and the detection of a lost peer',
+    what: 'what must happen within a real time: stops, timers, HTTP timeouts, the detection of a lost peer, and the pinned benchmarks',
     ...whole(35, TIMING),
+    // The benchmark fails if a broker returns an error or a consumer misses a record. Its figures depend on the machine.
+    soak: [TIMING, task('bench')],
     sample: [TIMING],
   },
   queryPart(seed),

@@ -2,6 +2,7 @@
 // CPU time than the broker that serves it.
 
 import { connect, type Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
 
 /** Receives a response without its size prefix. The bytes are valid only during the call. */
 export type ResponseHandler = (frame: Uint8Array) => void
@@ -18,15 +19,18 @@ export class GeneratorConnection {
   #buffer = Buffer.allocUnsafeSlow(FIRST_BUFFER_BYTES)
   #filled = 0
 
-  /** `fail` receives socket errors, protocol errors and whatever a handler throws. */
-  constructor(port: number, fail: (error: unknown) => void) {
+  /** Uses TLS if `ca` is given. `fail` receives socket errors, protocol errors and whatever a handler throws. */
+  constructor(
+    { port, ca }: { readonly port: number; readonly ca?: string | undefined },
+    fail: (error: unknown) => void,
+  ) {
     this.#fail = fail
-    this.#socket = connect({
+    const options = {
       host: '127.0.0.1',
       port,
-      noDelay: true,
-      onread: { buffer: () => this.#buffer.subarray(this.#filled), callback: (bytes) => this.#receive(bytes) },
-    })
+      onread: { buffer: () => this.#buffer.subarray(this.#filled), callback: (bytes: number) => this.#receive(bytes) },
+    }
+    this.#socket = (ca === undefined ? connect(options) : connectTls({ ...options, ca })).setNoDelay()
     this.#socket.on('error', fail)
     this.#socket.on('end', () => fail(new Error('the broker closed a connection')))
   }

@@ -16,7 +16,7 @@ const PARTITION_BYTES_MAX = 1 << 20
 const BATCHES_PER_CRC_CHECK = 61
 
 export interface ConsumerOptions {
-  /** The offset from which to read each partition. */
+  /** The offset from which to read each partition. All must have the same leader. */
   readonly offsets: Iterable<readonly [partition: number, offset: number]>
   readonly isReadCommitted?: boolean
   /** Starts again at offset 0 when it reaches the end of a partition. */
@@ -44,8 +44,8 @@ export class GeneratorConsumer {
   private constructor(load: Load, options: ConsumerOptions) {
     this.#load = load
     this.#options = options
-    this.#connection = load.connect()
     this.#offsets = new Map(options.offsets)
+    this.#connection = load.connect(this.#offsets.keys().next().value)
   }
 
   /** Within a session, a request names only the partitions whose offset has changed. */

@@ -22,7 +22,7 @@ async function loadOnNewTopic(topic: string): Promise<Load> {
   const { topicId } = await withClusterAt(nodeEnv(), node.bootstrap, (cluster) =>
     createTopic(cluster, { name: topic, partitions: 1 }),
   )
-  return new Load({ port: Number(node.bootstrap.split(':').at(-1)), topic, topicId, partitions: 1 })
+  return new Load({ leaderPorts: [Number(node.bootstrap.split(':').at(-1))], topic, topicId })
 }
 
 test('the consumer reads every acknowledged record, in responses larger than its first buffer', async () => {

@@ -1,4 +1,4 @@
-// One pass of a workload against one broker: its connections, its schedule, and what it has completed. Any error ends the pass, so a
+// One pass of a workload against one system: its connections, its schedule, and what it has completed. Any error ends the pass, so a
 // failed request never counts as throughput.
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
@@ -6,10 +6,12 @@ import { waitFor } from '../../../harness/wait.ts'
 import { GeneratorConnection } from './connection.ts'
 
 export interface LoadTarget {
-  readonly port: number
+  /** For each partition, the port of its leader. */
+  readonly leaderPorts: readonly number[]
+  /** The CA certificate, if the ports take TLS. */
+  readonly ca?: string | undefined
   readonly topic: string
   readonly topicId: string
-  readonly partitions: number
 }
 
 /** Durations in milliseconds, each with the time at which its operation was due. */
@@ -86,8 +88,16 @@ export class Load {
     this.#closers.push(close)
   }
 
-  connect(): GeneratorConnection {
-    const connection = new GeneratorConnection(this.target.port, this.fail)
+  /** The partitions of each node that leads any. */
+  get partitionsByLeader(): number[][] {
+    const { leaderPorts } = this.target
+    return [...Map.groupBy(leaderPorts.keys(), (partition) => leaderPorts[partition]).values()]
+  }
+
+  /** Connects to the partition's leader. */
+  connect(partition = 0): GeneratorConnection {
+    const { leaderPorts, ca } = this.target
+    const connection = new GeneratorConnection({ port: leaderPorts[partition]!, ca }, this.fail)
     this.onClose(() => connection.close())
     return connection
   }

@@ -46,29 +46,37 @@ export function checkAcknowledged(frame: Uint8Array, batches: number): void {
 }
 
 /** Writes one record to each partition, as soon as all accept writes. Returns their log end offsets. */
-export function probePartitions(load: Load): Promise<number[]> {
+export async function probePartitions(load: Load): Promise<number[]> {
+  const endOffsets: number[] = []
+  for (const partitions of load.partitionsByLeader) {
+    for (const { index, baseOffset } of await probeLeader(load, partitions)) endOffsets[index] = baseOffset + 1
+  }
+  return endOffsets
+}
+
+function probeLeader(load: Load, partitions: readonly number[]) {
   const { target } = load
   const records = eventBatch(0, 1)
   const request = encodeProduce(
     target,
     0,
-    Array.from({ length: target.partitions }, (_, index) => ({ index, records })),
+    partitions.map((index) => ({ index, records })),
   )
-  const connection = load.connect()
+  const connection = load.connect(partitions[0])
   let refusals = ''
-  const probe = async (): Promise<number[] | undefined> => {
+  const probe = async () => {
     const frame = await new Promise<Uint8Array>((resolve) =>
       connection.send(request, (bytes) => resolve(Buffer.from(bytes))),
     )
-    const responses = partitionResponsesOf(frame, target.partitions)
+    const responses = partitionResponsesOf(frame, partitions.length)
     const refused = responses.filter(({ errorCode }) => NOT_YET.includes(errorCode))
     refusals = `${refused.length} return error ${refused[0]?.errorCode}`
     if (refused.length > 0) return undefined
-    checkAcknowledged(frame, target.partitions)
-    return responses.toSorted((a, b) => a.index - b.index).map(({ baseOffset }) => baseOffset + 1)
+    checkAcknowledged(frame, partitions.length)
+    return responses
   }
   // Probe a large topic less often, because each probe takes CPU time from the creation of its partitions.
-  const pollMs = Math.max(50, target.partitions)
+  const pollMs = Math.max(50, partitions.length)
   return waitFor(
     () => `the partitions of ${target.topic} to accept writes (${refusals})`,
     WRITABLE_MS_MAX,
@@ -78,8 +86,10 @@ export function probePartitions(load: Load): Promise<number[]> {
 }
 
 export interface ClosedLoopOptions {
-  /** Requests of one batch each, which are sent in turn. */
+  /** The requests, which are sent in turn. */
   readonly requests: readonly Buffer[]
+  /** The number of batches in each request. Default: 1. */
+  readonly batches?: number
   readonly inFlight: number
   /** The number of requests after which to stop. Default: no limit. */
   readonly count?: number
@@ -88,7 +98,7 @@ export interface ClosedLoopOptions {
 
 /** Keeps `inFlight` requests in flight while the load runs. */
 export function produceInClosedLoop(load: Load, connection: GeneratorConnection, options: ClosedLoopOptions): void {
-  const { requests, inFlight, count = Infinity } = options
+  const { requests, batches = 1, inFlight, count = Infinity } = options
   let sent = 0
   const send = (): void => {
     if (!load.isRunning || sent === count) return
@@ -97,7 +107,7 @@ export function produceInClosedLoop(load: Load, connection: GeneratorConnection,
     load.countProduced(request.length)
     load.outstanding++
     connection.send(request, (frame) => {
-      checkAcknowledged(frame, 1)
+      checkAcknowledged(frame, batches)
       load.outstanding--
       options.acknowledged(sentMs)
       send()

@@ -26,7 +26,7 @@ export const commitsWorkload: PinnedWorkload = {
   keepsTopic: true,
   async run(pass) {
     const { load } = pass
-    const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(`127.0.0.1:${load.target.port}`) })
+    const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(`127.0.0.1:${load.target.leaderPorts[0]}`) })
     load.onClose(() => cluster.close())
     const producer = new TransactionalProducer(cluster, { transactionalId: load.target.topic })
     load.onClose(() => producer.close())

@@ -1,7 +1,7 @@
-// Consumers that read a backlog from the page cache, or wait at the end of a partition.
+// Consumers that read a backlog from the page cache, follow producers at full speed, or wait at the end of a partition.
 
 import { waitFor } from '../../../harness/wait.ts'
-import { batchBytesAt } from '../../../src/records/batch-header.ts'
+import { batchBytesAt, recordCountAt } from '../../../src/records/batch-header.ts'
 import { GeneratorConsumer } from '../generator/consumer.ts'
 import { eventBatch, EVENTS_PER_BATCH } from '../generator/events.ts'
 import { percentile } from '../generator/load.ts'
@@ -25,7 +25,7 @@ export const backlogWorkload: PinnedWorkload = {
   keepsTopic: true,
   async fill(load) {
     const batches = BACKLOG_BYTES / eventBatch(0, EVENTS_PER_BATCH).length
-    await produceFullBatches(load, 'none', Math.ceil(batches / BACKLOG_CONSUMERS))
+    await produceFullBatches(load, 'none', { count: Math.ceil(batches / BACKLOG_CONSUMERS), acknowledged: () => {} })
     await waitFor('the backlog to be written', FILL_MS_MAX, () => load.outstanding === 0)
   },
   async run(pass) {
@@ -42,6 +42,37 @@ export const backlogWorkload: PinnedWorkload = {
       readMegabytesPerCpuSecond: completed / 1e6 / cpuSeconds,
       readMegabytesPerSecond: completed / 1e6 / seconds,
     }
+  },
+}
+
+export const tlsBacklogWorkload: PinnedWorkload = {
+  ...backlogWorkload,
+  name: 'backlog-tls',
+  title: 'backlog over TLS',
+  usesTls: true,
+}
+
+/** Counts a record once it has been consumed. */
+export const produceAndConsumeWorkload: PinnedWorkload = {
+  name: 'consume',
+  title: 'produce and consume, LZ4',
+  partitions: 8,
+  seconds: 2.5,
+  headlines: ['deliveredPerSecond'],
+  async run(pass) {
+    const { load, endOffsets } = pass
+    for (const partitions of load.partitionsByLeader) {
+      GeneratorConsumer.start(load, {
+        offsets: partitions.map((partition) => [partition, endOffsets[partition]!]),
+        consumed(_, bytes, at) {
+          load.completed += recordCountAt(bytes, at)
+          load.outstanding--
+        },
+      })
+    }
+    await produceFullBatches(load, 'lz4', { acknowledged: () => load.outstanding++ })
+    const { completed, seconds, cpuSeconds } = await pass.measure()
+    return { deliveredPerSecond: completed / seconds, serverCpuUsPerRecord: (cpuSeconds * 1e6) / completed }
   },
 }
 

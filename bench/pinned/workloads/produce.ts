@@ -1,17 +1,19 @@
-// Producers that send as fast as the broker responds: a few with full batches, or many with single records.
+// Producers that send as fast as the broker responds: a few with full batches or keyed records, or many with single records.
 
 import { realClockAndTimers } from '../../../src/chaos/processes/process.ts'
 import { poll } from '../../../src/env/retry.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
+import type { BenchMetricValues } from '../../figures.ts'
 import type { GeneratorConnection } from '../generator/connection.ts'
 import { eventBatch, EVENTS_PER_BATCH, fullBatches } from '../generator/events.ts'
-import { type Load, percentile } from '../generator/load.ts'
-import { encodeProduce, produceInClosedLoop } from '../generator/producer.ts'
-import type { PinnedWorkload } from './workload.ts'
+import { type Load, type LoadTarget, percentile } from '../generator/load.ts'
+import { type ClosedLoopOptions, encodeProduce, produceInClosedLoop } from '../generator/producer.ts'
+import type { Pass, PinnedWorkload } from './workload.ts'
 
 const PARTITIONS = 8
 /** The default `max.in.flight.requests.per.connection`. */
 const IN_FLIGHT = 5
+const KEYED_PRODUCERS = 8
 const PRODUCERS = 1000
 /** Fewer than Kafka's listen backlog of 50, so that no connection waits for a retransmitted SYN. */
 const CONNECTS_AT_ONCE = 40
@@ -26,32 +28,78 @@ const CODEC_TITLES = {
   gzip: 'gzip',
 } satisfies Record<Codec, string>
 
-/** Starts one connection for each partition, which sends `count` full batches. */
-export async function produceFullBatches(load: Load, codec: Codec, count = Infinity): Promise<void> {
+/** Starts one connection for each partition, which sends full batches. */
+export async function produceFullBatches(
+  load: Load,
+  codec: Codec,
+  options: Pick<ClosedLoopOptions, 'count' | 'acknowledged'>,
+): Promise<void> {
   const batches = await fullBatches(codec)
-  for (let index = 0; index < load.target.partitions; index++) {
+  for (const index of load.target.leaderPorts.keys()) {
     const requests = batches.map((records, i) => encodeProduce(load.target, i, [{ index, records }]))
-    const acknowledged = () => (load.completed += EVENTS_PER_BATCH)
-    produceInClosedLoop(load, load.connect(), { requests, inFlight: IN_FLIGHT, count, acknowledged })
+    produceInClosedLoop(load, load.connect(index), { ...options, requests, inFlight: IN_FLIGHT })
   }
 }
 
-export const batchWorkloads = (Object.keys(CODEC_TITLES) as Codec[]).map((codec): PinnedWorkload => ({
+export const batchWorkload = (codec: Codec): PinnedWorkload => ({
   name: `produce-${codec}`,
   title: `produce, ${CODEC_TITLES[codec]}`,
   partitions: PARTITIONS,
   seconds: 2.5,
   headlines: ['recordsPerSecond'],
   async run(pass) {
-    await produceFullBatches(pass.load, codec)
+    const { load } = pass
+    await produceFullBatches(load, codec, { acknowledged: () => (load.completed += EVENTS_PER_BATCH) })
     const { completed, seconds, cpuSeconds } = await pass.measure()
     return { recordsPerSecond: completed / seconds, serverCpuUsPerRecord: (cpuSeconds * 1e6) / completed }
   },
-}))
+})
+
+export const batchWorkloads = (Object.keys(CODEC_TITLES) as Codec[]).map(batchWorkload)
+
+async function measureSaturated(pass: Pass): Promise<BenchMetricValues> {
+  const { completed, seconds, cpuSeconds, latenciesMs } = await pass.measure()
+  return {
+    recordsPerSecond: completed / seconds,
+    p50Ms: percentile(latenciesMs, 0.5),
+    p99Ms: percentile(latenciesMs, 0.99),
+    p999Ms: percentile(latenciesMs, 0.999),
+    serverCpuUsPerRecord: (cpuSeconds * 1e6) / completed,
+  }
+}
+
+export const keyedProduceWorkload: PinnedWorkload = {
+  name: 'produce-keyed',
+  title: 'produce, keyed over 120 partitions',
+  partitions: 120,
+  seconds: 2.5,
+  headlines: ['recordsPerSecond', 'p99Ms'],
+  keepsTopic: true,
+  run(pass) {
+    const { load } = pass
+    for (let producer = 0; producer < KEYED_PRODUCERS; producer++) {
+      for (const partitions of load.partitionsByLeader) {
+        const batches = partitions.map((index) => ({ index, records: eventBatch(index, 1) }))
+        produceInClosedLoop(load, load.connect(partitions[0]), {
+          requests: [encodeProduce(load.target, 0, batches)],
+          batches: batches.length,
+          inFlight: IN_FLIGHT,
+          acknowledged(sentMs) {
+            load.completed += batches.length
+            load.latencies.add(sentMs)
+          },
+        })
+      }
+    }
+    return measureSaturated(pass)
+  },
+}
+
+const partitionOfProducer = ({ leaderPorts }: LoadTarget, producer: number): number => producer % leaderPorts.length
 
 const singleRecordRequests = ({ target }: Load): Buffer[] =>
   Array.from({ length: PRODUCERS }, (_, i) =>
-    encodeProduce(target, i, [{ index: i % PARTITIONS, records: eventBatch(i, 1) }]),
+    encodeProduce(target, i, [{ index: partitionOfProducer(target, i), records: eventBatch(i, 1) }]),
   )
 
 /** Returns a connection for each request, once the broker has responded on all of them. */
@@ -59,7 +107,7 @@ async function connectGradually(load: Load, requests: readonly Buffer[]): Promis
   const connections: GeneratorConnection[] = []
   while (connections.length < requests.length) {
     const responses = requests.slice(connections.length, connections.length + CONNECTS_AT_ONCE).map((request) => {
-      const connection = load.connect()
+      const connection = load.connect(partitionOfProducer(load.target, connections.length))
       connections.push(connection)
       return new Promise((acknowledged) => {
         produceInClosedLoop(load, connection, { requests: [request], inFlight: 1, count: 1, acknowledged })
@@ -75,7 +123,7 @@ export const manyProducersWorkload: PinnedWorkload = {
   title: '1,000 producers, one record in flight each',
   partitions: PARTITIONS,
   seconds: 2.5,
-  headlines: ['recordsPerSecond', 'p999Ms'],
+  headlines: ['recordsPerSecond', 'p99Ms'],
   async run(pass) {
     const { load } = pass
     const requests = singleRecordRequests(load)
@@ -86,13 +134,7 @@ export const manyProducersWorkload: PinnedWorkload = {
     for (const [i, connection] of (await connectGradually(load, requests)).entries()) {
       produceInClosedLoop(load, connection, { requests: [requests[i]!], inFlight: 1, acknowledged })
     }
-    const { completed, seconds, cpuSeconds, latenciesMs } = await pass.measure()
-    return {
-      recordsPerSecond: completed / seconds,
-      p50Ms: percentile(latenciesMs, 0.5),
-      p999Ms: percentile(latenciesMs, 0.999),
-      serverCpuUsPerRecord: (cpuSeconds * 1e6) / completed,
-    }
+    return measureSaturated(pass)
   },
 }
 

@@ -3,6 +3,9 @@
 import type { BenchMetricName, BenchMetricValues } from '../../figures.ts'
 import type { Load } from '../generator/load.ts'
 
+/** The number of nodes and replicas in a replicated workload. */
+export const REPLICAS = 3
+
 /** What happened during the measured part of a pass. */
 export interface Measurement {
   readonly seconds: number
@@ -30,6 +33,10 @@ export interface PinnedWorkload {
   readonly name: string
   readonly title: string
   readonly partitions: number
+  /** Set if three nodes share the core, and each partition has a replica on all of them. Otherwise there is one node. */
+  readonly isReplicated?: true
+  /** Set if the generator connects with TLS. Single node only. */
+  readonly usesTls?: true
   /** The default duration of a round. */
   readonly seconds: number
   /** The metrics of the summary table. */

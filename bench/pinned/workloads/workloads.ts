@@ -1,17 +1,41 @@
 // The pinned workloads, in the order in which they are run.
 
 import { commitsWorkload } from './commits.ts'
-import { backlogWorkload, tailWorkload } from './consume.ts'
+import { backlogWorkload, produceAndConsumeWorkload, tailWorkload, tlsBacklogWorkload } from './consume.ts'
 import { keyedWorkload } from './keyed.ts'
-import { batchWorkloads, connectWorkload, manyProducersWorkload } from './produce.ts'
-import type { PinnedWorkload } from './workload.ts'
+import {
+  batchWorkload,
+  batchWorkloads,
+  connectWorkload,
+  keyedProduceWorkload,
+  manyProducersWorkload,
+} from './produce.ts'
+import { type PinnedWorkload, REPLICAS } from './workload.ts'
+
+/** The workload on three nodes, each of which leads the same number of partitions. */
+const replicated = (workload: PinnedWorkload): PinnedWorkload => ({
+  ...workload,
+  name: `replicated-${workload.name}`,
+  title: `three replicas: ${workload.title}`,
+  partitions: Math.ceil(workload.partitions / REPLICAS) * REPLICAS,
+  isReplicated: true,
+})
 
 export const pinnedWorkloads: readonly PinnedWorkload[] = [
   ...batchWorkloads,
+  keyedProduceWorkload,
   manyProducersWorkload,
   connectWorkload,
   backlogWorkload,
+  tlsBacklogWorkload,
   tailWorkload,
   commitsWorkload,
   keyedWorkload,
+  ...[
+    batchWorkload('lz4'),
+    batchWorkload('none'),
+    produceAndConsumeWorkload,
+    keyedProduceWorkload,
+    manyProducersWorkload,
+  ].map(replicated),
 ]
