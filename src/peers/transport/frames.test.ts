@@ -15,6 +15,18 @@ test('a frame has exactly these bytes, however its payload is chunked', () => {
   assert.equal(hex(frameHeader([text.subarray(0, 2), text.subarray(2)])), '00000009e3069283')
 })
 
+test('no payload refers to a borrowed chunk, whether it lies within the chunk or continues in the next', () => {
+  const sent = [Uint8Array.of(1, 2, 3), Uint8Array.of(4, 5, 6, 7)]
+  const stream = Buffer.concat(sent.map(frameOf))
+  const reader = new FrameReader({ frameBytesMax: 100 })
+  const got = [stream.subarray(0, -2), stream.subarray(-2)].flatMap((chunk) => {
+    const payloads = reader.push(chunk, true)
+    chunk.fill(0)
+    return payloads
+  })
+  assert.deepEqual(got, sent)
+})
+
 test('payloads are returned complete and in order, however the stream is chunked', () => {
   const payload = fc.oneof(
     fc.uint8Array({ maxLength: 40 }),

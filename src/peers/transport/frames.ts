@@ -1,7 +1,7 @@
 // Framing after the handshake: length u32 | CRC-32C u32 of the payload | payload, big-endian. An empty frame is a keepalive.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { copyBytesUnlessInPlace } from '../../base/copy-bytes.ts'
+import { copyBytesUnlessInPlace, copyOf } from '../../base/copy-bytes.ts'
 
 export const FRAME_HEADER_BYTES = 8
 
@@ -67,9 +67,10 @@ export class FrameReader {
 
   /**
    * Returns the payloads that are now complete and verified, including those before a fault. A payload that lies within the chunk is
-   * a view of it. Any other is copied into one buffer, which is allocated only after its length has been validated.
+   * a view of it, unless the chunk `isBorrowed`. Any other is copied into one buffer, which is allocated only after its length has been
+   * validated.
    */
-  push(chunk: Uint8Array): Uint8Array[] {
+  push(chunk: Uint8Array, isBorrowed = false): Uint8Array[] {
     const payloads: Uint8Array[] = []
     let at = 0
     while (at < chunk.byteLength && this.#fault === undefined) {
@@ -82,20 +83,21 @@ export class FrameReader {
       }
       if (this.#headerFilled < FRAME_HEADER_BYTES) break
       this.#headerFilled = 0
-      at = this.#begin(chunk, at, payloads)
+      at = this.#begin(chunk, at, payloads, isBorrowed)
     }
     return payloads
   }
 
   /** Handles a complete header. Returns the position in the chunk at which to continue. */
-  #begin(chunk: Uint8Array, at: number, payloads: Uint8Array[]): number {
+  #begin(chunk: Uint8Array, at: number, payloads: Uint8Array[], isBorrowed: boolean): number {
     const length = readU32(this.#header, 0)
     if (length > this.#frameBytesMax) {
       this.#fault = `the frame declares ${length} bytes, but at most ${this.#frameBytesMax} are allowed`
       return at
     }
     if (length <= chunk.byteLength - at) {
-      this.#finish(plainView(chunk, at, length), payloads)
+      const payload = plainView(chunk, at, length)
+      this.#finish(isBorrowed ? plainView(copyOf(payload), 0, length) : payload, payloads)
       return at + length
     }
     this.#payload = plainView(Buffer.allocUnsafeSlow(length), 0, length)

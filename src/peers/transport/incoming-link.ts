@@ -1,6 +1,7 @@
 // The lifecycle of one inbound connection to the Raft port. After a successful handshake, it carries a peer's frames for one lane.
 
 import type { NodeId } from '../../base/brand.ts'
+import { copyOf } from '../../base/copy-bytes.ts'
 import type { Timer } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
@@ -85,7 +86,8 @@ export class IncomingLink {
     })
     context.opened(connection)
     connection.start({
-      onData: (chunk) => this.#receive(chunk),
+      takesBorrowedChunks: true,
+      onData: (chunk, isBorrowed) => this.#receive(chunk, isBorrowed === true),
       room: (bytesMin) => this.#established?.frames.lendRoom(bytesMin),
       onClose: (error) => {
         context.gone(connection)
@@ -124,16 +126,17 @@ export class IncomingLink {
     this.#options.connection.destroy()
   }
 
-  #receive(chunk: Uint8Array): void {
+  #receive(chunk: Uint8Array, isBorrowed: boolean): void {
     if (this.#ended) return
-    if (this.#handed !== undefined) this.#handed.received(chunk)
-    else if (this.#established !== undefined) this.#deliver(this.#established, chunk)
-    else this.#onHandshakeStep(this.#handshake.receive(chunk))
+    if (this.#established !== undefined) return this.#deliver(this.#established, chunk, isBorrowed)
+    const owned = isBorrowed ? copyOf(chunk) : chunk
+    if (this.#handed !== undefined) this.#handed.received(owned)
+    else this.#onHandshakeStep(this.#handshake.receive(owned))
   }
 
-  #deliver({ identity, lane, owner, frames }: EstablishedLink, chunk: Uint8Array): void {
+  #deliver({ identity, lane, owner, frames }: EstablishedLink, chunk: Uint8Array, isBorrowed: boolean): void {
     this.#heard = true
-    for (const frame of frames.push(chunk)) {
+    for (const frame of frames.push(chunk, isBorrowed)) {
       try {
         owner.onFrame(identity, lane, frame)
       } catch (error) {
