@@ -1,6 +1,6 @@
 // Measures `ProcessActivity` for one environment. The disk's pool reports its operations here, and the host reads the totals.
 
-import { readFileSync } from 'node:fs'
+import { openSync, readSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import type { DiskWork, ProcessActivity } from '../../activity.ts'
 
@@ -35,6 +35,9 @@ export function diskWorkOf(operation: string, path: string): DiskWork {
 }
 
 export class ActivityMeter {
+  /** One descriptor serves all meters of a thread and stays open, because opening the file costs more than reading it. */
+  static #schedstat: number | undefined
+  readonly #schedstatText = Buffer.allocUnsafeSlow(128)
   readonly diskQueue = new BusyTime()
   readonly disk: Readonly<Record<DiskWork, BusyTime>> = {
     journal: new BusyTime(),
@@ -91,8 +94,10 @@ export class ActivityMeter {
   #readCpuWaitMs(): number {
     if (process.platform !== 'linux') return 0
     try {
+      ActivityMeter.#schedstat ??= openSync('/proc/thread-self/schedstat', 'r')
+      const bytes = readSync(ActivityMeter.#schedstat, this.#schedstatText, { position: 0 })
       // The fields are the nanoseconds on a CPU, the nanoseconds on a run queue, and the number of time slices.
-      this.#cpuWaitMs = Number(readFileSync('/proc/thread-self/schedstat', 'latin1').split(' ')[1] ?? 0) / 1e6
+      this.#cpuWaitMs = Number(this.#schedstatText.toString('latin1', 0, bytes).split(' ')[1] ?? 0) / 1e6
     } catch {
       // A sandbox hides the file, or the process has no free descriptor. The figure is a diagnostic, so it just stops growing.
     }
