@@ -10,13 +10,11 @@ export const PATH_BYTES_MAX = 4095
 export interface Disk {
   /**
    * Opens a file. With `read` and `write` it must exist, and with `create` it must not. `write` and `create` also allow reading.
-   * `lane` selects the queue for the file's reads, writes and syncs. `commit` never waits behind background work. Only a few
-   * `background` operations (the default) run at a time on a node, in no guaranteed order (`disk-queues.ts`).
    *
    * `direct` is like `read`, but the reads bypass the page cache (O_DIRECT), at any position and length. They never hold up other
    * reads. It fails with `UNSUPPORTED` if the platform or the file system lacks direct I/O.
    */
-  open(path: string, mode: OpenMode, options?: { readonly lane?: DiskLane }): Promise<DiskFile>
+  open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile>
   /** Lists a directory, sorted by UTF-16 code unit. Fails with ENOENT if it does not exist. */
   list(path: string): Promise<DirectoryEntry[]>
   /** Returns undefined if the path does not exist. */
@@ -47,6 +45,16 @@ export interface Disk {
   lock(path: string): Promise<{ release(): Promise<void> }>
 }
 
+export interface OpenOptions {
+  /**
+   * Selects the queue for the file's reads, writes and syncs. `commit` never waits behind background work. Only a few `background`
+   * operations (the default) run at a time on a node, in no guaranteed order (`disk-queues.ts`).
+   */
+  readonly lane?: DiskLane
+  /** A hint that the file is written with `writeDurably`. The `commit` lane implies it. */
+  readonly isWrittenDurably?: boolean
+}
+
 export type OpenMode = 'read' | 'direct' | 'write' | 'create'
 export type DiskLane = 'commit' | 'background'
 export type EntryKind = 'file' | 'directory'
@@ -65,7 +73,7 @@ export interface DiskFile {
   write(chunks: readonly Uint8Array[], position: number): Promise<void>
   /**
    * Like `write`, but the written bytes (and the file size) are durable on return. Earlier writes are not necessarily made durable.
-   * On the `commit` lane this takes a single disk round trip.
+   * With `isWrittenDurably` this takes a single trip to the thread pool.
    */
   writeDurably(chunks: readonly Uint8Array[], position: number): Promise<void>
   /** fdatasync: makes durable every write that returned before this call, and the file size needed to read them. */

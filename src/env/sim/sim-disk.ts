@@ -9,6 +9,7 @@ import {
   type DiskLane,
   type EntryKind,
   type OpenMode,
+  type OpenOptions,
 } from '../disk.ts'
 import type { Clock } from '../env.ts'
 import { DiskQueues, WIDE_QUEUE_WIDTH } from '../disk-queues.ts'
@@ -175,7 +176,7 @@ export class SimDisk implements Disk {
     this.#scheduler.trace(plan.bytes ?? 0)
   }
 
-  async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode, options: OpenOptions = {}): Promise<DiskFile> {
     const lane = options.lane ?? 'background'
     const { files } = this
     if (mode === 'direct' && !this.#host.faults.hasDirectIo) throw new DiskError('UNSUPPORTED', 'open', path)

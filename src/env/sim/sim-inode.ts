@@ -111,7 +111,9 @@ export class SimInode {
     for (const earlier of this.#pending) {
       if (earlier.kind === 'write' && earlier.id < id) overlaySectors(write, earlier)
     }
-    this.#pending = this.#pending.filter((change) => change !== write)
+    const isCovered = (change: Pending): boolean =>
+      change.kind === 'write' && change.id <= id && change.start >= write.start && change.end <= write.end
+    this.#pending = this.#pending.filter((change) => !isCovered(change))
   }
 
   #applyWhole({ start, image, end }: PendingWrite): void {

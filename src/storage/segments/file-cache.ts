@@ -1,6 +1,6 @@
 // A bounded LRU cache of file descriptors for segment and index files, so that no partition keeps files open permanently.
 
-import type { Disk, DiskFile } from '../../env/disk.ts'
+import type { Disk, DiskFile, OpenOptions } from '../../env/disk.ts'
 
 interface Entry {
   readonly file: Promise<DiskFile>
@@ -8,6 +8,9 @@ interface Entry {
   /** True if the entry was removed from the cache. Its file is closed when the last user is done. */
   forgotten: boolean
 }
+
+/** Every write to a segment is made durable at once. Index files are synced only when they are complete. */
+const optionsOf = (path: string): OpenOptions => ({ isWrittenDurably: path.endsWith('.log') })
 
 export class FileCache {
   readonly #disk: Disk
@@ -26,13 +29,13 @@ export class FileCache {
 
   /** Runs `body` on an existing file, opened for reading and writing. */
   async use<T>(path: string, body: (file: DiskFile) => Promise<T>): Promise<T> {
-    return this.#with(path, () => this.#disk.open(path, 'write'), body)
+    return this.#with(path, () => this.#disk.open(path, 'write', optionsOf(path)), body)
   }
 
   /** Creates the file and runs `body` on it, first dropping any cached descriptor for that path. */
   async create<T>(path: string, body: (file: DiskFile) => Promise<T>): Promise<T> {
     await this.forget(path)
-    return this.#with(path, () => this.#disk.open(path, 'create'), body)
+    return this.#with(path, () => this.#disk.open(path, 'create', optionsOf(path)), body)
   }
 
   /** Closes the file once it is no longer in use. Call this before unlinking it. */

@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { crc32c, crc32cCombine } from '../../base/crc32c.ts'
 import type { Offset } from '../../base/brand.ts'
-import type { Disk } from '../../env/disk.ts'
+import type { Disk, DiskFile } from '../../env/disk.ts'
 import { ATTRIBUTES_FIELD_POS, batchBytesAt, batchPositionsIn, crcAt } from '../../records/batch-header.ts'
 import type { FileCache } from './file-cache.ts'
 import { isDiskError } from '../files.ts'
@@ -93,10 +93,7 @@ export class SegmentWriter {
       const path = segmentFile(directory, part.segment, 'log')
       const chunks = coalesceAppendBuffers(part.pieces)
       if (part.position > 0) {
-        await this.#files.use(path, async (file) => {
-          await file.write(chunks, part.position)
-          await file.sync()
-        })
+        await this.#files.use(path, (file) => file.writeDurably(chunks, part.position))
         continue
       }
       await this.#createSegment(path, chunks)
@@ -128,14 +125,7 @@ export class SegmentWriter {
   }
 
   async #createSegment(path: string, chunks: readonly Uint8Array[]): Promise<void> {
-    const write = async (file: {
-      truncate(bytes: number): Promise<void>
-      write(chunks: readonly Uint8Array[], position: number): Promise<void>
-      sync(): Promise<void>
-    }): Promise<void> => {
-      await file.write(chunks, 0)
-      await file.sync()
-    }
+    const write = (file: DiskFile): Promise<void> => file.writeDurably(chunks, 0)
     try {
       await this.#files.create(path, write)
     } catch (error) {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
-import type { DiskLane, Disk, DiskFile, OpenMode } from '../../env/disk.ts'
+import type { Disk, DiskFile, OpenMode, OpenOptions } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
@@ -56,7 +56,7 @@ export class WatchedDisk implements Disk {
     for (const { call, begin } of held) if (which(call)) begin()
   }
 
-  async open(path: string, mode: OpenMode, options?: { lane?: DiskLane }): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode, options?: OpenOptions): Promise<DiskFile> {
     const file = await this.#call('open', path, () => this.#disk.open(path, mode, options))
     return {
       read: (target, position) => this.#call('read', path, () => file.read(target, position)),

@@ -116,19 +116,20 @@ test('calls that need a descriptor wait until one is free', async (t) => {
 
 // Check the O_DSYNC flag directly, because only a power failure would otherwise reveal that it is missing.
 test(
-  'on Linux each write to a file of the commit lane is durable by itself',
+  'on Linux each write to a file that is written durably is durable by itself',
   { skip: process.platform !== 'linux' },
   async (t) => {
     const path = join(await temporaryDirectory(t), 'journal')
     const disk = new NodeDisk()
     await (await disk.open(path, 'create')).close()
-    for (const [lane, through] of [
-      ['commit', true],
-      ['background', false],
+    for (const [options, through] of [
+      [{ lane: 'commit' }, true],
+      [{ isWrittenDurably: true }, true],
+      [{}, false],
     ] as const) {
-      const file = await disk.open(path, 'write', { lane })
+      const file = await disk.open(path, 'write', options)
       const flags = await openFlagsOf(path)
-      assert.equal((flags & constants.O_DSYNC) === constants.O_DSYNC, through, lane)
+      assert.equal((flags & constants.O_DSYNC) === constants.O_DSYNC, through, JSON.stringify(options))
       await file.close()
     }
   },

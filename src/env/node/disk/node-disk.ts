@@ -10,6 +10,7 @@ import {
   type DiskLane,
   type EntryKind,
   type OpenMode,
+  type OpenOptions,
 } from '../../disk.ts'
 import { retry } from '../../retry.ts'
 import { NodeClock, NodeTimers } from '../node-clock.ts'
@@ -51,10 +52,11 @@ export class NodeDisk implements Disk {
     this.#pool = new DiskPool(threadShares(), meter)
   }
 
-  async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode, options: OpenOptions = {}): Promise<DiskFile> {
     if (mode === 'direct') return this.#openDirect(path)
     const lane = options.lane ?? 'background'
-    const through = lane === 'commit' && mode !== 'read' ? WRITE_THROUGH : 0
+    const isWrittenDurably = lane === 'commit' || options.isWrittenDurably === true
+    const through = isWrittenDurably && mode !== 'read' ? WRITE_THROUGH : 0
     const fd = await this.#withDescriptor<number>({ lane, operation: 'open', path }, (done) =>
       fs.open(path, OPEN_FLAGS[mode] | through, 0o644, done),
     )
