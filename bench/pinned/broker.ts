@@ -72,6 +72,7 @@ export class PinnedBroker {
   readonly #processes: ClusterProcesses | KafkaProcesses
   #target: LoadTarget | undefined
   #topics = 0
+  #passes = 0
   #compilerThreads: readonly string[] = []
 
   constructor(options: PinnedBrokerOptions) {
@@ -124,6 +125,11 @@ export class PinnedBroker {
     })
   }
 
+  /** The number of passes so far, over all workloads, divided by the number of nodes that have shared them. */
+  get passesPerNode(): number {
+    return this.#passes / this.#options.nodes
+  }
+
   cpuSeconds(): number {
     return this.#pids.reduce((sum, pid) => sum + sampleProcess(pid).cpuSeconds, 0)
   }
@@ -136,6 +142,7 @@ export class PinnedBroker {
     // Among a loaded JVM's threads, the compiler gets a small share of the core. On the other core it finishes several times sooner.
     const { cores } = this.#options
     pinThreads(this.#compilerThreads, options.isWarmUp ? cores.generator : cores.broker)
+    this.#passes++
     const load = new Load(await this.ensureTopic(workload))
     let conditions: PassConditions | undefined
     const figures = await load.run(async () =>

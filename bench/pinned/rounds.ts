@@ -27,6 +27,8 @@ const WARM_UP_PASS_SECONDS = 1.5
 /** A broker is warm when a pass is at most this much faster than the best before it, and its JIT compiler is nearly idle. */
 const WARM_GAIN_MAX = 1.05
 const WARM_COMPILER_SHARE_MAX = 0.05
+/** V8's compiler has no threads of its own to watch, and a new node gains too gradually for two noisy passes to show it. */
+const WARM_PASSES_PER_NODE_MIN = 5
 const QUIET_INTERVAL_MS = 200
 const QUIET_SHARE_MAX = 0.1
 const QUIET_MS_MAX = 2000
@@ -74,12 +76,13 @@ async function warmUp(workload: PinnedWorkload, broker: PinnedBroker, secondsMax
   const passes: PassConditions[] = []
   const startMs = performance.now()
   const elapsedSeconds = () => (performance.now() - startMs) / 1000
-  while (!isWarm(passes) && elapsedSeconds() < secondsMax) {
+  const isDone = () => broker.passesPerNode >= WARM_PASSES_PER_NODE_MIN && isWarm(passes)
+  while (!isDone() && elapsedSeconds() < secondsMax) {
     const result = await broker.runPass(workload, { seconds: WARM_UP_PASS_SECONDS, isWarmUp: true })
     passes.push(result.conditions)
     console.log(formatPass('warm-up', broker, result))
   }
-  return { system: broker.system, warmUpSeconds: elapsedSeconds(), isWarm: isWarm(passes), rounds: [] }
+  return { system: broker.system, warmUpSeconds: elapsedSeconds(), isWarm: isDone(), rounds: [] }
 }
 
 /** Lets the brokers finish deleting and compiling, and flushes dirty pages, so that no round pays for the one before it. */
