@@ -5,6 +5,7 @@
 import { assert } from './assert.ts'
 import { asLeaderEpoch, asOffset, type LeaderEpoch, type Offset } from './brand.ts'
 import type { Position } from './position.ts'
+import { pushTightly } from './push-tightly.ts'
 import type { VoterSet } from './voter-set.ts'
 
 export interface EpochStart {
@@ -30,7 +31,7 @@ export const NO_EPOCH = asLeaderEpoch(-1)
 
 export class EpochTable {
   /** Invariant: epochs are strictly increasing and start offsets are non-decreasing. */
-  readonly #entries: EpochStart[]
+  #entries: EpochStart[]
 
   constructor(entries: readonly EpochStart[] = []) {
     this.#entries = []
@@ -51,7 +52,7 @@ export class EpochTable {
     assert(last === undefined || entry.epoch > last.epoch, () => `epoch ${entry.epoch} after ${last?.epoch}`)
     assert(last === undefined || entry.start >= last.start, () => `epoch start ${entry.start} after ${last?.start}`)
     const inherited = entry.voters === undefined ? last?.voters : undefined
-    this.#entries.push(inherited === undefined ? entry : { ...entry, voters: inherited })
+    this.#entries = pushTightly(this.#entries, inherited === undefined ? entry : { ...entry, voters: inherited })
   }
 
   /** Removes the entries of epochs above `to.epoch`. Entries of that epoch and older ones stay, even if they start at `to.offset`. */

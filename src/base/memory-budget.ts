@@ -12,7 +12,7 @@ const RUNTIME = { bytes: 112 * MIB, fractionOfBudget: 0.25 }
 const HEAP_FRACTION_MAX = 0.5
 
 /** The resident memory of one idle replica. The limit on a node's replicas and the manual's sizing table derive from it. */
-export const REPLICA_BYTES = 12 * 1024
+export const REPLICA_BYTES = 20 * 1024
 /** Replicas have no share, because existing ones must always open. New ones are refused beyond this part of the budget. */
 const REPLICAS_FRACTION_OF_BUDGET = 1 / 3
 

@@ -35,7 +35,7 @@ function rig({ writesSnapshots = false } = {}) {
   }
   const host = { storageFull: false, peerStorageFull: false, isShortOfDisk: (): boolean => false }
   const housekeeping = new Housekeeping({
-    env: { timers: time.timers, log },
+    env: { clock: time, timers: time.timers, log },
     config,
     partitions: { all: () => [partition('a'), partition('kept whole'), partition('b')] },
     host,
@@ -195,7 +195,7 @@ test('slow or failing retention on one partition does not block the others', asy
     partition('fine', () => Promise.resolve(true)),
   ]
   const housekeeping = new Housekeeping({
-    env: { timers: time.timers, log },
+    env: { clock: time, timers: time.timers, log },
     config: {
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 10_000,
@@ -233,7 +233,7 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
     return time.timers.soon(callback)
   }
   const housekeeping = new Housekeeping({
-    env: { timers: { after: time.timers.after.bind(time.timers), soon }, log },
+    env: { clock: time, timers: { after: time.timers.after.bind(time.timers), soon }, log },
     config: {
       'log.cleaner.backoff.ms': HOUR_MS,
       'log.retention.check.interval.ms': 1_000,
@@ -246,5 +246,6 @@ test('a pass over thousands of idle partitions yields to the event loop', async 
   await time.advance(1_000)
   for (let i = 0; i < 2_000 && looked < 2_000; i++) await time.advance(0)
   housekeeping.close()
-  assert.deepEqual([looked, turns], [2_000, 10])
+  // Four turns to select the partitions, and ten to visit them.
+  assert.deepEqual([looked, turns], [2_000, 4 + 10])
 })

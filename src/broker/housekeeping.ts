@@ -4,6 +4,7 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { stackOfError } from '../base/error-text.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
+import { filterInTurns } from '../env/turns.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 
@@ -36,7 +37,7 @@ type MaintainedPartition = Pick<
 > & { readonly producers: Pick<Partition['producers'], 'expire'> }
 
 interface HousekeepingServices {
-  readonly env: Pick<Env, 'timers' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   /** The active configs, some of which can change at runtime. */
   readonly config: Pick<
     BrokerConfigs,
@@ -169,10 +170,11 @@ export class Housekeeping {
     if (failures.length > 0) throw failures[0]
   }
 
-  /** Iterates over the partitions, yielding to the event loop regularly. Stops on close. */
-  async *#iteratePartitions(): AsyncIterable<MaintainedPartition> {
+  /** Iterates over the partitions that have something to do, yielding to the event loop regularly. Stops on close. */
+  async *#iteratePartitions(hasWork = (_: MaintainedPartition): boolean => true): AsyncIterable<MaintainedPartition> {
+    const { env, partitions } = this.#services
     let seen = 0
-    for (const partition of [...this.#services.partitions.all()]) {
+    for (const partition of await filterInTurns(env, partitions.all(), hasWork)) {
       if (seen++ % PARTITIONS_PER_TURN === PARTITIONS_PER_TURN - 1) {
         await new Promise<void>((resolve) => void this.#services.env.timers.soon(resolve))
       }
@@ -193,8 +195,7 @@ export class Housekeeping {
   /** Compacts one log at a time. A failure does not stop the others. */
   async #compact(): Promise<void> {
     const failures: unknown[] = []
-    for await (const partition of this.#iteratePartitions()) {
-      if (!partition.isCompacted) continue
+    for await (const partition of this.#iteratePartitions(({ isCompacted }) => isCompacted)) {
       try {
         await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS), this.#keyBytesMax)
       } catch (error) {

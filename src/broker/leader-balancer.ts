@@ -1,28 +1,33 @@
 // Rebalances leaders by leadership transfer, a few at a time: back to each partition's preferred replica once it is eligible (Kafka's
 // `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves only the partitions that it leads.
 
-import type { NodeId } from '../base/brand.ts'
+import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
-import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
 import { raftMembershipOf } from '../controller/reassignment/groups.ts'
-import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
+import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
+import { filterInTurns } from '../env/turns.ts'
 import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** The check interval while this node is being drained. */
 const DRAIN_CHECK_MS = 1_000
-const CONCURRENT_TRANSFERS_MAX = 4
-/** Most logs need no transfer and finish at once, so yield to the event loop after this many. */
+/** A transfer pauses its partition briefly, so few run at once, unless there are thousands to do. */
+export const CONCURRENT_TRANSFERS = { min: 4, max: 128 }
+const CONCURRENT_SHARE = 1 / 50
+/** A log whose target is down finishes at once, so yield to the event loop after this many. */
 const LOGS_PER_TURN = 200
 
 export interface LeaderBalancerOptions {
-  readonly env: { readonly timers: Timers; readonly log: Logger }
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly host: ReplicatedLogHost
   readonly metadata: Pick<MetadataView, 'image' | 'brokerConfigs' | 'onChange'>
 }
 
 export class LeaderBalancer {
   readonly #options: LeaderBalancerOptions
-  #stopListening: (() => void) | undefined
+  #stopListening: readonly (() => void)[] = []
+  /** The logs that this node may lead although it should not. No other log is looked at. */
+  readonly #candidates = new Set<LogId>()
   #timer: Timer | undefined
   #checking = false
   #closed = false
@@ -32,15 +37,34 @@ export class LeaderBalancer {
   }
 
   start(): void {
-    this.#stopListening = this.#options.metadata.onChange(({ drainingChanged }) => {
-      if (drainingChanged) this.#checkAfter(0)
-    })
+    const { host, metadata } = this.#options
+    this.#stopListening = [
+      metadata.onChange((change) => this.#onMetadataChange(change)),
+      host.onReplicaChanged((id) => this.#candidates.add(id)),
+    ]
+    this.#considerAll()
     this.#checkAfter(this.#intervalMs)
+  }
+
+  #onMetadataChange({ before, topicsChanged, drainingChanged }: MetadataChange): void {
+    for (const topic of topicsChanged) {
+      const earlier = before.topicsById.get(topic.id)?.partitions
+      for (const { index, membership } of topic.partitions) {
+        if (membership !== earlier?.[index]?.membership) this.#candidates.add(logIdOf(topic, index))
+      }
+    }
+    if (!drainingChanged) return
+    this.#considerAll()
+    this.#checkAfter(0)
+  }
+
+  #considerAll(): void {
+    for (const { id } of this.#options.host.logs()) this.#candidates.add(id)
   }
 
   close(): void {
     this.#closed = true
-    this.#stopListening?.()
+    for (const stop of this.#stopListening) stop()
     this.#timer?.cancel()
   }
 
@@ -65,18 +89,34 @@ export class LeaderBalancer {
 
   async #check(): Promise<void> {
     const { host, env } = this.#options
-    const logs = [...host.logs()].values()
+    const misplaced = await filterInTurns(env, this.#candidates, (id) => this.#keepIfMisplaced(id))
+    const ids = misplaced.values()
     let moved = 0
     let seen = 0
     const moveEach = async (): Promise<void> => {
-      for (const log of logs) {
-        if (!this.#closed && (await this.#move(log))) moved += 1
+      for (const id of ids) {
+        const log = host.get(id)
+        if (!this.#closed && log !== undefined && (await this.#move(log))) moved += 1
         if (++seen % LOGS_PER_TURN > 0) continue
         await new Promise<void>((resolve) => void env.timers.soon(resolve))
       }
     }
-    await Promise.all(Array.from({ length: CONCURRENT_TRANSFERS_MAX }, moveEach))
+    const { min, max } = CONCURRENT_TRANSFERS
+    await Promise.all(
+      Array.from({ length: Math.min(max, Math.max(min, misplaced.length * CONCURRENT_SHARE)) }, moveEach),
+    )
     if (moved > 0) env.log.info('partition leaders were rebalanced', { event: 'leader-change', count: moved })
+  }
+
+  #keepIfMisplaced(id: LogId): boolean {
+    const { host, metadata } = this.#options
+    const { image } = metadata
+    const preferred = (): NodeId | undefined => raftMembershipOf(image, id)?.voters[0]?.nodeId
+    const isMisplaced =
+      host.get(id)?.role.kind === 'leader' &&
+      (image.draining.has(host.nodeId) || (id !== METADATA_LOG_ID && preferred() !== host.nodeId))
+    if (!isMisplaced) this.#candidates.delete(id)
+    return isMisplaced
   }
 
   async #move(log: ReplicatedLog): Promise<boolean> {

@@ -12,6 +12,7 @@ import {
   type TopicImage,
   TRANSACTIONS_TOPIC,
 } from '../controller/metadata/metadata-image.ts'
+import { filterInTurns } from '../env/turns.ts'
 import { offsetsPartitionForGroup } from '../groups/group-partition.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -74,10 +75,9 @@ function transactionCluster(parts: Parts): TransactionCluster {
       const partition = partitions.getById(topicId, index)
       return partition && participantOf(partition)
     },
-    *ledParticipants() {
-      for (const partition of partitions.all()) {
-        if (partition.log.role.kind === 'leader') yield participantOf(partition)
-      }
+    ledParticipants: async () => {
+      const hasOpen = ({ isLeader, producers }: Partition): boolean => isLeader && producers.state.ledger.openCount > 0
+      return (await filterInTurns(parts.env, partitions.all(), hasOpen)).map(participantOf)
     },
     nextProducerId: async () => {
       const next = await producerIds.next()

@@ -2,7 +2,7 @@
 
 import { effectiveMinIsr } from '../base/config/topic-configs.ts'
 import type { Metrics, ScrapeYieldPoint, MetricSeries } from '../base/metrics/registry.ts'
-import type { Partition, PartitionTraffic } from '../partition/partition.ts'
+import type { Partition, TopicTraffic } from '../partition/partition.ts'
 import type { ClusterView } from './cluster-view.ts'
 import type { Partitions } from './partitions.ts'
 
@@ -42,12 +42,9 @@ function oldestTransactionSeconds({ isLeader, producers }: Partition): number | 
 }
 
 function declareTraffic(metrics: Metrics, { partitions }: Parts): void {
-  const each = (name: string, help: string, what: keyof PartitionTraffic): void =>
+  const each = (name: string, help: string, what: keyof TopicTraffic): void =>
     metrics.readEach('counter', { name, help, labels: ['topic'] }, function* () {
-      for (const { topic, partitions: ofTopic } of partitions.byTopic()) {
-        const value = ofTopic.reduce((sum, { traffic }) => sum + traffic[what], 0)
-        yield { labels: [topic], value }
-      }
+      for (const { topic, traffic } of partitions.traffic()) yield { labels: [topic], value: traffic[what] }
     })
   each(
     'chronik_topic_produced_bytes_total',

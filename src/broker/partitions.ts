@@ -17,7 +17,7 @@ import { hasVoter, replicaHoldersOf, membershipOf } from '../controller/reassign
 import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
-import { Partition } from '../partition/partition.ts'
+import { Partition, type PartitionOptions, type TopicTraffic } from '../partition/partition.ts'
 import type { ProducerMemory } from '../partition/producers/producer-memory.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
@@ -36,9 +36,12 @@ const REBUILDS_MAX = 4
 interface LocalTopic {
   image: TopicImage
   config: TopicConfigs
+  /** Derived from `config`. */
+  logConfig: LogSpec['config']
   deleted: boolean
   /** By partition index. Undefined if this node has no replica, or it is not open yet. */
   readonly partitions: (Partition | undefined)[]
+  readonly traffic: TopicTraffic
   readonly opening: Set<Promise<void>>
   /** Indexes whose replica is being opened or removed. */
   readonly busy: Set<number>
@@ -78,6 +81,15 @@ export class Partitions {
   readonly #byId = new Map<string, LocalTopic>()
   readonly #byName = new Map<string, LocalTopic>()
   readonly #owners = new Map<string, InternalTopicOwner>()
+  /** Shared by all partitions. */
+  readonly #lookups: Pick<PartitionOptions, 'formatLevel' | 'link' | 'table'> = {
+    formatLevel: () => this.#host.formatLevel,
+    link: (topicId) => this.#metadata.image.links.get(topicId),
+    table: ({ topicId, index, log }) => ({
+      offset: this.#metadata.image.icebergTables.get(topicId)?.offsets.get(index) ?? 0,
+      isDiskShort: this.#host.isShortOfDisk(log.voters),
+    }),
+  }
   #stopListening: (() => void) | undefined
   #closed = false
 
@@ -106,8 +118,10 @@ export class Partitions {
   /** Starts following the metadata image. Resolves once every partition assigned to this node is open. */
   async start(): Promise<void> {
     this.#stopListening = this.#metadata.onChange((change) => this.#onChange(change))
+    // The node serves no client yet, so a partition that it won now would be unavailable, and elections would delay the other opens.
+    const release = this.#host.holdElections()
     for (const topic of this.#metadata.image.topics.values()) this.#add(topic)
-    await this.whenOpen(this.#byName.keys())
+    await this.whenOpen(this.#byName.keys()).finally(release)
   }
 
   get(topic: string, index: number): Partition | undefined {
@@ -128,11 +142,11 @@ export class Partitions {
     for (const topic of this.#byId.values()) yield* openOf(topic)
   }
 
-  /** The open local partitions, grouped by topic name. */
-  *byTopic(): Iterable<{ readonly topic: string; readonly partitions: readonly Partition[] }> {
-    for (const topic of this.#byId.values()) {
-      const partitions = openOf(topic)
-      if (partitions.length > 0) yield { topic: topic.image.name, partitions }
+  /** The traffic of the topics that have a partition on this node or have had traffic through it. */
+  *traffic(): Iterable<{ readonly topic: string; readonly traffic: TopicTraffic }> {
+    for (const { image, partitions, traffic } of this.#byId.values()) {
+      const hadTraffic = traffic.producedBytes + traffic.fetchedBytes > 0
+      if (hadTraffic || partitions.some((partition) => partition !== undefined)) yield { topic: image.name, traffic }
     }
   }
 
@@ -170,8 +184,10 @@ export class Partitions {
     const topic = {
       image,
       config,
+      logConfig: logConfigOf(config),
       deleted: false,
       partitions: [],
+      traffic: { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 },
       opening: new Set<Promise<void>>(),
       busy: new Set<number>(),
     }
@@ -196,10 +212,11 @@ export class Partitions {
 
   #configure(topic: LocalTopic): void {
     topic.config = this.#metadata.topicConfigs(topic.image)
+    topic.logConfig = logConfigOf(topic.config)
     for (const partition of topic.partitions) {
       if (partition === undefined) continue
       partition.config = topic.config
-      this.#host.configure(partition.log.id, logConfigOf(topic.config))
+      this.#host.configure(partition.log.id, topic.logConfig)
     }
   }
 
@@ -338,22 +355,18 @@ export class Partitions {
       index,
       log,
       config: topic.config,
+      traffic: topic.traffic,
       env: this.#env,
       rebuilds: this.#rebuilds,
       producerMemory: this.#producerMemory,
-      formatLevel: () => this.#host.formatLevel,
-      link: () => this.#metadata.image.links.get(topic.image.id),
-      table: () => ({
-        offset: this.#metadata.image.icebergTables.get(topic.image.id)?.offsets.get(index) ?? 0,
-        isDiskShort: this.#host.isShortOfDisk(log.voters),
-      }),
+      ...this.#lookups,
       ...(older === undefined ? {} : { older }),
     })
     if (topic.deleted) {
       partition.close()
       return this.#drop(topic.image, index)
     }
-    this.#host.configure(log.id, logConfigOf(topic.config))
+    this.#host.configure(log.id, topic.logConfig)
     topic.partitions[index] = partition
     this.#ownerOf(topic.image)?.addPartition(index, log)
     this.#reconcileAgain(topic, index)
@@ -378,12 +391,12 @@ export class Partitions {
   }
 
   /** Builds the log's spec from the initial voters, not the current ones, with which new empty replicas could elect each other (law R7). */
-  #specOf({ image, config }: LocalTopic, index: number): LogSpec {
+  #specOf({ image, logConfig }: LocalTopic, index: number): LogSpec {
     const { initial, epoch } = membershipOf(image.partitions[index]!)
     return {
       id: logIdOf(image, index),
       directory: partitionDirectoryName(image, index),
-      config: logConfigOf(config),
+      config: logConfig,
       voters: initial,
       commitMayWait: true,
       ...(epoch === undefined ? {} : { recordedEpoch: epoch }),

@@ -2,11 +2,12 @@
 // pool, where it would delay journal commits.
 
 import { assert } from '../base/assert.ts'
+import { Queue } from '../base/queue.ts'
 
 export class Limiter {
   readonly #max: number
   #running = 0
-  readonly #waiting: (() => void)[] = []
+  readonly #waiting = new Queue<() => void>()
 
   constructor(max: number) {
     assert(max >= 1, () => `limit ${max}`)

@@ -1,5 +1,6 @@
 // A FIFO queue for bursts of thousands of tasks. It limits how many start per event loop turn and how many run concurrently.
 
+import { Queue } from '../base/queue.ts'
 import type { Timers } from './env.ts'
 
 export interface TurnQueueLimits {
@@ -11,7 +12,7 @@ export interface TurnQueueLimits {
 export class TurnQueue {
   readonly #timers: Pick<Timers, 'soon'>
   readonly #limits: TurnQueueLimits
-  readonly #waiting: (() => Promise<void>)[] = []
+  readonly #waiting = new Queue<() => Promise<void>>()
   #underWay = 0
   #begunInTurn = 0
   #counting = false

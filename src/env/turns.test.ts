@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from './node/node-clock.ts'
-import { STEPS_PER_TURN, Turns } from './turns.ts'
+import { FakeClock } from './testing/fake-clock.ts'
+import { forEachInTurns, PASS_LIMITS, STEPS_PER_TURN, Turns } from './turns.ts'
 
 test('no turn of the event loop does more than its share of the steps', async () => {
   let turn = 0
@@ -35,4 +36,23 @@ test('steps that are charged afterwards count against the next turn', async () =
   await turns.take()
   await turns.take()
   assert.equal(waits, 1)
+})
+
+test('a pass begins at once, and yields after a number of items or when they are slow', async () => {
+  const time = new FakeClock()
+  const items = Array.from({ length: 3 * PASS_LIMITS.items }, (_, i) => i)
+  for (const [itemMs, inFirstTurn] of [
+    [0, PASS_LIMITS.items],
+    [1, PASS_LIMITS.itemsPerClockRead],
+  ] as const) {
+    const visited: number[] = []
+    const visit = (item: number): void => {
+      visited.push(item)
+      time.stall(itemMs)
+    }
+    forEachInTurns(time, items, visit, () => visited.push(-1))
+    assert.equal(visited.length, inFirstTurn)
+    await time.advance(items.length)
+    assert.deepEqual(visited, [...items, -1])
+  }
 })

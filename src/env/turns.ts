@@ -1,6 +1,6 @@
 // Spreads long work over many event loop turns, so that client requests, heartbeats and votes are handled in between.
 
-import type { Timers } from './env.ts'
+import type { Clock, Timers } from './env.ts'
 
 /**
  * The work budget of one event loop turn, which adds up to less than a millisecond. A step is a few microseconds of work, such as
@@ -37,4 +37,44 @@ export class Turns {
       yield item
     }
   }
+}
+
+/** A pass yields to the event loop after this many items or this much time, whichever comes first. */
+export const PASS_LIMITS = { items: 500, itemsPerClockRead: 20 }
+const PASS_MS = 4
+
+export interface PassEnv {
+  readonly clock: Clock
+  readonly timers: Pick<Timers, 'soon'>
+}
+
+/**
+ * Visits the items over as many event loop turns as needed, and then calls `onDone`. The first turn's share is visited before this
+ * returns, so a short pass is synchronous. Unlike `Turns`, it allocates nothing per item.
+ */
+export function forEachInTurns<T>(
+  { clock, timers }: PassEnv,
+  items: Iterable<T>,
+  visit: (item: T) => void,
+  onDone: () => void = () => {},
+): void {
+  const iterator = items[Symbol.iterator]()
+  const visitSome = (): void => {
+    const untilMs = clock.monotonicMs() + PASS_MS
+    for (let count = 1; count <= PASS_LIMITS.items; count++) {
+      const next = iterator.next()
+      if (next.done === true) return onDone()
+      visit(next.value)
+      if (count % PASS_LIMITS.itemsPerClockRead === 0 && clock.monotonicMs() >= untilMs) break
+    }
+    timers.soon(visitSome)
+  }
+  visitSome()
+}
+
+/** Resolves with the items that pass the test, which must not throw. See `forEachInTurns`. */
+export function filterInTurns<T>(env: PassEnv, items: Iterable<T>, test: (item: T) => boolean): Promise<T[]> {
+  const passed: T[] = []
+  const visit = (item: T): void => void (test(item) && passed.push(item))
+  return new Promise((resolve) => forEachInTurns(env, items, visit, () => resolve(passed)))
 }

@@ -5,14 +5,16 @@
 import { Bag, type BagHandle } from '../base/bag.ts'
 import { isRestoring, type TopicConfigs } from '../base/config/topic-configs.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
-import type { TopicLink } from '../base/topic-link.ts'
+import type { Position } from '../base/position.ts'
+import { isLinked, type TopicLink } from '../base/topic-link.ts'
 import { staggerFactor } from '../base/stagger.ts'
-import type { Env } from '../env/env.ts'
+import type { Env, Logger } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
-import type { ReplicatedLog, Role } from '../replicated-log/replicated-log.ts'
+import type { LogObserver, ReplicatedLog, Role } from '../replicated-log/replicated-log.ts'
+import type { SegmentRange } from '../storage/store.ts'
 import { appendRestoredBatches, type RestoredRecords } from './append-restored.ts'
 import { readBarrierErrorCode, commitErrorCode } from './errors.ts'
 import { readForFetch, type PartitionFetchResult, type FetchRequest } from './fetch.ts'
@@ -21,6 +23,7 @@ import { Compactor } from './compaction/compactor.ts'
 import { checkLeader } from './leader-check.ts'
 import { LinkedLog } from './linked-log.ts'
 import { listOffset, type ListOffsetResult, type ListOffsetRequest } from './list-offsets.ts'
+import { PartitionLogger } from './partition-logger.ts'
 import { SegmentRetention } from './retention/segment-retention.ts'
 import { appendProducedBatch, type ProduceRequest, type ProduceResult } from './produce.ts'
 import type { ProducerMemory } from './producers/producer-memory.ts'
@@ -38,8 +41,8 @@ export interface PartitionDataListener {
   onProgress(): void
 }
 
-/** The partition's traffic through this node. */
-export interface PartitionTraffic {
+/** A topic's traffic through this node. All of its local partitions add to the same counters. */
+export interface TopicTraffic {
   producedBytes: number
   producedRecords: number
   fetchedBytes: number
@@ -52,6 +55,7 @@ export interface PartitionOptions {
   readonly index: number
   readonly log: ReplicatedLog
   readonly config: TopicConfigs
+  readonly traffic: TopicTraffic
   readonly env: Pick<Env, 'clock' | 'log'>
   /** Limits concurrent producer state rebuilds across a node's partitions. */
   readonly rebuilds: Limiter
@@ -61,12 +65,13 @@ export interface PartitionOptions {
   /** The part of the log in tiered storage. Absent if this node has no object store. */
   readonly older?: RemoteLog
   /** The topic's cluster link, from this node's current metadata. */
-  readonly link?: () => TopicLink | undefined
+  readonly link?: (topicId: string) => TopicLink | undefined
   /** The progress of the topic's Iceberg table. It is asked only while the topic's mode is on. */
-  readonly table?: () => Omit<TableNeed, 'holdMs'>
+  readonly table?: (partition: Partition) => Omit<TableNeed, 'holdMs'>
 }
 
-export class Partition {
+/** A node holds tens of thousands, so the parts that most never need are created on first use. */
+export class Partition implements LogObserver {
   readonly topic: string
   readonly topicId: string
   readonly index: number
@@ -74,14 +79,16 @@ export class Partition {
   readonly older: RemoteLog | undefined
   config: TopicConfigs
   readonly producers: ProducerTracker
-  readonly transactions: PartitionTransactions
   readonly stable: ReadCommittedView
-  readonly linked: LinkedLog
   readonly formatLevel: () => number
-  readonly traffic: PartitionTraffic = { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 }
+  readonly traffic: TopicTraffic
   readonly #clock: Env['clock']
   readonly #abortedIndex: AbortedTxnIndex
-  readonly #compactor: Compactor
+  readonly #logger: Logger
+  readonly #link: PartitionOptions['link']
+  #transactions: PartitionTransactions | undefined
+  #linked: LinkedLog | undefined
+  #compactor: Compactor | undefined
   readonly #retention: SegmentRetention
   readonly #table: PartitionOptions['table']
   /** `config` has the retention settings that the waits refer to. */
@@ -97,13 +104,16 @@ export class Partition {
     this.log = options.log
     this.older = options.older
     this.config = options.config
+    this.traffic = options.traffic
     this.formatLevel = options.formatLevel
     this.#clock = options.env.clock
     this.#table = options.table
     this.#retention = new SegmentRetention(options.log, options.env.clock, options.older)
     const { log, older, rebuilds, formatLevel } = options
     const { clock } = options.env
-    const logger = options.env.log.child({ topic: options.topic, partition: options.index })
+    const logger = new PartitionLogger(options.env.log, options.topic, options.index)
+    this.#logger = logger
+    this.#link = options.link
     const shared = { log, clock, logger, rebuilds, formatLevel }
     const thresholdFactor = staggerFactor(options.index, 1 / 4)
     const producers = new ProducerTracker({
@@ -122,28 +132,48 @@ export class Partition {
       thresholdFactor,
       onLoaded: () => this.#wake(),
     })
-    const stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
     this.producers = producers
     this.#abortedIndex = index
-    this.stable = stable
-    this.linked = new LinkedLog({
+    this.stable = new ReadCommittedView({ log, older, producers, index, formatLevel })
+    this.#stopObserving = log.observe(this)
+    void index.load()
+  }
+
+  get linked(): LinkedLog {
+    return (this.#linked ??= new LinkedLog({
       topic: this.topic,
       index: this.index,
-      log,
-      clock,
-      producers,
+      log: this.log,
+      clock: this.#clock,
+      producers: this.producers,
       traffic: this.traffic,
-      formatLevel,
-      link: options.link ?? (() => undefined),
+      formatLevel: this.formatLevel,
+      link: () => this.#link?.(this.topicId),
       advanceLogStart: (to) => this.#advanceLogStart(asOffset(to)),
-    })
-    this.transactions = new PartitionTransactions({
-      ...shared,
-      producers,
+    }))
+  }
+
+  get transactions(): PartitionTransactions {
+    return (this.#transactions ??= new PartitionTransactions({
+      log: this.log,
+      clock: this.#clock,
+      logger: this.#logger,
+      formatLevel: this.formatLevel,
+      producers: this.producers,
       isReadOnly: () => this.isReadOnly,
-      forgetCopiedProducers: () => this.linked.forgetCopiedProducers(),
-    })
-    this.#compactor = new Compactor(log, { clock, log: logger }, formatLevel, {
+      forgetCopiedProducers: () => this.#linkedIfEver?.forgetCopiedProducers(),
+    }))
+  }
+
+  /** Undefined if the topic has never had a cluster link. */
+  get #linkedIfEver(): LinkedLog | undefined {
+    return this.#link?.(this.topicId) === undefined ? undefined : this.linked
+  }
+
+  #newCompactor(): Compactor {
+    const { log, stable, producers, formatLevel } = this
+    const index = this.#abortedIndex
+    return new Compactor(log, { clock: this.#clock, log: this.#logger }, formatLevel, {
       get cleanableEnd() {
         const end = stable.lastStableOffset
         // Also stop at the first transaction without a local marker, because a follower's producer snapshot may be ahead of its log.
@@ -152,41 +182,6 @@ export class Partition {
       abortedIn: (from, to) => stable.abortedIn(from, to),
       isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
       onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
-    })
-    this.#stopObserving = this.#observe()
-    void index.load()
-  }
-
-  #observe(): () => void {
-    const onAppended = (batches: Uint8Array): void => {
-      this.#abortedIndex.onAppended(batches)
-      this.producers.onAppended(batches)
-    }
-    return this.log.observe({
-      onAppended,
-      onReplicated: onAppended,
-      onTruncated: (to) => {
-        this.producers.onTruncated(to)
-        this.#abortedIndex.onTruncated(to)
-        this.#compactor.onTruncated(to.offset)
-      },
-      onCommitted: () => {
-        this.producers.onCommitted()
-        this.#abortedIndex.onCommitted()
-        this.#wake()
-      },
-      beforeLogStart: (offset) => this.producers.beforeLogStart(offset),
-      snapshotWanted: () => this.producers.snapshotWanted(),
-      onSnapshot: () => this.producers.onSnapshot(),
-      onRoleChanged: () => {
-        this.producers.onRoleChanged()
-        this.#wake()
-      },
-      onLogStartChanged: () => this.#wake(),
-      allowsRelease: () => !this.isCompacted,
-      remoteEnd: () => (this.isCompacted ? undefined : this.#retention.remoteEnd(this.config)),
-      verifyRemote: ({ from, to }) => this.older?.verifiedUpTo(from, to) ?? Promise.resolve(from),
-      onClosed: () => this.close(),
     })
   }
 
@@ -219,8 +214,9 @@ export class Partition {
    * `onProduceCommitOutcome` reports the commit outcome.
    */
   produce(request: ProduceRequest): ProduceResult {
-    this.linked.forgetCopiedProducers()
-    return this.linked.refusal(request.records) ?? appendProducedBatch(this, request, this.#clock.nowMs())
+    const linked = this.#linkedIfEver
+    linked?.forgetCopiedProducers()
+    return linked?.refusal(request.records) ?? appendProducedBatch(this, request, this.#clock.nowMs())
   }
 
   /** Like `produce`, for batches from a restore. */
@@ -268,7 +264,7 @@ export class Partition {
     const isKept = isCompacted && (to <= this.log.logStart || to > this.log.localStart)
     // Linked topics always reject DeleteRecords. A restore may use it even on a compacted topic, to reproduce the original log start
     // offset.
-    if (this.linked.isLinked || (isKept && !this.isRestoring)) {
+    if (isLinked(this.#link?.(this.topicId)) || (isKept && !this.isRestoring)) {
       return { error: ErrorCode.POLICY_VIOLATION, logStart: -1 }
     }
     if (to < 0 || to > this.log.highWatermark) {
@@ -333,7 +329,7 @@ export class Partition {
   #allowedByTable(work: 'retention' | 'compaction', due: Offset): Offset {
     const hold = this.#currentHolds()?.[work]
     if (hold === undefined || this.#table === undefined) return due
-    const { offset, isDiskShort } = this.#table()
+    const { offset, isDiskShort } = this.#table(this)
     const holdMs = this.config['chronik.iceberg.hold.ms']
     // Deleting records that are only in tiered storage would free no disk space.
     return hold.allow(due, { offset, holdMs, isDiskShort: isDiskShort && due > this.log.localStart })
@@ -363,7 +359,7 @@ export class Partition {
 
   /** Only a restore or a cluster link appends to the log. */
   get isReadOnly(): boolean {
-    return this.isRestoring || this.linked.isLinked
+    return this.isRestoring || isLinked(this.#link?.(this.topicId))
   }
 
   get isTiered(): boolean {
@@ -391,6 +387,7 @@ export class Partition {
     if (this.#closed || !this.isCompacted || this.isRestoring) return undefined
     if (this.lastStableOffset === undefined) await this.stable.load()
     const allow = (due: Offset): Offset => this.#allowedByTable('compaction', due)
+    this.#compactor ??= this.#newCompactor()
     return this.#compactor.run(this.config, pause, () => this.isCompacted, allow, keyBytesMax)
   }
 
@@ -420,6 +417,66 @@ export class Partition {
     // Keep the log start from moving while the log outlives this partition, because no producer snapshot could be saved first (law R10).
     this.log.observe({ beforeLogStart: () => new Promise<void>(() => {}) })
     this.#wake()
+  }
+
+  // ── As the log's observer ───────────────────────────────────────────────────────────────────────────────────────────
+
+  onAppended(batches: Uint8Array): void {
+    this.#abortedIndex.onAppended(batches)
+    this.producers.onAppended(batches)
+  }
+
+  onReplicated(batches: Uint8Array): void {
+    this.onAppended(batches)
+  }
+
+  onTruncated(to: Position): void {
+    this.producers.onTruncated(to)
+    this.#abortedIndex.onTruncated(to)
+    this.#compactor?.onTruncated(to.offset)
+  }
+
+  onCommitted(): void {
+    this.producers.onCommitted()
+    this.#abortedIndex.onCommitted()
+    this.#wake()
+  }
+
+  beforeLogStart(offset: Offset): Promise<void> | undefined {
+    return this.producers.beforeLogStart(offset)
+  }
+
+  snapshotWanted(): boolean {
+    return this.producers.snapshotWanted()
+  }
+
+  onSnapshot(): void {
+    this.producers.onSnapshot()
+  }
+
+  onRoleChanged(): void {
+    this.producers.onRoleChanged()
+    this.#wake()
+  }
+
+  onLogStartChanged(): void {
+    this.#wake()
+  }
+
+  allowsRelease(): boolean {
+    return !this.isCompacted
+  }
+
+  remoteEnd(): Offset | undefined {
+    return this.isCompacted ? undefined : this.#retention.remoteEnd(this.config)
+  }
+
+  verifyRemote({ from, to }: SegmentRange): Promise<Offset> {
+    return this.older?.verifiedUpTo(from, to) ?? Promise.resolve(from)
+  }
+
+  onClosed(): void {
+    this.close()
   }
 
   #wake(): void {

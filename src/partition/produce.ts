@@ -26,7 +26,7 @@ import { assert, unreachable } from '../base/assert.ts'
 import type { CommitOutcome, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TxnVerification } from '../replicated-log/transactional-appends.ts'
 import { rejectionErrorCode } from './errors.ts'
-import type { PartitionTraffic } from './partition.ts'
+import type { TopicTraffic } from './partition.ts'
 import { endOfBatch } from './producers/producer-state.ts'
 import type { ProducerTracker } from './producers/producer-tracker.ts'
 import type { PartitionTransactions } from './transactions/participant.ts'
@@ -60,7 +60,7 @@ export interface ProduceTarget {
   readonly config: TopicConfigs
   readonly producers: ProducerTracker
   readonly transactions: PartitionTransactions
-  readonly traffic: Pick<PartitionTraffic, 'producedBytes' | 'producedRecords'>
+  readonly traffic: Pick<TopicTraffic, 'producedBytes' | 'producedRecords'>
 }
 
 /** The batch was rejected, and nothing was written. */
@@ -272,16 +272,16 @@ function checkProducer(
 
 /** Rejects a transactional batch that may not enter its transaction, and a non-transactional batch whose producer has one open. */
 function checkTransaction(
-  { producers, transactions }: ProduceTarget,
+  target: ProduceTarget,
   records: Uint8Array,
   join: TransactionVerificationResult | undefined,
 ): ProduceRefused | undefined {
   if (isTransactionalAt(records, 0)) {
-    const refusal = join?.kind === 'refused' ? join : transactions.admit(records, join)
+    const refusal = join?.kind === 'refused' ? join : target.transactions.admit(records, join)
     return refusal === undefined ? undefined : refused(refusal.error, refusal.message)
   }
   const producerId = producerIdAt(records, 0)
-  if (producers.state.ledger.openOf(producerId) === undefined) return undefined
+  if (target.producers.state.ledger.openOf(producerId) === undefined) return undefined
   const message = `producer ${producerId} has an open transaction, so its batches must be transactional`
   return refused(ErrorCode.INVALID_TXN_STATE, message)
 }

@@ -66,6 +66,8 @@ class Member {
         return kind === KNOWN_KIND
       },
       onFit: () => {},
+      replicaCount: () => 0,
+      hasReportedOn: () => true,
       onHandOver: () => {},
       onClaim: () => {},
       onClaimGone: () => {},

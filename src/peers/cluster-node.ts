@@ -75,6 +75,10 @@ export interface ClusterHandlers extends Pick<
   onFit(fit: boolean): void
   /** Called repeatedly while this node should transfer its leaderships to other nodes (law R8). */
   onHandOver(): void
+  /** Whether this node has told the others where the peer, which is up, lags. */
+  hasReportedOn(peer: NodeId): boolean
+  /** How many replicas this node holds. */
+  replicaCount(): number
 }
 
 /** The part of the health monitor that leadership depends on. */
@@ -87,6 +91,16 @@ export interface HealthPolicy {
 /** RPC requests and responses are refused while more than this is queued on the control lane. Raft messages are not. */
 const CALL_PENDING_BYTES_MAX = 4 << 20
 
+/**
+ * A node with many replicas has longer GC pauses, and replacing it costs far more than waiting for it. So a silent node and a stalled
+ * disk get 50 ms more for each full 1,000 replicas. A node whose connection closes is still down at once.
+ */
+const GRACE_MS = 50
+export const GRACE_STEP = { replicas: 1_000 }
+const graceMsFor = (replicas: number): number => GRACE_MS * Math.floor(replicas / GRACE_STEP.replicas)
+/** Estimates a peer's replicas from its leaderships. */
+const REPLICAS_PER_LEADERSHIP = 3
+
 const NO_PEERS: ReadonlySet<NodeId> = new Set()
 
 export class ClusterNode {
@@ -98,6 +112,7 @@ export class ClusterNode {
   readonly #levels: PeerBuildTracker
   readonly #upSinceMs = new Map<NodeId, number>()
   #peers: readonly NodeId[]
+  #handlers: ClusterHandlers | undefined
   #diskHealth: DiskHealth | undefined
   #health: HealthPolicy | undefined
   #transport: Transport | undefined
@@ -124,6 +139,7 @@ export class ClusterNode {
       peers: () => this.#peers,
       calls: this.calls,
       isUp: (peer) => this.isUp(peer),
+      hasReportedOn: (peer) => this.#handlers?.hasReportedOn(peer) ?? false,
       bootIdOf: (peer) => this.bootIdOf(peer),
       buildOf: (peer) => this.#levels.of(peer),
     })
@@ -134,6 +150,7 @@ export class ClusterNode {
     const { env, timing, handlers, frameBytesMax, listen, peers, secret, encryption } = options
     const liveness = this.#watchPeers(env, timing, handlers)
     this.#liveness = liveness
+    this.#handlers = handlers
     this.#transport = await Transport.open({
       env,
       self: { nodeId: this.nodeId, directoryId: this.store.presentId, bootId: this.bootId },
@@ -182,6 +199,8 @@ export class ClusterNode {
       peers: this.peers,
       intervalMs: timing.heartbeatMs,
       electionTimeoutMs: timing.electionTimeoutMs,
+      graceMsOf: (peer) =>
+        graceMsFor(Math.max(handlers.replicaCount(), REPLICAS_PER_LEADERSHIP * this.leadershipsOf(peer))),
       send: (to, frame) => this.send(to, 'control', [LIVENESS_HEAD, ...frame]),
       handlers: {
         onPeerUp: (peer) => {
@@ -209,6 +228,7 @@ export class ClusterNode {
       clock,
       timers,
       flush: () => this.store.flush(),
+      graceMs: () => graceMsFor(handlers.replicaCount()),
       isFull: () => this.store.full,
       isSuspect: () => this.store.suspect,
       onChanged: (fit) => handlers.onFit(fit),

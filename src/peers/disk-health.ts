@@ -29,6 +29,8 @@ export interface DiskHealthOptions {
   readonly timers: Timers
   /** Resolves when everything that was written is durable. */
   readonly flush: () => Promise<void>
+  /** Added to the time after which a flush counts as stalled. Default 0. */
+  readonly graceMs?: () => number
   /** Whether appends are rejected for lack of disk space. */
   readonly isFull: () => boolean
   /** True if this node may have lost acknowledged data, so that its new replicas start as suspect (law R5). */
@@ -172,7 +174,7 @@ export class DiskHealth {
       })
     } else {
       this.#waitedMs += sinceMs
-      if (this.#waitedMs >= this.#stalledMs && !this.#stalled) {
+      if (!this.#stalled && this.#waitedMs >= this.#stalledMs + (this.#options.graceMs?.() ?? 0)) {
         this.#stalled = true
         this.#stalls++
       }

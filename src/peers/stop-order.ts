@@ -40,6 +40,8 @@ export interface ShutdownSequencerOptions {
   readonly peers: () => readonly NodeId[]
   readonly calls: RpcTransport
   readonly isUp: (peer: NodeId) => boolean
+  /** Whether this node has told the others where the peer lags. Default: as soon as it is up. */
+  readonly hasReportedOn?: (peer: NodeId) => boolean
   /** The boot id of the peer's connected process. */
   readonly bootIdOf: (peer: NodeId) => string | undefined
   /** Returns undefined if the peer's build is not known yet. */
@@ -146,8 +148,8 @@ export class ShutdownSequencer {
   }
 
   #message(): Stopping {
-    const { peers, isUp } = this.#options
-    return { ...this.#own, reaches: peers().filter(isUp) }
+    const { peers, isUp, hasReportedOn = isUp } = this.#options
+    return { ...this.#own, reaches: peers().filter((peer) => isUp(peer) && hasReportedOn(peer)) }
   }
 
   #recordPeerState(from: NodeId, value: Stopping): void {

@@ -50,6 +50,11 @@ export class ElectionTimer {
     this.#sinceMs = undefined
   }
 
+  /** Postpones the next election until `wait` or `retry` is called. */
+  suspend(): void {
+    this.#deadlineMs = Infinity
+  }
+
   leaderLost(leader: NodeId, nowMs: number): void {
     this.stop()
     this.#lost = leader

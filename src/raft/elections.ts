@@ -7,13 +7,15 @@ import { comparePositions, type Position } from '../base/position.ts'
 import type { BatchOffsetRange, PreVoteRequest, VoteGrant, VoteRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
+const NO_VOTES: readonly NodeId[] = []
+
 export class Elections<B extends BatchOffsetRange> {
   readonly #replica: Replica<B>
   readonly #random: () => number
   /** A random 32-bit id that identifies the vote requests of this candidacy. */
   #candidacy = 0
   /** The voters that granted this replica a pre-vote or a vote. */
-  #votes = new Set<NodeId>()
+  #votes = NO_VOTES
   /** True once this candidate has sent its vote requests. */
   #requested = false
   /** The highest log start offset among this replica and the voters that voted for it (law R10). */
@@ -44,20 +46,20 @@ export class Elections<B extends BatchOffsetRange> {
   }
 
   get won(): boolean {
-    return this.#replica.voters.hasQuorum((voter) => this.#votes.has(voter))
+    return this.#replica.voters.hasQuorum((voter) => this.#votes.includes(voter))
   }
 
   /** Resets the election state for a new term, dropping any unsent vote. */
   newTerm(): void {
     this.#grant = undefined
-    this.#votes = new Set()
+    this.#votes = NO_VOTES
     this.#requested = false
   }
 
   // Requesting votes
 
   beginPreVote(): void {
-    this.#votes = new Set([this.#replica.self])
+    this.#votes = [this.#replica.self]
     for (const voter of this.#replica.voters.nodes) this.sendPreVoteRequest(voter)
   }
 
@@ -68,7 +70,7 @@ export class Elections<B extends BatchOffsetRange> {
   }
 
   countPreVote(from: NodeId): void {
-    this.#votes.add(from)
+    this.#addVote(from)
   }
 
   /** Starts an election by incrementing the term and voting for itself. The vote requests are sent once that vote is durable. */
@@ -87,7 +89,7 @@ export class Elections<B extends BatchOffsetRange> {
     if (!durability.hasVoted(term, self)) return false
     this.#requested = true
     for (const voter of voters.nodes) this.sendVoteRequest(voter)
-    this.#votes.add(self)
+    this.#addVote(self)
     return true
   }
 
@@ -106,8 +108,12 @@ export class Elections<B extends BatchOffsetRange> {
    */
   countVote(from: NodeId, grant: VoteGrant): void {
     if (grant.candidacy !== this.#candidacy) return
-    this.#votes.add(from)
+    this.#addVote(from)
     if (grant.logStart > this.#logStart) this.#logStart = grant.logStart
+  }
+
+  #addVote(voter: NodeId): void {
+    if (!this.#votes.includes(voter)) this.#votes = this.#votes.concat(voter)
   }
 
   // Granting votes

@@ -177,6 +177,10 @@ export class RaftRoleTransitions<B extends BatchOffsetRange> {
     this.#setRole('pre-candidate')
     this.#elections.beginPreVote()
     if (this.#elections.won) this.#campaign(nowMs)
+    // No retry can succeed until another voter comes up, and `peerUp` then schedules one.
+    else if (!this.#replica.voters.hasQuorum((voter) => voter === this.#replica.self || this.#up.has(voter))) {
+      this.#timer.suspend()
+    }
   }
 
   #onPreVoteReply(from: NodeId, message: PreVoteReply, nowMs: number): void {

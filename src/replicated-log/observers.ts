@@ -13,7 +13,7 @@ export class LogObserverList {
   }
 
   add(observer: LogObserver): () => void {
-    this.#all = [...this.#all, observer]
+    this.#all = this.#all.concat([observer])
     return () => {
       this.#all = this.#all.filter((other) => other !== observer)
     }

@@ -65,6 +65,19 @@ export class RaftLogHost implements ReplicatedLogHost {
     return this.#node.isr.inSync(id, replicas)
   }
 
+  onReplicaChanged(listener: (id: LogId) => void): () => void {
+    return this.#node.onReplicaChanged(listener)
+  }
+
+  holdElections(): () => void {
+    return this.#node.services.holdElections()
+  }
+
+  expediteElection(id: LogId): void {
+    const group = this.#node.get(id)
+    if (group !== undefined) this.#node.services.expedite(group)
+  }
+
   isLeaderEligible(node: NodeId): boolean {
     return this.#node.cluster.isLeaderEligible(node)
   }

@@ -32,8 +32,9 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   #replicaCountWaiters: ReplicaCountWaiter[] = []
   #role: Role
   #highWatermark: Offset
-  /** Resolves when the first observer is added. */
-  readonly #observed = Promise.withResolvers<void>()
+  /** Set while something waits for the first observer. */
+  #observed: PromiseWithResolvers<void> | undefined
+  #wasObserved = false
   #state: 'open' | 'closing' | 'ended' = 'open'
 
   constructor(group: RaftGroup, host: Pick<Host, 'fatal'>, metrics?: LogMetrics) {
@@ -204,7 +205,9 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   observe(observer: LogObserver): () => void {
     const stop = this.#observers.add(observer)
-    this.#observed.resolve()
+    this.#wasObserved = true
+    this.#observed?.resolve()
+    this.#observed = undefined
     return stop
   }
 
@@ -240,7 +243,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
    */
   beforeLogStart(logStart: Offset): Promise<void> | undefined {
     const ask = () => this.#observers.ask((observer) => observer.beforeLogStart?.(logStart))
-    return this.#observers.empty ? this.#observed.promise.then(ask) : ask()
+    return this.#wasObserved ? ask() : (this.#observed ??= Promise.withResolvers()).promise.then(ask)
   }
 
   onLogStart(logStart: Offset): void {

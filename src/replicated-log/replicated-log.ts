@@ -206,6 +206,15 @@ export interface ReplicatedLogHost {
   leaderOf(id: LogId): Leader | undefined
   /** Filters `replicas` to those in sync with the leader (replica.lag.time.max.ms), as far as this node knows. */
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[]
+  /**
+   * Calls `listener` when a local replica's role, leader or ISR may have changed, until the returned function is called. It may run
+   * in the middle of that change, so it must only take note of the id.
+   */
+  onReplicaChanged(listener: (id: LogId) => void): () => void
+  /** Keeps this node from starting elections for partitions of user topics, until the returned function is called. It still votes. */
+  holdElections(): () => void
+  /** Lets the local replica start its election before those of other logs, because a client is waiting for a leader. */
+  expediteElection(id: LogId): void
   /** True if the node can take over a leadership: it is up, and its disk is responsive and not full (law R8). */
   isLeaderEligible(node: NodeId): boolean
   /** True if the node is unhealthy, and should lead only where no other node can (law R8). */

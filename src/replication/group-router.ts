@@ -60,7 +60,7 @@ export class GroupRouter {
 
   #onGroupHere(from: NodeId, id: LogId): void {
     const group = this.#groups.get(id)
-    if (group?.peers.isTracked(from) === true) group.peerUp(from)
+    group?.peerOpened(from)
   }
 
   #onBatchedFrame(from: NodeIdentity, frame: Uint8Array): void {

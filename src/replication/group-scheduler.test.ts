@@ -3,11 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FakeClock } from '../env/testing/fake-clock.ts'
-import { RaftGroupScheduler } from './group-scheduler.ts'
+import type { RaftRole } from '../raft/raft.ts'
+import { ELECTION_LIMITS } from './election-queue.ts'
+import { RaftGroupScheduler, SCHEDULER_LIMITS } from './group-scheduler.ts'
 
 class Group {
   deadlineMs: number
-  readonly raft = { end: { offset: 0 } }
+  readonly raft = { role: 'follower' as RaftRole, end: { offset: 0 } }
   readonly #name: string
   readonly #trace: string[]
 
@@ -31,9 +33,12 @@ class Group {
   }
 }
 
+const newScheduler = (time: FakeClock, onPumped = (): void => {}) =>
+  new RaftGroupScheduler<Group>({ env: { clock: time, timers: time }, priorityOf: () => 'preferred', onPumped })
+
 test('overdue groups are woken in deadline order, a limited number per tick', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   const now = time.monotonicMs()
   for (let i = 0; i < 100; i++) {
@@ -53,7 +58,7 @@ test('overdue groups are woken in deadline order, a limited number per tick', as
 
 test('no group is woken before its deadline', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   for (const ms of [15, 25, 45]) {
     wakeups.deadlineMoved(new Group(`${ms}`, time.monotonicMs() + ms, trace))
@@ -68,7 +73,7 @@ test('no group is woken before its deadline', async () => {
 
 test('a dirty group is pumped once per turn, unless it was shut', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   const [a, b] = ['a', 'b'].map((name) => new Group(name, Infinity, trace)) as [Group, Group]
   for (const group of [a, b, a]) wakeups.markDirty(group)
@@ -87,7 +92,7 @@ test('a dirty group is pumped once per turn, unless it was shut', async () => {
 test('the frames of a turn are flushed once, after all groups were pumped', async () => {
   const time = new FakeClock()
   const trace: string[] = []
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time }, () => trace.push('flush'))
+  const wakeups = newScheduler(time, () => void trace.push('flush'))
   for (const name of ['a', 'b']) wakeups.markDirty(new Group(name, Infinity, trace))
   await time.advance(0)
   assert.deepEqual(trace, ['pump a', 'pump b', 'flush'])
@@ -95,7 +100,7 @@ test('the frames of a turn are flushed once, after all groups were pumped', asyn
 
 test('thousands of waiting groups are woken in deadline order', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   const now = time.monotonicMs()
   // 7 and 2,000 are coprime, so every deadline occurs once, in scrambled order.
@@ -107,7 +112,7 @@ test('thousands of waiting groups are woken in deadline order', async () => {
 
 test('delayed commits are sent together within 100 ms, except for a group that was shut', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   const [first, second, shut] = ['first', 'second', 'shut'].map((name) => new Group(name, Infinity, trace))
   wakeups.commitWaits(first!)
@@ -134,7 +139,7 @@ for (const [count, withinMs] of [
 ] as const) {
   test(`${count} busy groups send no commit alone, and send it within ${withinMs} ms of their last append`, async () => {
     const time = new FakeClock()
-    const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+    const wakeups = newScheduler(time)
     const trace: string[] = []
     const groups = Array.from({ length: count }, () => new Group('busy', Infinity, trace))
     for (let round = 0; round < 5; round++) {
@@ -152,7 +157,7 @@ for (const [count, withinMs] of [
 
 test('a late acknowledgement does not postpone the commit of a quiet group', async () => {
   const time = new FakeClock()
-  const wakeups = new RaftGroupScheduler({ clock: time, timers: time })
+  const wakeups = newScheduler(time)
   const trace: string[] = []
   const group = new Group('quiet', Infinity, trace)
   wakeups.commitWaits(group)
@@ -160,4 +165,57 @@ test('a late acknowledgement does not postpone the commit of a quiet group', asy
   wakeups.commitWaits(group)
   await time.advance(40)
   assert.deepEqual(trace, ['commit quiet'])
+})
+
+test('only the groups that a full lane refused are pumped when it drains', async () => {
+  const time = new FakeClock()
+  const wakeups = newScheduler(time)
+  const trace: string[] = []
+  wakeups.awaitDrain(new Group('refused', Infinity, trace))
+  for (const expected of [['pump refused'], []]) {
+    wakeups.drained()
+    await time.settle()
+    assert.deepEqual(trace.splice(0), expected)
+  }
+})
+
+test('a turn pumps a bounded number of groups, and the next turn the rest', async () => {
+  const time = new FakeClock()
+  const wakeups = newScheduler(time)
+  const trace: string[] = []
+  for (let i = 0; i <= SCHEDULER_LIMITS.pumped; i++) wakeups.markDirty(new Group(String(i), Infinity, trace))
+  time.fireNext()
+  assert.equal(trace.length, SCHEDULER_LIMITS.pumped)
+  await time.settle()
+  assert.equal(new Set(trace).size, SCHEDULER_LIMITS.pumped + 1)
+})
+
+test("elections wait for a slot, a leader's deadline does not, and an election that a peer has won is dropped", async () => {
+  const time = new FakeClock()
+  const wakeups = newScheduler(time)
+  const trace: string[] = []
+  const groups = Array.from({ length: ELECTION_LIMITS.underWay + 2 }, (_, i) => {
+    const group = new Group(String(i), i / 1000, trace)
+    group.tick = () => {
+      trace.push(String(i))
+      group.raft.role = 'pre-candidate'
+      group.deadlineMs = 60_000
+      wakeups.deadlineMoved(group)
+    }
+    wakeups.deadlineMoved(group)
+    return group
+  })
+  await time.advance(100)
+  assert.equal(trace.splice(0).length, ELECTION_LIMITS.underWay)
+  const leader = new Group('leader', time.monotonicMs(), trace)
+  leader.raft.role = 'leader'
+  wakeups.deadlineMoved(leader)
+  await time.advance(100)
+  assert.deepEqual(trace.splice(0), ['leader'])
+  for (const group of [groups.at(-2)!, groups[0]!]) {
+    group.deadlineMs = Infinity
+    wakeups.deadlineMoved(group)
+  }
+  await time.advance(100)
+  assert.deepEqual(trace, [String(groups.length - 1)])
 })

@@ -7,13 +7,22 @@ import type { RaftTiming } from '../raft/raft.ts'
 /** Longer than the healthy voters need to elect one of them, even in a new group or after a split vote. */
 const DEMOTED_HANDICAP_MS = 2_000
 
+/** Bounds how often all leaders together retry deferred followers, such as those on a node that is still opening its replicas. */
+export const DEFER_LIMITS = { retriesPerSecond: 2_000 }
+const DEFER_MS_MAX = 10_000
+
 export class AdaptiveRaftTiming implements RaftTiming {
   readonly #least: RaftTiming
   readonly #syncMs: () => number
   readonly #isDemoted: () => boolean
+  readonly #timerCount: () => number
 
-  /** `least` has the minimum timeouts. `syncMs` returns the current sync latency, including any wait for the CPU. */
-  constructor(least: RaftTiming, syncMs: () => number, isDemoted: () => boolean = () => false) {
+  /**
+   * `least` has the minimum timeouts. `syncMs` returns the current sync latency, including any wait for the CPU, and `timerCount` the
+   * number of groups that wait for a deadline.
+   */
+  constructor(least: RaftTiming, syncMs: () => number, isDemoted = (): boolean => false, timerCount = (): number => 0) {
+    this.#timerCount = timerCount
     this.#isDemoted = isDemoted
     this.#least = least
     this.#syncMs = syncMs
@@ -49,6 +58,9 @@ export class AdaptiveRaftTiming implements RaftTiming {
   }
 
   get deferMs(): number {
-    return this.#least.deferMs
+    return Math.max(
+      this.#least.deferMs,
+      Math.min(DEFER_MS_MAX, (1000 * this.#timerCount()) / DEFER_LIMITS.retriesPerSecond),
+    )
   }
 }

@@ -4,6 +4,9 @@
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, FeatureLevel } from '../base/format-level.ts'
+import { InternPool } from '../base/intern-pool.ts'
+import { VoterSet } from '../base/voter-set.ts'
+import { forEachInTurns, type PassEnv } from '../env/turns.ts'
 import { ClusterNode, type ClusterHandlers } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { hardStateAfterRemoval } from '../raft/removal.ts'
@@ -44,7 +47,13 @@ export class MultiRaft {
   readonly quorums: QuorumDescriber
   readonly catchUps: LearnerProgressReporter
   readonly #groups = new Map<LogId, RaftGroup>()
+  /** By descriptor. */
+  readonly #initialVoters = new InternPool<VoterSet | undefined>()
   readonly #router: GroupRouter
+  readonly #env: PassEnv
+  readonly #changeListeners = new Set<(id: LogId) => void>()
+  /** How many replicas the store held at startup. */
+  readonly #storedCount: number
   #closed = false
 
   private constructor(options: StandaloneRaftOptions, peers: readonly NodeId[]) {
@@ -53,6 +62,11 @@ export class MultiRaft {
     const { calls } = cluster
     const { clock, timers } = env
     const get = (id: LogId): RaftGroup | undefined => this.#groups.get(id)
+    const onChanged = (id: LogId): void => {
+      for (const listener of this.#changeListeners) listener(id)
+    }
+    this.#env = env
+    this.#storedCount = [...store.logs()].length
     this.nodeId = nodeId
     this.cluster = cluster
     this.store = store
@@ -60,12 +74,16 @@ export class MultiRaft {
     this.services = new ReplicaServices({
       ...options,
       cluster,
-      groupOf: get,
+      groups: this.#groups,
+      onChanged,
+      onProgress: (group) => this.isr.track(group),
       handOver: (group, allowed) => this.transfers.moveAway(group, allowed),
     })
     this.isr = new InSyncView({
       nodeId,
+      clock,
       timers,
+      onChanged,
       groups: this.#groups,
       peers: () => cluster.peers,
       isUp: (peer) => cluster.isUp(peer),
@@ -79,7 +97,7 @@ export class MultiRaft {
       calls,
       timing: this.services.timing,
       get,
-      groups: () => this.#groups.values(),
+      groups: () => this.services.led,
       leaderOf: (id: LogId) => this.leaderOf(id),
       isLeaderEligible: (peer: NodeId) => cluster.isLeaderEligible(peer),
       isDemoted: (peer: NodeId) => cluster.isDemoted(peer),
@@ -113,28 +131,29 @@ export class MultiRaft {
   #handlers(): ClusterHandlers {
     return {
       onPeerUp: (peer) => {
-        this.isr.peerUp(peer)
-        for (const group of this.#groupsWith(peer)) group.peerUp(peer)
+        this.isr.peerReturning(peer)
+        this.services.peerEvents.add(peer, true, () => this.isr.peerUp(peer))
       },
+      hasReportedOn: (peer) => this.isr.hasReportedOn(peer),
       onPeerDown: (peer) => {
         this.isr.peerDown(peer)
-        for (const group of this.#groupsWith(peer)) group.peerDown(peer)
+        this.services.peerEvents.add(peer, false)
       },
-      onDrain: (peer) => {
-        for (const group of this.#groupsWith(peer)) this.services.markDirty(group)
-      },
+      onDrain: () => this.services.drained(),
       onFrame: (from, kind, reader) => {
         if (kind !== FrameKind.LAGGING) return this.#router.onFrame(from, kind, reader)
         this.isr.receive(from.nodeId, reader)
         return true
       },
-      onClaim: (group, leader, epoch) => this.#groups.get(group)?.claimed(leader, epoch),
+      onClaim: (group, leader, epoch) => {
+        this.services.peerElected()
+        this.#groups.get(group)?.claimed(leader, epoch)
+      },
       onClaimGone: (group, leader) => this.#groups.get(group)?.claimGone(leader),
       onHigherEpoch: (group, epoch, from) => this.#groups.get(group)?.higherEpoch(from, epoch),
       epochOf: (group) => this.#groups.get(group)?.trustedEpoch,
-      onFit: (fit) => {
-        for (const group of this.#groups.values()) group.setFit(fit)
-      },
+      replicaCount: () => Math.max(this.#groups.size, this.#storedCount),
+      onFit: () => forEachInTurns(this.#env, this.#groups.values(), (group) => group.setFit(this.cluster.fit)),
       onHandOver: () => void this.transfers.handOver({ withinMs: this.services.timing.transferMs }),
     }
   }
@@ -145,6 +164,12 @@ export class MultiRaft {
 
   groups(): Iterable<RaftGroup> {
     return this.#groups.values()
+  }
+
+  /** See `ReplicatedLogHost.onReplicaChanged`. */
+  onReplicaChanged(listener: (id: LogId) => void): () => void {
+    this.#changeListeners.add(listener)
+    return () => this.#changeListeners.delete(listener)
   }
 
   /** The initial configuration of the stored replica. Undefined if there is no replica, or it is a standalone one without a descriptor. */
@@ -180,13 +205,13 @@ export class MultiRaft {
       assert(!this.#closed, () => `${id} opened while its node closed`)
     }
     stored.configure(config)
-    const descriptor = decodeRaftConfiguration(stored.descriptor) ?? spec.descriptor
-    const own = descriptor.voters.find(({ nodeId }) => nodeId === this.nodeId)
+    const initialVoters = this.#initialVotersOf(stored) ?? new VoterSet(spec.descriptor.voters)
+    const own = initialVoters.members.find(({ nodeId }) => nodeId === this.nodeId)
     assert(
       own === undefined || own.directoryId === this.store.directoryId,
       () => `${id}: this node's directory is not a voter`,
     )
-    const group: RaftGroup = new RaftGroup({ node: this.services, stored, descriptor, listenerOf, commitMayWait })
+    const group: RaftGroup = new RaftGroup({ node: this.services, stored, initialVoters, listenerOf, commitMayWait })
     this.#groups.set(id, group)
     this.#router.add(group)
     if (!this.cluster.fit) group.setFit(false)
@@ -195,6 +220,13 @@ export class MultiRaft {
     await stored.settled()
     this.#router.announce(id)
     return group
+  }
+
+  #initialVotersOf({ descriptor }: StoredLog): VoterSet | undefined {
+    return this.#initialVoters.ofBytes(descriptor, () => {
+      const voters = decodeRaftConfiguration(descriptor)?.voters
+      return voters && new VoterSet(voters)
+    })
   }
 
   /**
@@ -218,6 +250,7 @@ export class MultiRaft {
     this.#groups.delete(id)
     this.#router.delete(group)
     this.services.forget(group)
+    this.isr.forget(group)
   }
 
   /** The group's leader, from the local replica or the peers' leadership claims. The highest epoch wins. */
@@ -251,11 +284,5 @@ export class MultiRaft {
     this.transfers.close()
     for (const id of [...this.#groups.keys()]) this.shut(id)
     await this.cluster.close()
-  }
-
-  *#groupsWith(peer: NodeId): Iterable<RaftGroup> {
-    for (const group of [...this.#groups.values()]) {
-      if (group.peers.isTracked(peer)) yield group
-    }
   }
 }

@@ -4,14 +4,16 @@
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import type { RepairState } from '../base/scrub-terms.ts'
 import { isLevelInRange, FeatureLevel } from '../base/format-level.ts'
+import { comparePositions } from '../base/position.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { ClusterNode } from '../peers/cluster-node.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import type { FrameEntrySlot } from '../peers/transport/frame-builder.ts'
 import type { FrameSendOptions } from '../peers/transport/frames.ts'
 import type { Lane } from '../peers/transport/transport.ts'
-import type { Clock, Random } from '../env/env.ts'
+import type { Clock } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
+import type { PreVoteReply, PreVoteRequest } from '../raft/messages.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
@@ -25,6 +27,8 @@ import { AdaptiveRaftTiming } from './measured-timing.ts'
 import type { GroupObserver } from './observer.ts'
 import type { StandaloneRaftOptions } from './options.ts'
 import { TieredRangeVerifier } from './catch-up/remote-starts.ts'
+import type { ElectionPriority } from './election-queue.ts'
+import { PeerEvents } from './peer-events.ts'
 import { RaftGroupScheduler } from './group-scheduler.ts'
 
 /** The most snapshots that this node sends concurrently, across all peers and groups. */
@@ -32,7 +36,11 @@ const INSTALLS_MAX = 2
 
 export interface ReplicaServicesOptions extends Pick<StandaloneRaftOptions, 'env' | 'store' | 'timing' | 'observer'> {
   readonly cluster: ClusterNode
-  readonly groupOf: (id: LogId) => RaftGroup | undefined
+  readonly groups: ReadonlyMap<LogId, RaftGroup>
+  /** Called when a leader's followers may have begun to lag. */
+  readonly onProgress: (group: RaftGroup) => void
+  /** Called when the group's role or leader, or the liveness of one of its replicas, has changed. */
+  readonly onChanged: (id: LogId) => void
   /** Moves the group's leadership to another node, if one can take it. */
   readonly handOver: ReplicaRepairerOptions['handOver']
 }
@@ -42,36 +50,60 @@ export class ReplicaServices implements RaftGroupServices {
   readonly cluster: ClusterNode
   readonly store: Store
   readonly clock: Clock
-  readonly random: Random
+  readonly jitter: () => number
   readonly timing: RaftTiming
   readonly diskReads = new CatchUpReadScheduler()
   readonly installs = new Limiter(INSTALLS_MAX)
   readonly throttle: CatchUpThrottle
   readonly remoteStarts: TieredRangeVerifier
   readonly observer: GroupObserver | undefined
-  /** Called from `RaftGroupServices.established`. It runs inside a Raft step, so it must not start another step of the group. */
+  /** The groups that this node leads. */
+  readonly led = new Set<RaftGroup>()
+  readonly peerEvents: PeerEvents<RaftGroup>
+  /**
+   * Called when a leader has committed its epoch start or cancelled a voter change. It runs inside a Raft step, so it must not start
+   * another step of the group.
+   */
   onEstablished: ((group: RaftGroup) => void) | undefined
   readonly #host: StandaloneRaftOptions['env']['host']
-  readonly #scheduler: RaftGroupScheduler
+  readonly #scheduler: RaftGroupScheduler<RaftGroup>
+  readonly #onProgress: ReplicaServicesOptions['onProgress']
+  readonly #onChanged: ReplicaServicesOptions['onChanged']
   readonly #healing: ReplicaRepairer
+  /** For a group without a leader, the voter whose pre-vote last showed a shorter log than this replica's. */
+  readonly #outdatedVoters = new Map<RaftGroup, NodeId>()
   #isRaisingLevel = false
   #closed = false
 
-  constructor({ env, store, timing, observer, cluster, groupOf, handOver }: ReplicaServicesOptions) {
+  constructor(options: ReplicaServicesOptions) {
+    const { env, store, timing, observer, cluster, groups, handOver, onChanged } = options
     const { nodeId, calls } = cluster
+    const groupOf = (id: LogId): RaftGroup | undefined => groups.get(id)
+    this.#onProgress = options.onProgress
+    this.#onChanged = onChanged
     this.nodeId = nodeId
     this.store = store
     this.clock = env.clock
-    this.random = env.random
+    this.jitter = () => env.random.float()
     this.timing = new AdaptiveRaftTiming(
       timing,
       () => cluster.syncMs,
       () => cluster.isDemoted(nodeId),
+      () => this.#scheduler.timerCount,
     )
     this.observer = observer
     this.#host = env.host
     this.cluster = cluster
-    this.#scheduler = new RaftGroupScheduler(env, () => cluster.flush('data'))
+    this.#scheduler = new RaftGroupScheduler({
+      env,
+      priorityOf: (group) => this.#electionPriorityOf(group),
+      onPumped: () => cluster.flush('data'),
+    })
+    this.peerEvents = new PeerEvents(
+      env,
+      () => groups.values(),
+      ({ id }) => onChanged(id),
+    )
     this.#healing = new ReplicaRepairer({
       env,
       calls,
@@ -105,9 +137,7 @@ export class ReplicaServices implements RaftGroupServices {
     return build !== undefined && isLevelInRange(build.levels, level)
   }
 
-  mayLead(node: NodeId): boolean {
-    return this.cluster.mayLead(node)
-  }
+  readonly mayLead = (node: NodeId): boolean => this.cluster.mayLead(node)
 
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean {
     return this.cluster.send(to, lane, frame, notes)
@@ -121,15 +151,75 @@ export class ReplicaServices implements RaftGroupServices {
 
   markDirty(group: RaftGroup): void {
     // A standalone node has no peers to send to.
-    if (this.cluster.liveness !== undefined) this.#scheduler.markDirty(group)
+    if (this.cluster.liveness === undefined) return
+    this.#scheduler.markDirty(group)
+    this.#onProgress(group)
+  }
+
+  awaitDrain(group: RaftGroup): void {
+    this.#scheduler.awaitDrain(group)
+  }
+
+  /** Called when a full lane has room again. */
+  drained(): void {
+    this.#scheduler.drained()
   }
 
   commitWaits(group: RaftGroup): void {
     this.#scheduler.commitWaits(group)
+    this.#onProgress(group)
   }
 
   deadlineMoved(group: RaftGroup): void {
     this.#scheduler.deadlineMoved(group)
+  }
+
+  preVoteReceived(group: RaftGroup, from: NodeId, message: PreVoteRequest | PreVoteReply): void {
+    const { elections } = this.#scheduler
+    const { end, leader } = group.raft
+    if (message.kind === 'pre-vote-reply') return message.granted ? undefined : elections.ended(group)
+    if (leader !== undefined || comparePositions(message.end, end) >= 0) return
+    this.#outdatedVoters.set(group, from)
+    if (this.#electionPriorityOf(group) === 'preferred') elections.promote(group, 'preferred')
+  }
+
+  hasRoom(to: NodeId): boolean {
+    return this.cluster.queueTo(to, 'data')?.hasRoom() ?? true
+  }
+
+  /** Called for each leadership that a peer announces. */
+  peerElected(): void {
+    this.#scheduler.elections.peerElected()
+  }
+
+  /** See `ReplicatedLogHost.holdElections`. */
+  holdElections(): () => void {
+    return this.#scheduler.elections.hold()
+  }
+
+  /** Moves the group's election to the front of the queue, if it is waiting. */
+  expedite(group: RaftGroup): void {
+    this.#scheduler.elections.promote(group, 'wanted')
+  }
+
+  /** The metadata log and the coordinators' partitions never wait: they are few, and much depends on each. */
+  #electionPriorityOf(group: RaftGroup): ElectionPriority | undefined {
+    const { stored, raft } = group
+    if (stored.priority !== 'records') return undefined
+    if (raft.role !== 'follower' || raft.suspect || !this.cluster.fit) return 'other'
+    const outdated = this.#outdatedVoters.get(group)
+    const preferred = raft.voters.nodes.find(
+      (node) => node === this.nodeId || (node !== outdated && this.mayLead(node)),
+    )
+    return preferred === this.nodeId ? 'preferred' : 'other'
+  }
+
+  get peerEventCount(): number {
+    return this.peerEvents.count
+  }
+
+  deliverPeerEvents(group: RaftGroup): void {
+    this.peerEvents.deliverTo(group)
   }
 
   claim(group: LogId, epoch: LeaderEpoch): void {
@@ -165,8 +255,12 @@ export class ReplicaServices implements RaftGroupServices {
     return this.#healing.damaged()
   }
 
-  established(group: RaftGroup): void {
-    this.onEstablished?.(group)
+  roleChanged(group: RaftGroup): void {
+    if (group.raft.role === 'leader') this.led.add(group)
+    else this.led.delete(group)
+    if (group.raft.leader !== undefined) this.#outdatedVoters.delete(group)
+    this.#onChanged(group.id)
+    if (group.raft.established) this.onEstablished?.(group)
   }
 
   raiseLevel(level: number): void {
@@ -188,6 +282,8 @@ export class ReplicaServices implements RaftGroupServices {
   /** Called after the group was closed. */
   forget(group: RaftGroup): void {
     this.#scheduler.shut(group)
+    this.led.delete(group)
+    this.#outdatedVoters.delete(group)
     this.termChanged(group.id)
   }
 

@@ -23,7 +23,7 @@ class Told {
     }
     const { group, message } = decodeGroupMessage(reader)
     this.sent.push(`${message.kind} of ${group} in ${message.term}, to ${to}`)
-  })
+  }, 20_000)
 
   take(): string[] {
     return this.sent.splice(0)

@@ -6,16 +6,19 @@ import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
 import { encodeGroupFrame } from './group/group-codec.ts'
 
-const WANTED_MAX = 20_000
+/** Beyond this many groups, a sender finds out by its own retry. */
+const WANTED_MAX = 100_000
 
 export class UncreatedRaftGroupTracker {
   readonly #send: (to: NodeId, frame: readonly Uint8Array[]) => void
+  readonly #groupsMax: number
   /** The peers that are waiting for each unknown group. */
-  readonly #wanted = new Map<LogId, Set<NodeId>>()
+  readonly #wanted = new Map<LogId, readonly NodeId[]>()
   /** The leader that each closed group last followed. */
   readonly #leaders = new Map<LogId, { readonly node: NodeId; readonly term: LeaderEpoch }>()
 
-  constructor(send: (to: NodeId, frame: readonly Uint8Array[]) => void) {
+  constructor(send: (to: NodeId, frame: readonly Uint8Array[]) => void, groupsMax = WANTED_MAX) {
+    this.#groupsMax = groupsMax
     this.#send = send
   }
 
@@ -23,15 +26,9 @@ export class UncreatedRaftGroupTracker {
   onMessage(from: NodeId, group: LogId, message: { kind: string; term: LeaderEpoch }): void {
     const { kind, term } = message
     if (kind !== 'append' && kind !== 'install' && kind !== 'pre-vote') return
-    let wanting = this.#wanted.get(group)
-    if (wanting === undefined) {
-      // At the limit, forget the oldest group. Otherwise entries for deleted groups, which never open, would accumulate.
-      const [oldest] = this.#wanted.keys()
-      if (this.#wanted.size >= WANTED_MAX && oldest !== undefined) this.#wanted.delete(oldest)
-      wanting = new Set()
-      this.#wanted.set(group, wanting)
-    }
-    wanting.add(from)
+    const wanting = this.#wanted.get(group) ?? []
+    if (wanting.length === 0) makeRoom(this.#wanted, this.#groupsMax)
+    if (!wanting.includes(from)) this.#wanted.set(group, wanting.concat(from))
     if (kind === 'pre-vote') return
     const frame = encodeGroupFrame(group, { kind: 'deferred', term })
     this.#send(from, frame)
@@ -42,8 +39,7 @@ export class UncreatedRaftGroupTracker {
    * that leader may still be waiting for the answer, and would send nothing more.
    */
   closed(group: LogId, leader: NodeId, term: LeaderEpoch): void {
-    const [oldest] = this.#leaders.keys()
-    if (this.#leaders.size >= WANTED_MAX && oldest !== undefined) this.#leaders.delete(oldest)
+    makeRoom(this.#leaders, this.#groupsMax)
     this.#leaders.set(group, { node: leader, term })
   }
 
@@ -62,4 +58,9 @@ export class UncreatedRaftGroupTracker {
       this.#send(node, writer.finish())
     }
   }
+}
+
+/** At the limit, forgets the oldest group. Otherwise entries for deleted groups, which never open, would accumulate. */
+function makeRoom(byGroup: Map<LogId, unknown>, groupsMax: number): void {
+  if (byGroup.size >= groupsMax) byGroup.delete(byGroup.keys().next().value!)
 }

@@ -7,12 +7,14 @@ import type { LogId } from '../base/brand.ts'
 import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
-import { Turns } from '../env/turns.ts'
+import { filterInTurns, forEachInTurns } from '../env/turns.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
 import { type AssignedReplicaSource, listAssignedReplicas, type AssignedReplica } from './assigned-replicas.ts'
 
 /** Slightly longer than the 500 ms interval at which leaders report lagging replicas. */
 const CHECK_INTERVAL_MS = 600
+/** With many replicas, a check takes longer, and so does a leader's report. */
+const CHECK_MS_PER_REPLICA = 0.05
 /** Every this many checks, reread all replicas instead of only the lagging ones, in order to notice deleted topics. */
 const CHECKS_PER_ROUND = 10
 /**
@@ -64,8 +66,11 @@ export class StartupCatchUpTracker {
   }
 
   async #run(): Promise<void> {
-    for await (const { id } of this.#each(listAssignedReplicas(this.#options))) this.#held.add(id)
-    const loop = new RetryLoop(this.#options.env, { delay: CHECK_INTERVAL_MS, signal: this.#closing.signal })
+    const { env } = this.#options
+    const hold = ({ id }: AssignedReplica): void => void this.#held.add(id)
+    await new Promise<void>((resolve) => forEachInTurns(env, listAssignedReplicas(this.#options), hold, resolve))
+    const delay = Math.max(CHECK_INTERVAL_MS, CHECK_MS_PER_REPLICA * this.#held.size)
+    const loop = new RetryLoop(env, { delay, signal: this.#closing.signal })
     for (let inSync = 0; ;) {
       this.#missing = await this.#missingAmong(listAssignedReplicas(this.#options))
       inSync = this.#missing.length === 0 ? inSync + 1 : 0
@@ -76,19 +81,13 @@ export class StartupCatchUpTracker {
       }
     }
     this.#reached = !this.#closing.signal.aborted
+    this.#held.clear()
+    this.#leaderlessSinceMs.clear()
   }
 
-  async #missingAmong(replicas: Iterable<AssignedReplica>): Promise<readonly AssignedReplica[]> {
-    const missing: AssignedReplica[] = []
-    for await (const replica of this.#each(replicas)) {
-      if (this.#closing.signal.aborted) break
-      if (this.#held.has(replica.id) && !this.#isInSync(replica)) missing.push(replica)
-    }
-    return missing
-  }
-
-  #each(replicas: Iterable<AssignedReplica>): AsyncIterable<AssignedReplica> {
-    return new Turns(this.#options.env.timers).each(replicas)
+  #missingAmong(replicas: Iterable<AssignedReplica>): Promise<readonly AssignedReplica[]> {
+    const isMissing = (replica: AssignedReplica): boolean => this.#held.has(replica.id) && !this.#isInSync(replica)
+    return filterInTurns(this.#options.env, replicas, isMissing)
   }
 
   #isInSync({ id, replicas }: AssignedReplica): boolean {

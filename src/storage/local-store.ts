@@ -2,6 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import { FeatureLevel } from '../base/format-level.ts'
+import { InternPool } from '../base/intern-pool.ts'
 import type { LogId } from '../base/brand.ts'
 import { originalDirectoryId } from '../base/directory-id.ts'
 import { JournalCommitter } from './journal/committer.ts'
@@ -24,21 +25,19 @@ import { ReadAheadCache } from './cache/read-ahead.ts'
 import type { JournaledNodeState } from './journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from './options.ts'
 import type { OpenedDirectory } from './recovery/recovery.ts'
-import type { SegmentDamage } from './recovery/find-damage.ts'
+import type { ReconciledFiles } from './recovery/match-files.ts'
 import { SegmentRepairs } from './recovery/repair.ts'
 import { CompactionRewrites } from './segments/rewrites.ts'
 import { SegmentReader } from './segments/segment-reader.ts'
 import { SegmentRollScheduler } from './segments/segment-rolls.ts'
 import { SegmentWriter } from './segments/segment-writer.ts'
-import { SnapshotFiles } from './log/snapshots.ts'
-import { TxnIndexFiles } from './indexes/txnindex-files.ts'
+import { SideFiles } from './log/side-files.ts'
 import { DiskSpaceManager } from './directory/space.ts'
 import {
   LOG_DESCRIPTOR_BYTES_MAX,
   StoreError,
   type CreateLogOptions,
   type LogPriority,
-  type LogSnapshotStore,
   type Store,
   type StoredHardState,
   type StoredLog,
@@ -93,9 +92,10 @@ export class LocalStore implements Store {
   readonly #tombstones: Map<LogId, StoredHardState>
   /** Dropped logs whose drop is not durable yet. */
   readonly #dropping = new Set<Log>()
-  readonly #snapshots = new Map<StoredLog, SnapshotFiles>()
+  readonly #sideFiles: SideFiles
+  readonly #descriptors = new InternPool<Uint8Array>()
   #closed = false
-  readonly #flushes = new FlushBatcher(() => [...this.#logs.values(), ...this.#dropping])
+  readonly #flushes = new FlushBatcher()
 
   constructor(env: StoreEnv, options: StoreOptions, opened: OpenedDirectory) {
     const { recovered } = opened
@@ -141,6 +141,13 @@ export class LocalStore implements Store {
       retry: () => this.#retryFull(),
       onError,
     })
+    this.#sideFiles = new SideFiles({
+      env,
+      level: () => this.level,
+      isClosed: () => this.#closed,
+      ready: (directory) => this.#segments.ensureDirectory(directory),
+      freeSpace: () => this.#space.giveUpJournalFile(),
+    })
     this.#logFiles = this.#newLogFiles(reader)
     this.#rolls = new SegmentRollScheduler({
       clock,
@@ -171,7 +178,7 @@ export class LocalStore implements Store {
     this.#committer = this.#newCommitter(options, onError)
     this.#host = this.#newOwner()
     for (const state of this.#state.logs.values()) {
-      this.#adopt(state, recovered.damaged.get(state.incarnation) ?? [])
+      this.#adopt(state, recovered)
     }
     this.#space.check()
   }
@@ -222,7 +229,7 @@ export class LocalStore implements Store {
     return {
       directory: this.#directory,
       logs: this.#logs,
-      snapshotsOf: (log) => this.#snapshots.get(log),
+      snapshotsOf: (log) => this.#sideFiles.snapshotsOf(log),
       indexes: this.#indexes,
       files: this.#logFiles,
       journal: this.#slots,
@@ -278,6 +285,7 @@ export class LocalStore implements Store {
     this.#dropping.add(log)
     this.#reads.forget(log)
     this.#rolls.forget(log)
+    this.#writebacks.forget(log)
     log.enqueueDrop(tombstone)
     if (tombstone !== undefined) this.#tombstones.set(id, tombstone)
   }
@@ -352,10 +360,7 @@ export class LocalStore implements Store {
     await this.flush()
     await this.#maintenance.sealIndexes(untilMs)
     for (const log of this.#logs.values()) log.lifecycle.close('the store was closed')
-    for (const [log, snapshots] of this.#snapshots) {
-      await snapshots.idle()
-      await log.txnIndex.idle()
-    }
+    await this.#sideFiles.idle()
     await this.#logFiles.idle()
     await this.#maintenance.checkpoint()
     await this.#maintenance.close()
@@ -413,25 +418,28 @@ export class LocalStore implements Store {
         journalFull: (bytes) => this.#maintenance.ensureSpace(bytes),
         filesMayFollow: (log) => {
           if (log.lifecycle.isDropJournaled) this.#forget(log)
-          this.#logFiles.applyDurableChanges(log, () => this.#otherWrites(log))
+          this.#logFiles.applyDurableChanges(log, () => this.#sideFiles.settled(log))
           this.#repairs.changed(log)
         },
+        woken: (log) => this.#flushes.changed(log),
         holdsBackAppends: () => this.#writebacks.holdsBackAppends(),
         committed: (commits) => this.#maintenance.committed(commits),
       },
     })
   }
 
-  #adopt(state: JournaledLogState, damage: readonly SegmentDamage[]): void {
+  #adopt(state: JournaledLogState, { damaged, folders }: ReconciledFiles): void {
     const log = this.#newLog(state, true)
-    for (const each of damage) log.damages.note(each)
+    if (!folders.has(state.directory)) this.#sideFiles.snapshotsOf(log)?.assumeNone()
+    for (const each of damaged.get(state.incarnation) ?? []) log.damages.note(each)
     for (const piece of state.tail) log.tail.adopt(piece)
     this.#logs.set(state.id, log)
     this.#rolls.adopt(log)
+    this.#writebacks.adopt(log)
   }
 
   #newLog(state: JournaledLogState, created: boolean): Log {
-    const { disk, host, log: logger } = this.#env
+    state.descriptor = this.#descriptors.ofBytes(state.descriptor, () => state.descriptor)
     const directory = `${this.#logsDirectory}/${state.directory}`
     return new Log(state, {
       host: this.#host,
@@ -439,46 +447,17 @@ export class LocalStore implements Store {
       priority: this.#options.priorityOf(state.directory),
       tail: new LogTail(this.#cache),
       reads: this.#reads,
-      snapshots: (log, path) => this.#newSnapshots(log, path),
-      txnIndex: new TxnIndexFiles({
-        disk,
-        host,
-        logger,
-        directory,
-        ready: () => this.#segments.ensureDirectory(directory),
-        mayExist: created && this.level >= FeatureLevel.TRANSACTIONS,
-      }),
+      snapshots: this.#sideFiles.newSnapshots,
+      txnIndex: this.#sideFiles.newTxnIndex(directory, created),
       created,
     })
   }
 
-  /** Forgets a log whose drop is durable. `close` still waits for its outstanding writes. */
+  /** Forgets a log whose drop is durable. */
   #forget(log: Log): void {
     this.#dropping.delete(log)
-    Promise.all([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()]).then(
-      () => this.#snapshots.delete(log),
-      () => undefined, // the error is reported to the caller of the save, and again on close
-    )
-  }
-
-  /** Resolves when the log's queued snapshots and aborted index are written, or have failed. */
-  #otherWrites(log: Log): Promise<unknown> {
-    return Promise.allSettled([this.#snapshots.get(log)?.idle(), log.txnIndex.idle()])
-  }
-
-  #newSnapshots(log: StoredLog, directory: string): LogSnapshotStore {
-    const snapshots = new SnapshotFiles({
-      disk: this.#env.disk,
-      time: this.#env,
-      isClosed: () => this.#closed,
-      logger: this.#env.log,
-      log,
-      directory,
-      ready: () => this.#segments.ensureDirectory(directory),
-      freeSpace: () => this.#space.giveUpJournalFile(),
-    })
-    this.#snapshots.set(log, snapshots)
-    return snapshots
+    this.#flushes.forget(log)
+    this.#sideFiles.forget(log)
   }
 
   /** Recovers from a full disk: frees journal space and resumes segment writes. Returns false if the journal is still full. */

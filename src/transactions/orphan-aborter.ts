@@ -116,7 +116,7 @@ export class OrphanTransactionAborter {
     const turns = new Turns(env.timers)
     const seen = new Map<string, number>()
     const suspects: Suspect[] = []
-    for (const participant of cluster.ledParticipants()) {
+    for (const participant of await cluster.ledParticipants()) {
       if (participant.isReadOnly) continue
       const open = participant.transactions.unendedTransactions()
       for (const transaction of open) {

@@ -39,8 +39,8 @@ export interface TransactionCluster {
     partition: number,
   ): { readonly topicId: string; readonly leader: Leader | undefined } | undefined
   participant(topicId: string, partition: number): LocalTransactionalPartition | undefined
-  /** The partitions that this node leads. */
-  ledParticipants(): Iterable<LocalTransactionalPartition>
+  /** The partitions that this node leads. Those without an open transaction may be left out. */
+  ledParticipants(): Promise<Iterable<LocalTransactionalPartition>>
   /** Resolves to undefined if the controller is unreachable. */
   nextProducerId(): Promise<number | undefined>
 }

@@ -58,7 +58,7 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'whatever writes a cluster down fails with an Error',
   'formation.ts /ClusterFormation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
   "group.ts /RaftGroup/receive always: message.kind === 'append'": 'no other message has bytes',
-  'group.ts /RaftGroup/applyInstall never: this.#closed': 'a replica that has closed releases nothing',
+  'group-installs.ts /GroupInstalls/apply never: group.isClosed': 'a replica that has closed releases nothing',
   ['group.ts /RaftGroup/applyEffects exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:
     'what is settled is looked at once a snapshot was written, in a later turn',
@@ -75,8 +75,6 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
   ['versioned-list.ts /VersionedList/change unset: ' +
   'this.#changes = this.#changes.filter((change) => this.#isCurrent(change))']:
     'what was replaced is passed over: letting it go only saves memory and time',
-  'multiraft.ts /MultiRaft/groupsWith always: group.peers.isTracked(peer)':
-    'a group takes no notice of a node that is none of its voters',
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
   'append-frame.ts /AppendFrame/sendTo always: this.#release':
     'a frame without lent memory has nothing to give back when it is taken',
@@ -98,8 +96,6 @@ export const EQUIVALENT_RAFT_MUTANTS: Readonly<Record<string, string>> = {
     'saves a clock read: `inSync` is true for a follower that has caught up',
   'in-sync-view.ts /InSyncView/inSync never: replicas.every(isInSync)':
     'saves a copy: the filter then keeps every replica',
-  "in-sync-view.ts /InSyncView/broadcastChanges never: group.raft.role !== 'leader'":
-    'saves an allocation: only a leader has followers that could lag',
   'log-changes.ts /LogOpApplier/append never: end - at === within.length':
     'saves an allocation: a view of the whole array has the same bytes',
   'replicator.ts /Replicator/forgetAll unset: this.#fresh = undefined':

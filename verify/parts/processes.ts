@@ -112,6 +112,7 @@ function failuresPart(seed: number): Part {
     soak: [
       kill(20),
       node('bench/memory-budget.ts'),
+      node('bench/scale.ts'),
       idempotence('--repeat 10'),
       ...[...FAILURES, ...UPGRADES].map((names) => scenarios('failures', names)),
     ],

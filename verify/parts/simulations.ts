@@ -32,7 +32,6 @@ const PROFILES: readonly Profile[] = [
       slot(30, sim('--regressions')),
       slot(250, sim('--mode short --bugs')),
       slot(25, RECORDED_BUGS),
-      slot(20, sim('--mode scale --bugs --recorded --seeds 3')),
       slot(30, node('verify/sim/released-determinism.ts')),
     ],
     // A process costs half a minute of CPU time before it is warm, so the sample runs all profiles in one.
@@ -120,6 +119,13 @@ const PROFILES: readonly Profile[] = [
     seeds: { gate: 12, soak: 300 },
     budgetSeconds: 35,
     fixed: [slot(25, sim('--mode sick --bugs --seeds 5'))],
+  },
+  {
+    name: 'scale',
+    what: 'recovery with 49,000 partitions on simulated nodes with a finite CPU',
+    seeds: { gate: 1, soak: 100 },
+    budgetSeconds: 15,
+    fixed: [slot(20, sim('--mode scale --bugs --recorded --seeds 3'))],
   },
   {
     name: 'combined',

@@ -1,29 +1,33 @@
 // Logs leader changes, ISR changes and offline partitions, with one line for many partitions. Logging each change directly would
-// produce thousands of lines, so this polls once a second and logs the differences.
+// produce thousands of lines, so this looks once a second at the partitions that have changed, and logs the differences.
 
 import type { Broker } from '../../broker/broker.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { NodeId } from '../../base/brand.ts'
+import type { LogId, NodeId } from '../../base/brand.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../../controller/metadata/metadata-image.ts'
 import { nodeIdsOf } from '../../controller/reassignment/membership.ts'
+import { partitionOfLog } from '../../controller/records/tier.ts'
 import type { Env, LogFields, Timer } from '../../env/env.ts'
+import { forEachInTurns } from '../../env/turns.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { ReplicatedLogHost } from '../../replicated-log/replicated-log.ts'
 import { logMetadataChanges } from './changes.ts'
 import { NodeEventLogger } from './node-event-logger.ts'
 
 export interface ClusterEventLoggerOptions {
-  readonly env: Pick<Env, 'timers' | 'log'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'log'>
   readonly nodeId: NodeId
   readonly broker: Pick<Broker, 'partitions' | 'cluster'>
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
-  readonly host: Pick<ReplicatedLogHost, 'isLeaderEligible' | 'storageFull' | 'leaves' | 'inSync'>
+  readonly host: Pick<
+    ReplicatedLogHost,
+    'isLeaderEligible' | 'storageFull' | 'leaves' | 'inSync' | 'logs' | 'isStored' | 'onReplicaChanged'
+  >
   readonly metrics: Metrics
 }
 
 const CHECK_INTERVAL_MS = 1_000
-/** The number of partitions to check before yielding to the event loop. */
-const PARTITIONS_PER_TURN = 500
 const NAMED_MAX = 5
 
 /** A partition's state at the previous check. */
@@ -46,6 +50,7 @@ interface Found {
 }
 
 const NOBODY: readonly NodeId[] = []
+const FOLLOWING: Known = { epoch: -1, missing: NOBODY, leaderless: 0 }
 
 /** Logs partition, node and metadata changes until the returned function is called. */
 export function logClusterEvents(options: ClusterEventLoggerOptions): () => void {
@@ -59,7 +64,10 @@ export function logClusterEvents(options: ClusterEventLoggerOptions): () => void
 
 class PartitionEventLogger {
   readonly #options: ClusterEventLoggerOptions
-  #known = new Map<Partition, Known>()
+  /** Omits the partitions that are `FOLLOWING`. */
+  readonly #known = new WeakMap<Partition, Known>()
+  #changed: Set<LogId>
+  readonly #stopListening: readonly (() => void)[]
   #timer: Timer | undefined
   #closed = false
   readonly #node: NodeEventLogger
@@ -68,39 +76,61 @@ class PartitionEventLogger {
   constructor(options: ClusterEventLoggerOptions) {
     this.#options = options
     this.#node = new NodeEventLogger({ ...options, log: options.env.log })
+    this.#changed = new Set(Array.from(options.host.logs(), ({ id }) => id))
+    this.#stopListening = [
+      options.host.onReplicaChanged((id) => this.#changed.add(id)),
+      options.controller.onChange((change) => this.#onMetadataChange(change)),
+    ]
     this.#scheduleCheck()
   }
 
+  #onMetadataChange({ before, topicsChanged }: MetadataChange): void {
+    for (const topic of topicsChanged) {
+      const earlier = before.topicsById.get(topic.id)?.partitions
+      for (const { index, membership } of topic.partitions) {
+        if (membership !== earlier?.[index]?.membership) this.#changed.add(logIdOf(topic, index))
+      }
+    }
+  }
+
   close(): void {
+    for (const stop of this.#stopListening) stop()
     this.#closed = true
     this.#timer?.cancel()
   }
 
   #scheduleCheck(): void {
     if (this.#closed) return
-    this.#timer = this.#options.env.timers.after(CHECK_INTERVAL_MS, () => {
-      void this.#checkPartitions().finally(() => this.#scheduleCheck())
+    this.#timer = this.#options.env.timers.after(CHECK_INTERVAL_MS, () => this.#checkPartitions())
+  }
+
+  #checkPartitions(): void {
+    const { env, broker, host } = this.#options
+    this.#node.check()
+    const found: Found = { taken: [], fellOut: new Map(), cameBack: new Map(), leaderless: [], ledAgain: [] }
+    const changed = this.#changed
+    this.#changed = new Set()
+    const check = (id: LogId): void => {
+      const { topicId, partition: index } = partitionOfLog(id)
+      const partition = broker.partitions.getById(topicId, index)
+      if (partition === undefined) {
+        // A replica runs for a moment before its partition is open.
+        if (id !== METADATA_LOG_ID && host.isStored(id)) this.#changed.add(id)
+        return
+      }
+      const known = this.#compare(partition, found)
+      if (known === FOLLOWING) this.#known.delete(partition)
+      else this.#known.set(partition, known)
+      if (known.leaderless === 1) this.#changed.add(id)
+    }
+    forEachInTurns(env, changed, check, () => {
+      if (!this.#closed) this.#logChanges(found)
+      this.#scheduleCheck()
     })
   }
 
-  async #checkPartitions(): Promise<void> {
-    this.#node.check()
-    const found: Found = { taken: [], fellOut: new Map(), cameBack: new Map(), leaderless: [], ledAgain: [] }
-    const known = new Map<Partition, Known>()
-    for (const partition of this.#options.broker.partitions.all()) {
-      known.set(partition, this.#compare(partition, found))
-      if (known.size % PARTITIONS_PER_TURN > 0) continue
-      await new Promise<void>((resolve) => {
-        this.#options.env.timers.soon(resolve)
-      })
-      if (this.#closed) return
-    }
-    this.#known = known
-    this.#logChanges(found)
-  }
-
   #compare(partition: Partition, found: Found): Known {
-    const before = this.#known.get(partition) ?? { epoch: -1, missing: NOBODY, leaderless: 0 }
+    const before = this.#known.get(partition) ?? FOLLOWING
     if (partition.isLeader) {
       const { epoch } = partition.role
       if (epoch !== before.epoch) found.taken.push(partition)
@@ -117,7 +147,7 @@ class PartitionEventLogger {
     // Elections take less than a second, so log only partitions that are leaderless in two consecutive checks.
     if (leaderless === 2) found.leaderless.push(partition)
     if (led && before.leaderless > 1) found.ledAgain.push(partition)
-    return { epoch: -1, missing: NOBODY, leaderless }
+    return led ? FOLLOWING : { ...FOLLOWING, leaderless }
   }
 
   /** Returns the replicas that should be in the ISR. During a reassignment, replicas being added or removed are excluded. */

@@ -16,6 +16,9 @@ type Times = NodeStats['produceMs']
 export const STATS_INTERVAL_MS = 5_000
 export const STATS_HISTORY_MS = 15 * 60_000
 
+/** The totals over all replicas are summed anew only when their age allows for this many replicas per interval. */
+const REPLICAS_PER_INTERVAL = 4_000
+
 export interface DiskSpace {
   readonly free: number
   readonly size: number
@@ -39,6 +42,13 @@ const TIMES = {
 } as const
 type TimesOf = { readonly [Name in keyof typeof TIMES]: Times }
 
+interface ReplicaTotals {
+  readonly logBytes: number
+  readonly leaders: number
+  /** The monotonic time until which they are reused. */
+  readonly untilMs: number
+}
+
 const NO_TIMES: Times = { p50: null, p99: null, max: null }
 
 export class StatsHistory {
@@ -47,6 +57,7 @@ export class StatsHistory {
   readonly #samples: NodeStats[] = []
   readonly #observed = new Map<string, HistogramSnapshot>()
   #times: TimesOf
+  #totals: ReplicaTotals | undefined
   #timer: Timer | undefined
 
   /** Takes samples until `close`. */
@@ -72,8 +83,7 @@ export class StatsHistory {
     const turns = new Turns(timers)
     const sum = (name: string): Promise<number> => this.#sum(name, turns)
     // Compute the per-partition sums first, because they take several event loop turns. The other values are then read at one instant.
-    const logBytes = await sum('chronik_partition_bytes')
-    const leaders = await sum('chronik_partitions_led')
+    const { logBytes, leaders } = await this.#replicaTotals(turns)
     const { loopMs, ...times } = this.#times
     const atMs = clock.nowMs()
     const uptimeSeconds = Math.round((clock.monotonicMs() - this.#startedMs) / 1000)
@@ -97,6 +107,16 @@ export class StatsHistory {
       leaders,
       uptimeSeconds,
     }
+  }
+
+  async #replicaTotals(turns: Turns): Promise<ReplicaTotals> {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (this.#totals !== undefined && nowMs < this.#totals.untilMs) return this.#totals
+    const logBytes = await this.#sum('chronik_partition_bytes', turns)
+    const leaders = await this.#sum('chronik_partitions_led', turns)
+    const intervals = Math.floor((await this.#sum('chronik_partitions', turns)) / REPLICAS_PER_INTERVAL)
+    this.#totals = { logBytes, leaders, untilMs: nowMs + intervals * STATS_INTERVAL_MS }
+    return this.#totals
   }
 
   async #sum(name: string, turns: Turns): Promise<number> {

@@ -1,7 +1,8 @@
 // Delays a Metadata response while a leader is being elected, provided that the election can succeed. Clients request metadata as
 // soon as a leader dies, and if told that there is none they back off for 100 ms or more, far longer than an election takes.
 
-import { VoterSet } from '../../base/voter-set.ts'
+import { majorityOf } from '../../base/voter-set.ts'
+import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import { membershipOf } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Services } from '../services.ts'
@@ -11,6 +12,8 @@ import type { PartitionDescription } from './topic-description.ts'
 /** An election takes about 30 ms. After this limit, the client is better off continuing with the partitions that have a leader. */
 const ELECTION_MS_MAX = 200
 const POLL_INTERVAL_MS = 5
+/** A client that waits for more elections than this gains little from their order. */
+const EXPEDITED_MAX = 200
 
 type Described = Pick<PartitionDescription, 'errorCode' | 'partitionIndex'>
 
@@ -20,23 +23,27 @@ interface TopicDescription {
 }
 
 /**
- * Finds the leaderless partitions that have a quorum of live voters. Returns a predicate that is true once they all have a leader, or
- * undefined if there are none.
+ * Finds the leaderless partitions that have a quorum of live voters, and moves their elections to the front of this node's queue.
+ * Returns a predicate that is true once they all have a leader, or undefined if there are none.
  */
 export function watchPendingElections(
-  { cluster, controller }: Pick<Services, 'cluster' | 'controller'>,
+  { cluster, controller, host }: Pick<Services, 'cluster' | 'controller' | 'host'>,
   topics: readonly TopicDescription[],
 ): (() => boolean) | undefined {
   const isElecting = (topicId: string, { errorCode, partitionIndex }: Described): boolean => {
     if (errorCode !== ErrorCode.LEADER_NOT_AVAILABLE) return false
     const partition = controller.image.topicsById.get(topicId)?.partitions[partitionIndex]
     if (partition === undefined) return false
-    return new VoterSet(membershipOf(partition).voters).hasQuorum((node) => cluster.isUp(node))
+    const { voters } = membershipOf(partition)
+    return voters.filter(({ nodeId }) => cluster.isUp(nodeId)).length >= majorityOf(voters.length)
   }
   const left = topics.flatMap(({ topicId = '', partitions }) =>
     partitions.filter((one) => isElecting(topicId, one)).map(({ partitionIndex }) => ({ topicId, partitionIndex })),
   )
   if (left.length === 0) return undefined
+  for (const { topicId, partitionIndex } of left.length <= EXPEDITED_MAX ? left : []) {
+    host.expediteElection(logIdOf(controller.image.topicsById.get(topicId)!, partitionIndex))
+  }
   return () => {
     for (let next = left.at(-1); next !== undefined; next = left.at(-1)) {
       const topic = controller.image.topicsById.get(next.topicId)

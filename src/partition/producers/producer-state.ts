@@ -7,6 +7,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
+import { SparseMap } from '../../base/sparse-map.ts'
 import {
   baseOffsetAt,
   baseSequenceAt,
@@ -58,9 +59,9 @@ export class ProducerState {
   readonly packed = new PackedProducers()
   readonly evicted = new EvictedProducers()
   /** The unpacked entries, in the order in which they were created or unpacked. */
-  readonly #entries = new Map<number, ProducerEntry>()
+  readonly #entries = new SparseMap<number, ProducerEntry>()
   /** Expired producers, oldest first, each with its last batch. */
-  readonly #expired = new Map<number, ProducerEntry>()
+  readonly #expired = new SparseMap<number, ProducerEntry>()
   #forgottenBelow = 0
 
   get size(): number {

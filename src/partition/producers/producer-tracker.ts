@@ -37,7 +37,8 @@ const REBUILD_RETRY_MS = 1_000
 
 export class ProducerTracker {
   readonly state: ProducerState
-  readonly judge: SequenceValidator
+  #judge: SequenceValidator | undefined
+  readonly #memory: ProducerMemory
   readonly #budgeted: BudgetedProducerState
   readonly #log: ReplicatedLog
   readonly #clock: Clock
@@ -104,15 +105,20 @@ export class ProducerTracker {
       formatLevel: options.formatLevel,
     })
     this.state = this.#budgeted.state
-    this.judge = new SequenceValidator({
-      log: options.log,
-      state: this.state,
-      slots: options.memory.missingBatchSlots,
-      isLoaded: () => this.#isLoaded,
-      nowMs: () => this.#nowMs(),
-    })
+    this.#memory = options.memory
     this.#startRebuild()
     this.#onLoaded = options.onLoaded
+  }
+
+  /** Created on first use, because an idle partition or a follower needs none. */
+  get judge(): SequenceValidator {
+    return (this.#judge ??= new SequenceValidator({
+      log: this.#log,
+      state: this.state,
+      slots: this.#memory.missingBatchSlots,
+      isLoaded: () => this.#isLoaded,
+      nowMs: () => this.#nowMs(),
+    }))
   }
 
   /** Whether the state covers the whole log, so that sequences can be validated. */
@@ -152,7 +158,7 @@ export class ProducerTracker {
     const nowMs = this.#nowMs()
     for (let at = 0; at < batches.length; at = batchEnd(batches, at)) {
       this.#budgeted.observe(batches, at, nowMs)
-      this.judge.onBatchAppended(batches, at, nowMs)
+      this.#judge?.onBatchAppended(batches, at, nowMs)
       this.#batchesSinceSnapshot++
       this.#next = nextOffsetAt(batches, at)
     }
@@ -190,7 +196,7 @@ export class ProducerTracker {
 
   /** Applies `producer.id.expiration.ms`. */
   expire(expirationMs: number): void {
-    this.judge.expire(this.#nowMs())
+    this.#judge?.expire(this.#nowMs())
     if (this.#isLoaded) this.#budgeted.expire(expirationMs)
   }
 
@@ -313,7 +319,7 @@ export class ProducerTracker {
     if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
     this.#isLoaded = false
     this.#budgeted.close()
-    this.judge.expire(Infinity)
+    this.#judge?.expire(Infinity)
     this.#rebuild++
     this.#wake()
   }

@@ -6,10 +6,12 @@ import type { Offset } from '../../base/brand.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 
+const NONE: ReadonlyMap<Offset, number> = new Map()
+
 export class FutureTimestampClamp {
   readonly #clock: Clock
   /** By segment end offset, the wall-clock time by which the segment had been written. */
-  #writtenMs: ReadonlyMap<Offset, number> = new Map()
+  #writtenMs = NONE
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -25,7 +27,7 @@ export class FutureTimestampClamp {
       writtenMs.set(segment.endOffset, atMs)
       return { ...segment, maxTimestampMs: atMs }
     })
-    this.#writtenMs = writtenMs
+    this.#writtenMs = writtenMs.size === 0 ? NONE : writtenMs
     return result
   }
 }

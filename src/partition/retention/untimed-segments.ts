@@ -6,10 +6,12 @@ import type { Offset } from '../../base/brand.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 
+const NONE: ReadonlyMap<Offset, number> = new Map()
+
 export class UntimestampedSegmentAges {
   readonly #clock: Clock
   /** For segments without timestamps, by end offset: the monotonic time from which their age counts. */
-  #sinceMs: ReadonlyMap<Offset, number> = new Map()
+  #sinceMs = NONE
 
   constructor(clock: Clock) {
     this.#clock = clock

@@ -41,6 +41,7 @@ export function createPartitionFixture<Log extends ReplicatedLog = ReplicatedLog
     index: 0,
     log,
     config: configWith(options.config),
+    traffic: { producedBytes: 0, producedRecords: 0, fetchedBytes: 0 },
     env: { clock, log: logger },
     rebuilds: options.rebuilds ?? new Limiter(1),
     producerMemory: memory,

@@ -10,6 +10,7 @@ import { asOffset, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import { stackOfError } from '../../base/error-text.ts'
 import type { Position } from '../../base/position.ts'
+import { SparseMap } from '../../base/sparse-map.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import * as header from '../../records/batch-header.ts'
@@ -55,7 +56,7 @@ export class AbortedTxnIndex {
   /** Replaced by every load, which cancels any work on the previous list. */
   #list: AbortedTxnList
   /** By producer id, the first local offset of its open transaction, ascending. */
-  #open = new Map<number, Offset>()
+  #open = new SparseMap<number, Offset>()
   /** The list covers the log up to here, exclusive. */
   #next = asOffset(0)
   /** The generation of the index files when the list was loaded. */
@@ -205,7 +206,7 @@ export class AbortedTxnIndex {
     this.#status = 'unloaded'
     this.#list.close()
     this.#list = new AbortedTxnList(this.#log.txnIndex, this.#options.memory)
-    this.#open = new Map()
+    this.#open = new SparseMap()
     this.#failedAtMs = undefined
     this.#pending = undefined
     this.#isUsed = false
@@ -239,7 +240,7 @@ export class AbortedTxnIndex {
     if (list !== this.#list) return
     this.#isUsed = true
     this.#isSaveDue = checkpoint === undefined
-    this.#open = new Map(checkpoint?.open)
+    this.#open = new SparseMap(checkpoint?.open)
     this.#next = checkpoint?.at.offset ?? asOffset(0)
     if (checkpoint === undefined) this.#skipIfNoLocalMarker()
     while (this.#next < log.logEnd.offset) {

@@ -5,6 +5,7 @@ import { binarySearchBoundary } from '../../base/binary-search.ts'
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
+import { SparseMap } from '../../base/sparse-map.ts'
 import { StoreError, type TxnIndexStore, type TxnIndexUpdate } from '../../storage/store.ts'
 import {
   putTxnIndexEntry,
@@ -46,9 +47,9 @@ export class AbortedTxnList {
   /** This list's part of the shared memory. Undefined once it is closed. */
   #bytes: number | undefined = 0
   /** By base offset, how many bytes of each in-memory file are also on disk. */
-  readonly #savedBytes = new Map<Offset, number>()
+  readonly #savedBytes = new SparseMap<Offset, number>()
   /** Least recently read first. */
-  readonly #cache = new Map<IndexFile, Uint8Array>()
+  readonly #cache = new SparseMap<IndexFile, Uint8Array>()
 
   constructor(store: Pick<TxnIndexStore, 'readFile'>, memory: AbortedIndexMemory) {
     this.#store = store

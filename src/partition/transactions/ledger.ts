@@ -2,6 +2,7 @@
 // uncommitted. Pure, and part of the producer state, which follows the log (law R9).
 
 import { asOffset, type Offset } from '../../base/brand.ts'
+import { SparseMap } from '../../base/sparse-map.ts'
 
 const NO_MARKER = asOffset(-1)
 
@@ -30,7 +31,7 @@ export interface TransactionLedgerSnapshot {
 
 export class TransactionLedger {
   /** By producer id, ascending by first offset. */
-  readonly #open = new Map<number, OpenTransaction>()
+  readonly #open = new SparseMap<number, OpenTransaction>()
   /**
    * Transactions whose marker may be uncommitted, ascending in both offsets. A transaction that lies entirely within another is
    * omitted, because it can never determine the LSO.

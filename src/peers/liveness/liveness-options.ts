@@ -44,6 +44,8 @@ export interface LivenessOptions {
   readonly intervalMs?: number
   /** A peer is down after being silent this long. At least three intervals. Default 1,000. */
   readonly electionTimeoutMs?: number
+  /** Added to the election timeout of a peer. Default 0. */
+  readonly graceMsOf?: (peer: NodeId) => number
   /** The timeout of `confirm`. Default twice the election timeout. */
   readonly confirmTimeoutMs?: number
   /** Sends in order on the peer's current connection. Returns false if the frame was refused and is lost. */

@@ -360,7 +360,7 @@ export class Liveness {
    */
   #isSilent(peer: PeerHeartbeatState): boolean {
     const timeoutMs = this.#electionTimeoutMs * peer.timeoutFactor(this.#nowMs)
-    return peer.unanswered * this.#intervalMs >= timeoutMs
+    return peer.unanswered * this.#intervalMs >= timeoutMs + (this.#options.graceMsOf?.(peer.nodeId) ?? 0)
   }
 
   #remindOfContests(): void {

@@ -22,6 +22,8 @@ import type { Lane, NodeIdentity } from './transport.ts'
 
 /** The limit on client and membership connections from all nodes together. Each of 64 nodes needs a few. */
 const CLIENTS_MAX = 512
+/** After its frames have taken this long, a data lane is not read until the next event loop turn, so that heartbeats get through. */
+const DATA_MS_PER_TURN = 20
 
 export interface IncomingLinkRefusal {
   readonly cause: RefusalCause
@@ -67,6 +69,8 @@ export class IncomingLink {
   #handed: PostHandshakeConnection | undefined
   /** Whether any bytes, keepalives included, have arrived since the last `takeHeard`. */
   #heard = false
+  /** The time that data frames have taken since the connection last yielded. */
+  #busyMs = 0
   #ended = false
 
   constructor(options: IncomingLinkOptions) {
@@ -128,10 +132,23 @@ export class IncomingLink {
 
   #receive(chunk: Uint8Array, isBorrowed: boolean): void {
     if (this.#ended) return
+    if (this.#established?.lane === 'data') return this.#deliverData(this.#established, chunk, isBorrowed)
     if (this.#established !== undefined) return this.#deliver(this.#established, chunk, isBorrowed)
     const owned = isBorrowed ? copyOf(chunk) : chunk
     if (this.#handed !== undefined) this.#handed.received(owned)
     else this.#onHandshakeStep(this.#handshake.receive(owned))
+  }
+
+  #deliverData(link: EstablishedLink, chunk: Uint8Array, isBorrowed: boolean): void {
+    const { context, connection } = this.#options
+    const { clock, timers } = context.env
+    const sinceMs = clock.monotonicMs()
+    this.#deliver(link, chunk, isBorrowed)
+    this.#busyMs += clock.monotonicMs() - sinceMs
+    if (this.#busyMs < DATA_MS_PER_TURN || this.#ended) return
+    this.#busyMs = 0
+    connection.pause()
+    timers.soon(() => this.release())
   }
 
   #deliver({ identity, lane, owner, frames }: EstablishedLink, chunk: Uint8Array, isBorrowed: boolean): void {

@@ -19,7 +19,7 @@ export interface SendQueueOptions {
   readonly onDrain: () => void
 }
 
-export type FrameEntryQueue = Pick<SendQueue, 'addEntry' | 'flush'>
+export type FrameEntryQueue = Pick<SendQueue, 'addEntry' | 'flush' | 'hasRoom'>
 
 export class SendQueue {
   readonly #options: SendQueueOptions
@@ -84,13 +84,17 @@ export class SendQueue {
     return builder
   }
 
+  /** Whether another frame may be queued. If not, `onDrain` follows, as after a refused frame. */
+  hasRoom(): boolean {
+    if (this.#ended) return false
+    if (this.pendingBytes <= this.#options.highMarkBytes) return true
+    this.#refused = true
+    return false
+  }
+
   /** Returns whether another frame may be queued, and if so schedules a flush for the end of this event loop turn. */
   #admit(): boolean {
-    if (this.#ended) return false
-    if (this.pendingBytes > this.#options.highMarkBytes) {
-      this.#refused = true
-      return false
-    }
+    if (!this.hasRoom()) return false
     this.#active = true
     if (!this.#blocked) this.#flush ??= this.#options.timers.soon(this.#endTurn)
     return true

@@ -338,6 +338,17 @@ export class LogHostDouble implements ReplicatedLogHost {
     return nodeId === undefined ? undefined : { nodeId, epoch: role.epoch }
   }
 
+  /** Never calls the listener, because a double has no other replica to share its leadership with. */
+  onReplicaChanged(): () => void {
+    return () => {}
+  }
+
+  holdElections(): () => void {
+    return () => {}
+  }
+
+  expediteElection(): void {}
+
   isDemoted(): boolean {
     return false
   }

@@ -33,6 +33,8 @@ export interface SnapshotSenderOptions {
   readonly raft: Raft<WireBatch>
   /** Called when there is something to send. */
   readonly ready: () => void
+  /** Called when the lane has refused a chunk. */
+  readonly awaitDrain: () => void
   /** Pauses replication to the follower for a while. */
   readonly defer: (to: NodeId) => void
   /** Called if there is no snapshot. Returns true if one will be taken, or false if the log needs none. */
@@ -134,13 +136,16 @@ export class SnapshotSender {
   }
 
   #sendPiece(to: NodeId, sending: SnapshotTransfer, snapshot: Snapshot | undefined): boolean {
-    const { node, group, raft } = this.#options
+    const { node, group, raft, awaitDrain } = this.#options
     const { term } = raft
     const from = sending.sentBytes
     const piece = snapshot?.bytes.subarray(from, from + CHUNK_BYTES)
     const part = snapshot === undefined ? undefined : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
     const frame = encodeGroupFrame(group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
-    if (!node.send(to, 'data', frame)) return false
+    if (!node.send(to, 'data', frame)) {
+      awaitDrain()
+      return false
+    }
     sending.sentBytes += piece?.length ?? 0
     return true
   }

@@ -30,7 +30,7 @@ export interface CommittedConfiguration {
 }
 
 export interface GroupPeersOptions {
-  readonly node: Pick<RaftGroupServices, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel'>
+  readonly node: Pick<RaftGroupServices, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel' | 'peerEventCount'>
   readonly stored: Pick<StoredLog, 'epochs'>
   readonly raft: Raft<WireBatch>
   readonly followers: FollowerTracker
@@ -39,21 +39,26 @@ export interface GroupPeersOptions {
   readonly forget: (learner: NodeId) => void
 }
 
+const NONE: readonly never[] = []
+
 export class GroupPeers {
+  /** How many of the node's peer events this group has seen. `PeerEvents` advances it. */
+  eventsSeen: number
   readonly #options: GroupPeersOptions
   /**
    * The peers whose up and down events are passed to this group's Raft core. Passing every node's events to every group would not
    * scale.
    */
-  readonly #tracked = new Set<NodeId>()
+  #tracked: readonly NodeId[] = NONE
   /** Learners that are independent of any reassignment. They are replicated to whenever this replica leads. */
-  #permanentLearners: readonly Voter[] = []
+  #permanentLearners: readonly Voter[] = NONE
   /** The voter set that the controller wants next. It is forgotten, along with its learners, when this leadership ends. */
   #step: TargetVoterSet | undefined
-  #learners: readonly Voter[] = []
+  #learners: readonly Voter[] = NONE
 
   constructor(options: GroupPeersOptions) {
     this.#options = options
+    this.eventsSeen = options.node.peerEventCount
   }
 
   /** Leader only. The followers that are in neither voter set. */
@@ -71,7 +76,7 @@ export class GroupPeers {
   }
 
   isTracked(peer: NodeId): boolean {
-    return this.#tracked.has(peer)
+    return this.#tracked.includes(peer)
   }
 
   /**
@@ -79,9 +84,9 @@ export class GroupPeers {
    * leader or candidate.
    */
   track(peer: NodeId): void {
-    if (this.#tracked.has(peer)) return
+    if (this.#tracked.includes(peer)) return
     const { node, step } = this.#options
-    this.#tracked.add(peer)
+    this.#tracked = this.#tracked.concat(peer)
     if (node.isUp(peer)) step({ kind: 'peer-up', peer, nowMs: node.clock.monotonicMs() })
   }
 

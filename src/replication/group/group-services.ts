@@ -4,12 +4,12 @@ import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { FrameEntrySlot } from '../../peers/transport/frame-builder.ts'
 import type { FrameSendOptions } from '../../peers/transport/frames.ts'
-import type { Clock, Random } from '../../env/env.ts'
+import type { Clock } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
+import type { PreVoteReply, PreVoteRequest } from '../../raft/messages.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
-import type { RaftConfiguration } from './descriptor.ts'
 import type { CatchUpReadScheduler } from '../catch-up/disk-reads.ts'
 import type { DamagedActivity } from '../loss/replica-repair.ts'
 import type { RaftGroup } from './group.ts'
@@ -22,7 +22,8 @@ export interface RaftGroupServices {
   readonly nodeId: NodeId
   readonly store: Pick<Store, 'admits' | 'directoryId' | 'level'>
   readonly clock: Clock
-  readonly random: Random
+  /** Returns uniform numbers in [0, 1). */
+  readonly jitter: () => number
   readonly timing: RaftTiming
   /** Schedules the catch-up reads that cannot be served from memory. */
   readonly diskReads: CatchUpReadScheduler
@@ -37,7 +38,7 @@ export interface RaftGroupServices {
   /** True if so many of these voters have full disks that no majority can accept records. */
   lacksSpace(voters: VoterSet): boolean
   /** Whether the node is eligible to lead a new group. */
-  mayLead(node: NodeId): boolean
+  readonly mayLead: (node: NodeId) => boolean
   /** Returns false if the frame is refused. A refused control frame is lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameSendOptions): boolean
   /**
@@ -49,13 +50,23 @@ export interface RaftGroupServices {
   markDirty(group: RaftGroup): void
   /** Schedules a call of the group's `tellCommit` after a short delay. */
   commitWaits(group: RaftGroup): void
+  /** Schedules the group's `pump` for when a full lane has room again. */
+  awaitDrain(group: RaftGroup): void
   deadlineMoved(group: RaftGroup): void
+  /** Called after the group has handled the message, which tells the node's election queue who can win. */
+  preVoteReceived(group: RaftGroup, from: NodeId, message: PreVoteRequest | PreVoteReply): void
+  /** False if the data lane would refuse a frame now. The caller must then `awaitDrain`. */
+  hasRoom(to: NodeId): boolean
+  /** The number of changes of any peer's liveness so far. See `PeerEvents`. */
+  readonly peerEventCount: number
+  /** Calls the group's `peerUp` and `peerDown` for the changes that it has not seen yet. Never call this within a Raft step. */
+  deliverPeerEvents(group: RaftGroup): void
   claim(group: LogId, epoch: LeaderEpoch): void
   unclaim(group: LogId): void
   termChanged(group: LogId): void
   confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean>
-  /** Called within a Raft step, when the leader has committed its epoch start or cancelled a voter change. */
-  established(group: RaftGroup): void
+  /** Called within a Raft step, after the listener's `onRole`. */
+  roleChanged(group: RaftGroup): void
   /** Schedules the repair of a damaged replica (law R5). */
   heal(group: RaftGroup): void
   /** Whether a damaged replica does this all the same, because its repair is stuck (law R5). */
@@ -69,7 +80,7 @@ export interface RaftGroupServices {
 export interface GroupOptions {
   readonly node: RaftGroupServices
   readonly stored: StoredLog
-  readonly descriptor: RaftConfiguration
+  readonly initialVoters: VoterSet
   /**
    * If true, a commit notification may be piggybacked on the next append instead of being sent at once, because nothing on a follower
    * waits for it.

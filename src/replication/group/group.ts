@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
-import { VoterSet } from '../../base/voter-set.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
 import { Raft } from '../../raft/raft.ts'
 import type { RaftEffects, RaftEvent } from '../../raft/events.ts'
 import type { AppendRequest, InstallRequest } from '../../raft/messages.ts'
@@ -13,23 +13,23 @@ import { assignBatchOffsetsAndEpoch } from '../../records/batch-header.ts'
 import { priorityOfAppend } from '../../storage/directory/space.ts'
 import { type SegmentRange, type StoredLog, StoreError } from '../../storage/store.ts'
 import type { LearnerProgress } from '../catch-up/learner-progress.ts'
+import { createReplicator } from '../leader/create-replicator.ts'
 import { FollowerTracker } from '../leader/followers.ts'
 import { type GroupAppendResult, rejectedGroupAppend } from './group-append.ts'
 import type { GroupMessage, WireBatch } from './group-codec.ts'
-import { GroupCatchUp } from './group-catch-up.ts'
+import { GroupInstalls } from './group-installs.ts'
 import { LeadershipAnnouncer } from './group-claims.ts'
 import type { GroupListener } from './group-listener.ts'
 import { lossAcceptanceEvents, lossReportOf } from '../loss/group-loss.ts'
 import type { RaftGroupServices, GroupOptions } from './group-services.ts'
 import { GroupPeers } from './group-peers.ts'
 import { GroupSender } from './group-sender.ts'
-import { tieredDamageEndOffset, lastIntactPosition } from '../loss/healing.ts'
-import { SnapshotReceiver } from '../catch-up/snapshot-receiver.ts'
+import { lastIntactPosition } from '../loss/healing.ts'
 import { assertStorageMatchesRaft } from './storage-consistency.ts'
 import { LogOpApplier } from './log-changes.ts'
 import { LogStartTracker } from './log-starts.ts'
 import type { ReplicaDataLossReport } from '../loss/loss-verdicts.ts'
-import { Replicator } from '../leader/replicator.ts'
+import type { Replicator } from '../leader/replicator.ts'
 import { hasQuorumWithout } from '../loss/spare.ts'
 import { canStoreFromLeader } from './storage-admission.ts'
 
@@ -48,32 +48,34 @@ export class RaftGroup {
   readonly #listener: GroupListener
   readonly #raft: Raft<WireBatch>
   readonly #sender: GroupSender
-  readonly #replicator: Replicator
-  readonly #catchUp: GroupCatchUp
   readonly #logStarts: LogStartTracker
   readonly #changes: LogOpApplier
   readonly #claims: LeadershipAnnouncer
-  readonly #incoming: SnapshotReceiver
+  readonly #commitMayWait: boolean
+  /** Set exactly while this replica leads. */
+  #replicator: Replicator | undefined
+  #installs: GroupInstalls | undefined
   /** True if this replica has lost the snapshot of the state below its log start. */
   #needsSnapshot = false
   #nodeFit = true
   #closed = false
 
-  constructor({ node, stored, descriptor, listenerOf, commitMayWait }: GroupOptions) {
+  constructor({ node, stored, initialVoters, listenerOf, commitMayWait }: GroupOptions) {
     this.id = stored.id
     this.stored = stored
     this.#node = node
+    this.#commitMayWait = commitMayWait === true
     this.#sender = new GroupSender(node, this.id)
     this.key = this.#sender.key
     this.#raft = new Raft({
       self: node.nodeId,
       directoryId: node.store.directoryId,
-      voters: new VoterSet(descriptor.voters),
+      voters: initialVoters,
       hardState: { ...stored.hardState, term: stored.hardState.term as LeaderEpoch },
       log: stored,
       timing: node.timing,
-      random: () => node.random.float(),
-      mayLead: (peer) => node.mayLead(peer),
+      random: node.jitter,
+      mayLead: node.mayLead,
       nowMs: node.clock.monotonicMs(),
     })
     this.#claims = new LeadershipAnnouncer(this.id, node, this.trustedEpoch)
@@ -84,32 +86,14 @@ export class RaftGroup {
       onMajority: (own) => this.#raft.logStartOnMajority(own),
       onDurable: () => this.#onDurable(),
     })
-    const followers = new FollowerTracker({ node, stored, raft: this.#raft })
-    const parts = { node, group: this.id, stored, raft: this.#raft, followers }
-    const again = (): void => node.markDirty(this)
-    // Pause replication to a follower by simulating a `deferred` message from it.
-    const defer = (to: NodeId) => this.#stepMessage(to, { kind: 'deferred', term: this.#raft.term })
-    this.followers = followers
+    this.followers = new FollowerTracker({ node, stored, raft: this.#raft })
     this.peers = new GroupPeers({
-      ...parts,
-      step: (event) => this.#step(event),
-      forget: (learner) => this.#forget(learner),
-    })
-    this.#catchUp = new GroupCatchUp({ ...parts, defer, ready: again, remoteEnd: () => this.#listener.remoteEnd?.() })
-    this.#replicator = new Replicator({
-      ...parts,
-      again,
-      defer,
-      catchUp: this.#catchUp,
-      sender: this.#sender,
-      commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
-      snapshotWanted: () => this.#listener.snapshotWanted(),
-    })
-    this.#incoming = new SnapshotReceiver({
       node,
       stored,
-      install: (from, message) => this.#install(from, message),
-      refuse: (from, term) => this.#send(from, { kind: 'deferred', term }),
+      raft: this.#raft,
+      followers: this.followers,
+      step: (event) => this.#step(event),
+      forget: (learner) => this.#forget(learner),
     })
     this.#listener = listenerOf(this)
     this.#changes = new LogOpApplier({
@@ -158,6 +142,10 @@ export class RaftGroup {
     return floor === undefined || comparePositions(end, floor) >= 0
   }
 
+  get isClosed(): boolean {
+    return this.#closed
+  }
+
   get deadlineMs(): number {
     return this.#raft.deadlineMs
   }
@@ -165,6 +153,7 @@ export class RaftGroup {
   // ── Events ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   tick(): void {
+    this.#node.deliverPeerEvents(this)
     this.#step({ kind: 'tick', nowMs: this.#now() })
   }
 
@@ -172,24 +161,32 @@ export class RaftGroup {
     this.#step({ kind: 'peer-up', peer, nowMs: this.#now() })
   }
 
+  /** Called when a peer, which is up, has opened its replica. Whatever it was sent before is lost, as after a reconnect. */
+  peerOpened(peer: NodeId): void {
+    this.#node.deliverPeerEvents(this)
+    if (this.peers.isTracked(peer)) this.peerUp(peer)
+  }
+
   peerDown(peer: NodeId): void {
     this.#forget(peer)
-    this.#incoming.forget(peer)
+    this.#installs?.forget(peer)
     this.#step({ kind: 'peer-down', peer, nowMs: this.#now() })
   }
 
   #forget(follower: NodeId): void {
-    this.#replicator.forget(follower)
-    this.#catchUp.forget(follower)
+    this.#replicator?.forget(follower)
+    this.#replicator?.catchUp.forget(follower)
     this.followers.down(follower)
   }
 
   claimed(leader: NodeId, epoch: LeaderEpoch): void {
+    this.#node.deliverPeerEvents(this)
     this.peers.track(leader)
     this.#step({ kind: 'leader-claim', leader, epoch, nowMs: this.#now() })
   }
 
   claimGone(leader: NodeId): void {
+    this.#node.deliverPeerEvents(this)
     if (this.#raft.leader !== leader) return
     this.#step({ kind: 'leader-unsupported', nowMs: this.#now() })
   }
@@ -240,12 +237,14 @@ export class RaftGroup {
   }
 
   transfer(to: NodeId, forced = false): void {
+    this.#node.deliverPeerEvents(this)
     this.#step({ kind: 'transfer', to, urgent: this.#isBarredFrom('leading'), forced, nowMs: this.#now() })
   }
 
   /** Handles a Raft message. The caller has already checked the sender with `peers.admits`. */
   receive(from: NodeId, { message, bytes }: Omit<GroupMessage, 'group'>): void {
     if (this.#closed) return
+    this.#node.deliverPeerEvents(this)
     this.peers.track(from)
     if (message.kind === 'install') return this.#receiveInstall(from, message, bytes)
     if (message.kind === 'append' && !canStoreFromLeader(this.#node, this.stored, message, bytes)) {
@@ -253,40 +252,27 @@ export class RaftGroup {
     }
     this.#stepMessage(from, message)
     if (message.kind === 'ack') {
-      this.#replicator.acknowledged(from, message.durable)
+      this.#replicator?.acknowledged(from, message.durable)
       this.followers.acknowledged(from, message.durable)
       this.#logStarts.settle()
       this.#listener.onAcknowledged()
       this.peers.changeIfReady()
     } else if (message.kind === 'mismatch' || message.kind === 'deferred') {
-      this.#replicator.forget(from)
+      this.#replicator?.forget(from)
+    } else if (message.kind === 'pre-vote' || message.kind === 'pre-vote-reply') {
+      this.#node.preVoteReceived(this, from, message)
     }
   }
 
-  #receiveInstall(from: NodeId, message: InstallRequest, piece: Uint8Array): void {
-    if (!canStoreFromLeader(this.#node, this.stored, message, piece)) {
-      this.#send(from, { kind: 'deferred', term: message.term })
-    } else if (message.snapshot === undefined) {
-      this.#applyInstall(from, message)
-    } else {
-      this.#incoming.receive(from, message, piece)
-    }
-  }
-
-  #applyInstall(from: NodeId, message: InstallRequest): void {
-    this.#stepMessage(from, message)
-    if (this.#closed || this.#raft.term !== message.term) return
-    const to = tieredDamageEndOffset(this.stored, message)
-    if (to === undefined) return
-    const released = this.release(to)
-    released.catch((error: unknown) => this.#node.failed(`the release of ${this.id}`, error))
-  }
-
-  /** Applies an install whose snapshot is now durable. */
-  #install(from: NodeId, message: InstallRequest): void {
-    this.#applyInstall(from, message)
-    this.foundSnapshot()
-    if (!this.#closed) this.#listener.onSnapshot()
+  #receiveInstall(leader: NodeId, install: InstallRequest, piece: Uint8Array): void {
+    this.#installs ??= new GroupInstalls({
+      node: this.#node,
+      group: this,
+      listener: this.#listener,
+      step: (from, message) => this.#stepMessage(from, message),
+      refuse: (from, term) => this.#send(from, { kind: 'deferred', term }),
+    })
+    this.#installs.receive(leader, install, piece)
   }
 
   foundSnapshot(): void {
@@ -309,12 +295,12 @@ export class RaftGroup {
 
   /** Leader only. Sends the snapshot to a follower that has requested it. */
   sendSnapshot(to: NodeId): void {
-    if (!this.#closed && this.#raft.followers.has(to)) this.#replicator.sendSnapshot(to)
+    if (this.#raft.followers.has(to)) this.#replicator?.sendSnapshot(to)
   }
 
   /** Leader only. Returns the progress of the learners. */
   catchUps(): readonly LearnerProgress[] {
-    return this.#catchUp.describe()
+    return this.#replicator?.catchUp.describe() ?? []
   }
 
   /** See `GroupListener.verifyRemote`. */
@@ -356,7 +342,7 @@ export class RaftGroup {
     }
     const { end } = this.stored
     this.followers.appending()
-    this.#replicator.appended(batches, baseOffset, end)
+    this.#replicator?.appended(batches, baseOffset, end)
     this.#step({ kind: 'appended', end })
     return { kind: 'accepted', baseOffset, end }
   }
@@ -375,16 +361,18 @@ export class RaftGroup {
 
   /** Sends the followers whatever is pending for them. Called once per event loop turn, after `markDirty`. */
   pump(): void {
-    if (!this.#closed) this.#replicator.pump()
+    this.#node.deliverPeerEvents(this)
+    this.#replicator?.pump()
   }
 
   /** Sends the commit to followers that have not received it with an append. Called after `commitWaits`. */
   tellCommit(): void {
-    if (!this.#closed) this.#replicator.tellCommit()
+    this.#node.deliverPeerEvents(this)
+    this.#replicator?.tellCommit()
   }
 
   sendCommitsPromptly(): void {
-    this.#replicator.sendCommitsPromptly()
+    this.#replicator?.sendCommitsPromptly()
   }
 
   /** Law R9: resolves to true if this replica was still the leader at some moment after the call. */
@@ -400,9 +388,7 @@ export class RaftGroup {
     if (this.#closed) return
     this.#closed = true
     this.#claims.publishLeadership(undefined)
-    this.#replicator.forgetAll()
-    this.#catchUp.forgetAll()
-    this.#logStarts.fail()
+    this.#stopReplicating()
     this.#node.observer?.closed(this)
   }
 
@@ -411,6 +397,7 @@ export class RaftGroup {
   }
 
   #onDurable(): void {
+    this.#node.deliverPeerEvents(this)
     const { durable, durableHardState } = this.stored
     const log = this.#isBarredFrom('acknowledging') ? lastIntactPosition(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
@@ -455,7 +442,7 @@ export class RaftGroup {
       this.stored.snapshots.settled(effects.committed)
       this.#listener.onCommitted(effects.committed)
     }
-    if (effects.replicate) this.#replicator.wake()
+    if (effects.replicate) this.#replicator?.wake()
   }
 
   /** Whether a damaged range keeps this replica from the activity (law R5). Never on a sole voter, which no replica can repair. */
@@ -480,16 +467,30 @@ export class RaftGroup {
     const raft = this.#raft
     const leads = raft.role === 'leader' ? raft.term : undefined
     if (this.#claims.publishLeadership(leads)) {
-      if (leads !== undefined) {
-        this.followers.elected()
-      } else {
-        this.#replicator.forgetAll()
-        this.#catchUp.forgetAll()
-        this.#logStarts.fail()
-      }
+      if (leads === undefined) this.#stopReplicating()
+      else this.#startReplicating()
     }
     this.#listener.onRole()
-    if (raft.established) this.#node.established(this)
+    this.#node.roleChanged(this)
+  }
+
+  #startReplicating(): void {
+    this.followers.elected()
+    this.#replicator = createReplicator(this, {
+      node: this.#node,
+      sender: this.#sender,
+      listener: this.#listener,
+      commitMayWait: this.#commitMayWait,
+      // Pause replication to a follower by simulating a `deferred` message from it.
+      defer: (to) => this.#stepMessage(to, { kind: 'deferred', term: this.#raft.term }),
+    })
+  }
+
+  #stopReplicating(): void {
+    this.#replicator?.forgetAll()
+    this.#replicator = undefined
+    this.followers.deposed()
+    this.#logStarts.fail()
   }
 
   #send(to: NodeId, message: GroupMessage['message']): void {

@@ -22,14 +22,14 @@ export class FollowerTracker {
   readonly #node: FollowerTrackerOptions['node']
   readonly #stored: FollowerTrackerOptions['stored']
   readonly #raft: Raft<WireBatch>
-  #lags: FollowerLags
+  /** Set while this replica leads. */
+  #lags: FollowerLags | undefined
   #askedForRepairMs: Map<NodeId, number> | undefined
 
   constructor({ node, stored, raft }: FollowerTrackerOptions) {
     this.#node = node
     this.#stored = stored
     this.#raft = raft
-    this.#lags = new FollowerLags(this.#now())
   }
 
   get voterSet(): VoterSet {
@@ -47,17 +47,21 @@ export class FollowerTracker {
     for (const node of this.#raft.followers.keys()) if (!this.#node.isUp(node)) this.down(node)
   }
 
+  deposed(): void {
+    this.#lags = undefined
+  }
+
   /** Must be called before the leader's log grows. */
   appending(): void {
-    this.#lags.appending(this.#now())
+    this.#lags?.appending(this.#now())
   }
 
   acknowledged(node: NodeId, durable: Position): void {
-    this.#lags.acknowledged(node, durable, this.#endFor(node), this.#now())
+    this.#lags?.acknowledged(node, durable, this.#endFor(node), this.#now())
   }
 
   down(node: NodeId): void {
-    this.#lags.down(node)
+    this.#lags?.down(node)
   }
 
   askedForRepair(node: NodeId): void {
@@ -77,9 +81,17 @@ export class FollowerTracker {
       const caughtUp = comparePositions(match, this.#endFor(node)) >= 0
       if ((caughtUp && !suspect) || !this.#node.isUp(node)) continue
       const nowMs = this.#now()
-      if (suspect || !this.#lags.inSync(node, { caughtUp, nowMs, lagMsMax })) lagging.push(node)
+      if (suspect || this.#lags?.inSync(node, { caughtUp, nowMs, lagMsMax }) !== true) lagging.push(node)
     }
     return lagging
+  }
+
+  /** True unless every reachable follower has the whole log and is trusted. Only then can none begin to lag as time passes. */
+  get mayLag(): boolean {
+    for (const [node, { match, suspect }] of this.#raft.followers) {
+      if ((suspect || comparePositions(match, this.#endFor(node)) < 0) && this.#node.isUp(node)) return true
+    }
+    return false
   }
 
   /** Whether the follower has acknowledged in this epoch, has not lost data, and was fully caught up at most `lagMsMax` ago. */
@@ -116,7 +128,7 @@ export class FollowerTracker {
     const progress = this.#raft.followers.get(node)
     if (progress === undefined || !this.#node.isUp(node)) return undefined
     const caughtUp = comparePositions(progress.match, this.#endFor(node)) >= 0
-    return caughtUp ? this.#now() : this.#lags.caughtUpMs(node)
+    return caughtUp ? this.#now() : this.#lags?.caughtUpMs(node)
   }
 
   /** The position at which the node counts as caught up. For a learner that is the commit, since it is sent only committed entries. */

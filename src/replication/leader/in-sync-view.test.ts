@@ -27,7 +27,9 @@ class View {
     this.leader = leader
     this.view = new InSyncView({
       nodeId: one,
+      clock: this.time,
       timers: this.time,
+      onChanged: () => {},
       groups: new Map([[group.group.id, group.group]]),
       peers: () => [two, three],
       isUp: (node) => group.up.has(node),
@@ -39,6 +41,7 @@ class View {
         this.told.push(`${lagging.join(', ') || 'nobody'} to ${to}`)
       },
     })
+    this.view.track(group.group)
   }
 
   get inSync(): readonly NodeId[] {
@@ -133,8 +136,21 @@ test('a node that comes back is notified at once that it lags, not after half a 
   view.view.watch()
   assert.deepEqual(view.told, [])
   view.group.up.add(3)
+  view.view.track(view.group.group)
   view.view.peerUp(three)
   assert.deepEqual(view.told, ['fake: 3 to 2', 'fake: 3 to 3'])
+  view.view.close()
+})
+
+test('a returning node gets no report until all groups know of its latest return', () => {
+  const view = leading()
+  view.view.peerReturning(three)
+  view.view.peerReturning(three)
+  view.view.watch()
+  view.view.peerUp(three)
+  assert.deepEqual([view.told.splice(0), view.view.hasReportedOn(three)], [['fake: 3 to 2'], false])
+  view.view.peerUp(three)
+  assert.deepEqual([view.told, view.view.hasReportedOn(three)], [['fake: 3 to 3'], true])
   view.view.close()
 })
 

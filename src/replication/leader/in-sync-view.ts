@@ -1,24 +1,24 @@
 // One node's view of the ISR of every group: from its own follower tracking for groups that it leads, and from the leaders' reports
-// for the others (`in-sync.ts`). It checks its own groups twice a second and sends any change to the other nodes.
+// for the others (`in-sync.ts`). Twice a second it checks those of its own groups in which a follower is behind, and
+// sends any change to the other nodes.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import type { Timer, Timers } from '../../env/env.ts'
+import type { Clock, Timer, Timers } from '../../env/env.ts'
+import { forEachInTurns } from '../../env/turns.ts'
 import type { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import type { RaftGroup } from '../group/group.ts'
-import {
-  decodeLaggingReplicas,
-  encodeLaggingReplicas,
-  type LaggingReplicasByGroup,
-  areLaggingReplicasEqual,
-} from './in-sync.ts'
+import { decodeLaggingReplicas, encodeLaggingReplicas, type LaggingReplicasByGroup } from './in-sync.ts'
 
 const WATCH_MS = 500
 
 export interface InSyncOptions {
   readonly nodeId: NodeId
+  readonly clock: Clock
   readonly timers: Timers
+  /** Called when the lagging followers of a group that this node leads have changed. */
+  readonly onChanged: (id: LogId) => void
   readonly groups: ReadonlyMap<LogId, RaftGroup>
   readonly peers: () => readonly NodeId[]
   readonly isUp: (node: NodeId) => boolean
@@ -30,7 +30,15 @@ export class InSyncView {
   readonly #options: InSyncOptions
   /** The lagging followers, keyed by the leader that reported them. */
   readonly #laggingAt = new Map<NodeId, LaggingReplicasByGroup>()
-  #lagging: LaggingReplicasByGroup = new Map()
+  readonly #lagging = new Map<LogId, readonly NodeId[]>()
+  /** The groups in which a follower lags or may begin to. It includes all those of `#lagging`. */
+  readonly #tracked = new Set<RaftGroup>()
+  /** True if `#lagging` has changed since it was last sent. */
+  #hasChanged = false
+  /** The number of checks that are running. */
+  #checks = 0
+  /** For each peer that has come up, how many of its returns the lag reports do not reflect yet. */
+  readonly #unreported = new Map<NodeId, number>()
   #watching: Timer | undefined
   #lagMsMax = 30_000
 
@@ -70,32 +78,64 @@ export class InSyncView {
     return this.inSync(id, replicas)
   }
 
+  /** Must be called whenever a leader's log or the progress of its followers changes. */
+  track(group: RaftGroup): void {
+    this.#tracked.add(group)
+  }
+
+  /** Called after the group was closed. */
+  forget(group: RaftGroup): void {
+    this.#tracked.delete(group)
+    this.#update(group.id, [])
+  }
+
   watch(): void {
     this.#watching = this.#options.timers.after(WATCH_MS, () => this.watch())
-    this.#broadcastChanges()
+    if (this.#checks === 0) this.#check(undefined)
   }
 
-  /** Sends the lagging followers to all peers if they have changed. Returns false if they have not. */
-  #broadcastChanges(): boolean {
-    const { groups, peers } = this.#options
-    const lagging = new Map<LogId, readonly NodeId[]>()
-    for (const group of groups.values()) {
-      if (group.raft.role !== 'leader') continue
-      const nodes = group.followers.lagging(this.#lagMsMax)
-      if (nodes.length > 0) lagging.set(group.id, nodes)
-    }
-    if (areLaggingReplicasEqual(lagging, this.#lagging)) return false
-    this.#lagging = lagging
-    for (const node of peers()) this.#sendLagging(node)
-    return true
+  /** Called when the peer comes up. It gets no report until `peerUp`, because it was not listed as lagging while it was down. */
+  peerReturning(peer: NodeId): void {
+    this.#unreported.set(peer, (this.#unreported.get(peer) ?? 0) + 1)
   }
 
-  /**
-   * Sends the lag report to a returning peer at once. The peer was not listed as lagging while it was down, and would otherwise
-   * consider itself in sync.
-   */
+  /** Whether the reports that this node has sent say where the peer lags. */
+  hasReportedOn(peer: NodeId): boolean {
+    return !this.#unreported.has(peer)
+  }
+
+  /** Sends the lag report to a returning peer at once, so that it does not consider itself in sync. Call it once all groups know. */
   peerUp(peer: NodeId): void {
-    if (!this.#broadcastChanges()) this.#sendLagging(peer)
+    this.#check(peer)
+  }
+
+  /** Updates the lagging followers, and sends them to all peers if they have changed, or else to `newcomer`. */
+  #check(newcomer: NodeId | undefined): void {
+    const visit = (group: RaftGroup): void => {
+      if (!this.#tracked.has(group)) return
+      this.#update(group.id, group.followers.lagging(this.#lagMsMax))
+      if (!group.followers.mayLag) this.#tracked.delete(group)
+    }
+    this.#checks++
+    forEachInTurns(this.#options, [...this.#tracked], visit, () => {
+      this.#checks--
+      const returns = newcomer === undefined ? 0 : (this.#unreported.get(newcomer) ?? 0)
+      if (returns > 1) this.#unreported.set(newcomer!, returns - 1)
+      else if (returns === 1) this.#unreported.delete(newcomer!)
+      const isDue = (peer: NodeId): boolean => (this.#hasChanged || peer === newcomer) && this.hasReportedOn(peer)
+      const recipients = this.#options.peers().filter(isDue)
+      this.#hasChanged = false
+      if (recipients.length > 0) this.#sendLagging(recipients)
+    })
+  }
+
+  #update(id: LogId, nodes: readonly NodeId[]): void {
+    const before = this.#lagging.get(id) ?? []
+    if (nodes.length === before.length && nodes.every((node, i) => node === before[i])) return
+    if (nodes.length === 0) this.#lagging.delete(id)
+    else this.#lagging.set(id, nodes)
+    this.#hasChanged = true
+    this.#options.onChanged(id)
   }
 
   peerDown(peer: NodeId): void {
@@ -111,10 +151,11 @@ export class InSyncView {
     this.#watching?.cancel()
   }
 
-  #sendLagging(to: NodeId): void {
+  #sendLagging(recipients: readonly NodeId[]): void {
     const writer = new Writer(64)
     writer.int8(FrameKind.LAGGING)
     encodeLaggingReplicas(writer, this.#lagging)
-    this.#options.send(to, writer.finish())
+    const frame = writer.finish()
+    for (const to of recipients) this.#options.send(to, frame)
   }
 }

@@ -8,13 +8,7 @@ import type { Position } from '../../base/position.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
-import {
-  decodeLaggingReplicas,
-  encodeLaggingReplicas,
-  FollowerLags,
-  areLaggingReplicasEqual,
-  type LaggingReplicasByGroup,
-} from './in-sync.ts'
+import { decodeLaggingReplicas, encodeLaggingReplicas, FollowerLags, type LaggingReplicasByGroup } from './in-sync.ts'
 
 const node = asNodeId(2)
 const at = (offset: number): Position => ({ epoch: asLeaderEpoch(1), offset: asOffset(offset) })
@@ -118,20 +112,8 @@ test('the list of lagging followers round-trips', () => {
     fc.property(groups, (lagging) => {
       const read = decodeLaggingReplicas(new Reader(bytesOf(lagging)))
       assert.deepEqual(read, lagging)
-      assert.equal(areLaggingReplicasEqual(read, lagging), true)
     }),
   )
-})
-
-test('two lists differ by a group, a node or an order', () => {
-  const list = (...entries: readonly [string, number[]][]): LaggingReplicasByGroup =>
-    new Map(entries.map(([group, nodes]) => [asLogId(group), nodes.map(asNodeId)]))
-  const one = list(['a', [1, 2]])
-  for (const other of [list(), list(['a', [1]]), list(['b', [1, 2]]), list(['a', [2, 1]])]) {
-    assert.equal(areLaggingReplicasEqual(one, other), false)
-    assert.equal(areLaggingReplicasEqual(other, one), false)
-  }
-  assert.equal(areLaggingReplicasEqual(one, list(['a', [1, 2]], ['b', []])), false)
 })
 
 test('arbitrary bytes are rejected, or decode to something no larger than they are', () => {

@@ -12,6 +12,7 @@ import { readGroupId } from '../group/group-id.ts'
 
 /** After an election, followers' progress is unknown, so reachable ones count as in sync for this long. */
 const GRACE_MS = 1_000
+const NO_NODES: readonly NodeId[] = []
 
 interface Lag {
   caughtUpMs: number
@@ -27,7 +28,7 @@ export class FollowerLags {
   readonly #sinceMs: number
   readonly #lags = new Map<NodeId, Lag>()
   /** Followers that have been down at some time since the election. They get no grace period. */
-  readonly #wereAway = new Set<NodeId>()
+  #wereAway: readonly NodeId[] = NO_NODES
 
   constructor(nowMs: number) {
     this.#sinceMs = nowMs
@@ -69,13 +70,13 @@ export class FollowerLags {
   /** Forgets the progress of an unreachable follower, because it may return with a shorter log. */
   down(node: NodeId): void {
     this.#lags.delete(node)
-    this.#wereAway.add(node)
+    if (!this.#wereAway.includes(node)) this.#wereAway = this.#wereAway.concat(node)
   }
 
   /** Whether the follower is in sync. `caughtUp` means that it has the whole log now. */
   inSync(node: NodeId, options: { caughtUp: boolean; nowMs: number; lagMsMax: number }): boolean {
     if (options.caughtUp) return true
-    if (options.nowMs - this.#sinceMs <= GRACE_MS && !this.#wereAway.has(node)) return true
+    if (options.nowMs - this.#sinceMs <= GRACE_MS && !this.#wereAway.includes(node)) return true
     const caughtUpMs = this.#lags.get(node)?.caughtUpMs ?? -Infinity
     return options.nowMs - caughtUpMs <= options.lagMsMax
   }
@@ -96,12 +97,6 @@ export function inSyncCountOf({ nodes, sets }: VoterSet, test: (node: NodeId) =>
 }
 
 export type LaggingReplicasByGroup = ReadonlyMap<LogId, readonly NodeId[]>
-
-export function areLaggingReplicasEqual(a: LaggingReplicasByGroup, b: LaggingReplicasByGroup): boolean {
-  if (a.size !== b.size) return false
-  for (const [group, nodes] of a) if (b.get(group)?.join() !== nodes.join()) return false
-  return true
-}
 
 /** Writes a u32 count, then for each group its id, a u16 count and the lagging nodes. */
 export function encodeLaggingReplicas(writer: Writer, lagging: LaggingReplicasByGroup): void {

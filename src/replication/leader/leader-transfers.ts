@@ -7,7 +7,8 @@ import { comparePositions } from '../../base/position.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import { FeatureLevel } from '../../base/format-level.ts'
-import { raceTimeout } from '../../env/retry.ts'
+import { raceTimeout, sleepFor } from '../../env/retry.ts'
+import { forEachInTurns, PASS_LIMITS } from '../../env/turns.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -51,6 +52,7 @@ export interface LeaderTransferContext {
   /** The timeout of a transfer. */
   readonly timing: Pick<RaftTiming, 'transferMs'>
   get(id: LogId): RaftGroup | undefined
+  /** Includes every group that this node leads. */
   groups(): Iterable<RaftGroup>
   leaderOf(id: LogId): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
   /** True if the node is up, and its disk is responsive and not full (law R8). */
@@ -62,7 +64,11 @@ export interface LeaderTransferContext {
 const WATCH_MS = 10
 /** A transfer target must have been fully caught up within this time, so that it can catch up again almost at once. */
 const BEHIND_MS_MAX = 1_000
-const CONCURRENT_TRANSFERS_MAX = 64
+export const TRANSFER_LIMITS = {
+  concurrent: 64,
+  /** Per call of `evacuate`. Each starts an election that bypasses the target's election queue. */
+  forced: 1_000,
+}
 /** A forced transfer interrupts the group even if it fails, so it is not repeated sooner than this. */
 const FORCE_INTERVAL_MS = 30_000
 
@@ -111,18 +117,25 @@ export class LeaderTransfers {
   }): Promise<void> {
     const { withinMs, allowed = () => true, fallback } = options
     const untilMs = this.#nowMs + withinMs
-    const queue = [...this.#node.groups()].values()
-    const moveEach = async (): Promise<void> => {
-      for (const group of queue) {
-        const to =
-          this.#nowMs < untilMs
-            ? (this.targetOf(group, allowed) ?? (fallback && this.targetOf(group, fallback)))
-            : undefined
-        if (to !== undefined) await this.#transferLocal(group.id, to)
+    const targetOf = (group: RaftGroup): NodeId | undefined =>
+      this.targetOf(group, allowed) ?? (fallback && this.targetOf(group, fallback))
+    const running = new Set<Promise<unknown>>()
+    const moveAll = async (): Promise<void> => {
+      let skipped = 0
+      for (const group of [...this.#node.groups()]) {
+        if (this.#nowMs >= untilMs) break
+        const to = targetOf(group)
+        if (to === undefined) {
+          if (++skipped % PASS_LIMITS.items === 0) await sleepFor(this.#node.timers, 0)
+          continue
+        }
+        const transfer = this.#transferLocal(group.id, to).finally(() => running.delete(transfer))
+        running.add(transfer)
+        if (running.size >= TRANSFER_LIMITS.concurrent) await Promise.race(running)
       }
+      await Promise.all(running)
     }
-    const moves = Array.from({ length: CONCURRENT_TRANSFERS_MAX }, moveEach)
-    await raceTimeout(this.#node.timers, Promise.all(moves), withinMs)
+    await raceTimeout(this.#node.timers, moveAll(), withinMs)
   }
 
   /**
@@ -132,7 +145,11 @@ export class LeaderTransfers {
   evacuate(options: { readonly isForced: boolean; readonly isDraining?: (node: NodeId) => boolean }): void {
     const { isForced, isDraining = () => false } = options
     const allowed = (node: NodeId): boolean => !this.#node.isDemoted(node)
-    if (isForced) for (const group of [...this.#node.groups()]) this.#forceIfStuck(group, allowed, isDraining)
+    let forced = 0
+    const force = (group: RaftGroup): void => {
+      if (forced < TRANSFER_LIMITS.forced && this.#forceIfStuck(group, allowed, isDraining)) forced++
+    }
+    if (isForced) forEachInTurns(this.#node, this.#node.groups(), force)
     void this.handOver({
       withinMs: this.#node.timing.transferMs,
       allowed: (node) => allowed(node) && !isDraining(node),
@@ -140,20 +157,21 @@ export class LeaderTransfers {
     })
   }
 
-  #forceIfStuck(group: RaftGroup, allowed: (node: NodeId) => boolean, isDraining: (node: NodeId) => boolean): void {
+  #forceIfStuck(group: RaftGroup, allowed: (node: NodeId) => boolean, isDraining: (node: NodeId) => boolean): boolean {
     const { role, followers, voters } = group.raft
-    if (role !== 'leader' || this.#nowMs - (this.#forcedMs.get(group) ?? -Infinity) < FORCE_INTERVAL_MS) return
-    if (!this.#declined.has(group) && this.targetOf(group, allowed) !== undefined) return
+    if (role !== 'leader' || this.#nowMs - (this.#forcedMs.get(group) ?? -Infinity) < FORCE_INTERVAL_MS) return false
+    if (!this.#declined.has(group) && this.targetOf(group, allowed) !== undefined) return false
     const able = [...followers].filter(
       ([node, { answered, suspect }]) =>
         voters.has(node) && answered && !suspect && allowed(node) && this.#node.isLeaderEligible(node),
     )
     // This replica's log is the longest, so it refuses its vote. The others must be a majority without it.
-    if (!voters.hasQuorum((voter) => able.some(([node]) => node === voter))) return
+    if (!voters.hasQuorum((voter) => able.some(([node]) => node === voter))) return false
     able.sort(([a], [b]) => Number(isDraining(a)) - Number(isDraining(b)))
     const [to] = able.reduce((best, one) => (comparePositions(one[1].match, best[1].match) > 0 ? one : best))
     this.#forcedMs.set(group, this.#nowMs)
     group.transfer(to, true)
+    return true
   }
 
   /** Starts a transfer of one group's leadership if there is a target, without waiting for the outcome. */

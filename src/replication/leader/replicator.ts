@@ -1,7 +1,7 @@
 // The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a bounded window of
 // them in flight. Live batches come from memory in the same event loop turn; a follower that is behind is fed from disk.
 
-import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
+import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { NextInstallSnapshot, NextReplicationMessage } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
@@ -40,21 +40,24 @@ export interface ReplicatorOptions {
   readonly again: () => void
   /** Schedules a delayed `tellCommit`. If undefined, each commit is sent to the followers at once. */
   readonly commitWaits: (() => void) | undefined
+  /** Schedules `pump` for when a full lane has room again. */
+  readonly awaitDrain: () => void
   readonly defer: (to: NodeId) => void
   readonly snapshotWanted: () => boolean
 }
 
+/** Lives for one leadership. */
 export class Replicator {
+  readonly catchUp: GroupCatchUp
+  readonly #options: ReplicatorOptions
   readonly #node: RaftGroupServices
   readonly #group: LogId
   readonly #stored: StoredLog
   readonly #raft: Raft<WireBatch>
   readonly #sender: GroupSender
-  readonly #catchUp: GroupCatchUp
   readonly #schedulePump: () => void
   readonly #commitWaits: (() => void) | undefined
-  readonly #defer: (to: NodeId) => void
-  readonly #installs: SnapshotSender
+  #snapshotSender: SnapshotSender | undefined
   readonly #peers = new Map<NodeId, Peer>()
   /**
    * The frames built during the current `pump`. Followers can share them, because the log and the commit do not change during that
@@ -62,19 +65,22 @@ export class Replicator {
    */
   readonly #frames: AppendFrame[] = []
   #fresh: UnsentBatches | undefined
-  #promptEpoch: LeaderEpoch | undefined
+  #sendsCommitsPromptly = false
 
   constructor(options: ReplicatorOptions) {
+    this.#options = options
     this.#node = options.node
     this.#group = options.group
     this.#stored = options.stored
     this.#raft = options.raft
     this.#sender = options.sender
-    this.#catchUp = options.catchUp
+    this.catchUp = options.catchUp
     this.#schedulePump = options.again
     this.#commitWaits = options.commitWaits
-    this.#defer = options.defer
-    this.#installs = new SnapshotSender({ ...options, ready: options.again })
+  }
+
+  get #installs(): SnapshotSender {
+    return (this.#snapshotSender ??= new SnapshotSender({ ...this.#options, ready: this.#schedulePump }))
   }
 
   /** Keeps the batches that the leader has just appended until the next `pump`, so that they can be sent without reading the log. */
@@ -100,13 +106,13 @@ export class Replicator {
 
   /** Sends each commit at once for the rest of this leader epoch, because consumers fetch from followers. */
   sendCommitsPromptly(): void {
-    if (this.#promptEpoch === this.#raft.term) return
-    this.#promptEpoch = this.#raft.term
+    if (this.#sendsCommitsPromptly) return
+    this.#sendsCommitsPromptly = true
     this.#schedulePump()
   }
 
   get #commitDelay(): (() => void) | undefined {
-    return this.#promptEpoch === this.#raft.term ? undefined : this.#commitWaits
+    return this.#sendsCommitsPromptly ? undefined : this.#commitWaits
   }
 
   tellCommit(): void {
@@ -121,21 +127,22 @@ export class Replicator {
 
   acknowledged(node: NodeId, durable: Position): void {
     const throttledBytes = this.#peers.get(node)?.window.acknowledge(durable) ?? 0
-    if (throttledBytes > 0) this.#catchUp.acknowledged(node, throttledBytes)
+    if (throttledBytes > 0) this.catchUp.acknowledged(node, throttledBytes)
   }
 
   /** Forgets the appends and installs in flight to the node, because they will never be acknowledged. */
   forget(node: NodeId): void {
     this.#peers.get(node)?.window.clear()
     this.#peers.delete(node)
-    this.#installs.forget(node)
+    this.#snapshotSender?.forget(node)
   }
 
   forgetAll(): void {
     for (const peer of this.#peers.values()) peer.window.clear()
     this.#fresh = undefined
     this.#peers.clear()
-    this.#installs.forgetAll()
+    this.#snapshotSender?.forgetAll()
+    this.catchUp.forgetAll()
   }
 
   /** Sends this replica's snapshot to a follower that lost its own. The follower keeps its log. */
@@ -180,7 +187,7 @@ export class Replicator {
 
   /** Sends one append if the throttle allows it. Returns false if nothing more should be sent to this follower for now. */
   #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
-    const sides = plan.from < plan.below ? this.#catchUp.throttleOf(node, plan.from) : undefined
+    const sides = plan.from < plan.below ? this.catchUp.throttleOf(node, plan.from) : undefined
     if (sides === undefined) {
       return !this.#sendBatched(node, peer, plan) && this.#readAndSend(node, peer, plan, undefined)
     }
@@ -207,6 +214,12 @@ export class Replicator {
     if (made !== undefined) return this.#sendAppend(node, made, permit)
     const { from, below } = plan
     if (from === below) return this.#sendAppend(node, this.#frameOf(plan, undefined), permit)
+    // Thousands of groups may wait for one lane, and each would otherwise read its records again whenever the lane drains.
+    if (!this.#node.hasRoom(node)) {
+      permit?.release()
+      this.#options.awaitDrain()
+      return false
+    }
     const maxBytes = permit?.maxBytes ?? MESSAGE_BYTES_MAX
     const read = () => this.#stored.read({ from, below, maxBytes })
     let bytes: LogReadResult | Promise<LogReadResult>
@@ -256,7 +269,7 @@ export class Replicator {
     // The records were deleted during the read. Schedule another `pump`, which will send the follower a snapshot install instead.
     if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#schedulePump()
     // If the disk has failed only this read, storage reports no damage, and nothing else would resume the follower.
-    if (error instanceof UnreadableError) this.#defer(node)
+    if (error instanceof UnreadableError) this.#options.defer(node)
   }
 
   /** Builds an append frame, and keeps it for other followers until the current `pump` ends. */
@@ -275,7 +288,8 @@ export class Replicator {
     const isReadable = frame.isReadableBy(node)
     if (!isReadable || !frame.sendTo(node)) {
       permit?.release()
-      if (!isReadable) this.#defer(node)
+      if (isReadable) this.#options.awaitDrain()
+      else this.#options.defer(node)
       return false
     }
     const { upTo, bytes } = frame
@@ -287,7 +301,7 @@ export class Replicator {
 
   #sendInstall(node: NodeId, plan: NextInstallSnapshot): boolean {
     if (!this.#installs.isReadable(node, plan)) {
-      this.#defer(node)
+      this.#options.defer(node)
       return false
     }
     if (!this.#installs.send(node, plan)) return false
@@ -299,7 +313,7 @@ export class Replicator {
   }
 
   #next(node: NodeId): NextReplicationMessage | undefined {
-    const local = this.#catchUp.bytesFor(node)
+    const local = this.catchUp.bytesFor(node)
     return local === undefined ? undefined : this.#raft.nextFor(node, local)
   }
 

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS } from '../../base/format-level.ts'
+import { VoterSet } from '../../base/voter-set.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
@@ -88,9 +89,9 @@ export class RaftGroupHarness {
     this.group = new RaftGroup({
       node: this.#node(tell),
       stored: this.log,
-      descriptor: {
-        voters: Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: `d${i + 1}` })),
-      },
+      initialVoters: new VoterSet(
+        Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: `d${i + 1}` })),
+      ),
       commitMayWait: options.commitMayWait ?? false,
       listenerOf: (group) => this.#listener(group, tell),
     })
@@ -221,11 +222,16 @@ export class RaftGroupHarness {
       store: { admits: (bytes, priority) => this.admits(bytes, priority), level: this.level, directoryId: 'd1' },
       throttle: this.throttle,
       remoteStarts: { ask: (_, __, range) => this.remoteStart(range) },
-      established: () => {},
+      roleChanged: () => {},
+      preVoteReceived: () => {},
+      hasRoom: () => true,
+      peerEventCount: 0,
+      deliverPeerEvents: () => {},
+      awaitDrain: () => tell('awaits drain'),
       raiseLevel: (level) => tell(`raise level to ${level}`),
       knowsLevel: (node, level) => level <= (this.knows.get(node) ?? SUPPORTED_FEATURE_LEVELS.max),
       clock: { nowMs: () => this.nowMs, monotonicMs: () => this.nowMs },
-      random: { float: () => 0.5, below: () => 0, bytes: (count) => new Uint8Array(count) },
+      jitter: () => 0.5,
       timing: DEFAULT_TIMING,
       diskReads: new CatchUpReadScheduler(),
       installs: this.installs,

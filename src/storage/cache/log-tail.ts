@@ -2,6 +2,7 @@
 // that network buffers can be freed early and many small batches share one allocation. Bytes in a chunk never change.
 
 import { asOffset, type Offset } from '../../base/brand.ts'
+import { pushTightly } from '../../base/push-tightly.ts'
 import {
   baseOffsetAt,
   batchBytesAt,
@@ -79,9 +80,9 @@ export class LogTail {
   }
 
   #addChunk(base: Offset, place: Pick<TailChunk, 'memory' | 'isPooled'>): TailChunk {
-    const chunk = new TailChunk(base, place, this.#evictTo)
+    const chunk = new TailChunk(base, place, this)
     this.#cache.hold(chunk)
-    this.#chunks.push(chunk)
+    this.#chunks = pushTightly(this.#chunks, chunk)
     return chunk
   }
 
@@ -146,12 +147,12 @@ export class LogTail {
         return
       }
       this.#cache.drop(chunk)
-      this.#evictTo(chunk)
+      this.evictTo(chunk)
     }
   }
 
   /** Removes the chunks up to and including the evicted `chunk`. */
-  readonly #evictTo = (chunk: TailChunk): void => {
+  evictTo(chunk: TailChunk): void {
     while (this.#from < this.#chunks.length && this.#chunks[this.#from]!.end <= chunk.end) {
       this.#chunks[this.#from++] = undefined
     }

@@ -20,6 +20,11 @@ export const SHARED_CHUNK_BYTES_MAX = 64 * 1024
 const POOLED_BYTES_MAX = { small: 16 * 1024 * 1024, large: 64 * 1024 * 1024 }
 const NO_BYTES = new Uint8Array(0)
 
+export interface TailChunkOwner {
+  /** Called when the cache has evicted the chunk. */
+  evictTo(chunk: TailChunk): void
+}
+
 /** Consecutive whole batches of one log, in one buffer. */
 export class TailChunk {
   base: Offset
@@ -38,19 +43,15 @@ export class TailChunk {
   isPooled: boolean
   /** The number of reads that have not released the chunk. */
   readers = 0
-  readonly onEvicted: (chunk: TailChunk) => void
+  readonly owner: TailChunkOwner
 
-  constructor(
-    base: Offset,
-    place: { readonly memory: Uint8Array; readonly isPooled: boolean },
-    onEvicted: (chunk: TailChunk) => void,
-  ) {
+  constructor(base: Offset, place: { readonly memory: Uint8Array; readonly isPooled: boolean }, owner: TailChunkOwner) {
     this.base = base
     this.end = base
     this.memory = place.memory
     this.costBytes = place.memory.length + CHUNK_OVERHEAD_BYTES
     this.isPooled = place.isPooled
-    this.onEvicted = onEvicted
+    this.owner = owner
   }
 }
 
@@ -149,7 +150,7 @@ export class TailCache {
       this.#clean[this.#cleanFrom++] = undefined
       if (chunk.state !== 'clean') continue
       this.#remove(chunk)
-      chunk.onEvicted(chunk)
+      chunk.owner.evictTo(chunk)
     }
     if (this.#cleanFrom > 1024 && this.#cleanFrom * 2 > this.#clean.length) {
       this.#clean = this.#clean.slice(this.#cleanFrom)

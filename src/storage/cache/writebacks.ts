@@ -25,13 +25,19 @@ const ROUND_SHARE = 1 / 32
  * disk at once.
  */
 const IDLE_WRITEBACKS_MAX = 64
+/** How many logs with a tail are compared at a time. With more, they take turns. */
+const CANDIDATES_MAX = 2_048
+/**
+ * With more logs than that, an idle tail below this size stays in the journal. Writing them all back would take hours of fsyncs, which
+ * delay the busy logs, and would free little.
+ */
+const IDLE_TAIL_BYTES_MIN = 8 * 1024
 
 export interface WritebackSchedulerDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
   readonly options: StoreOptions
   readonly slots: Pick<JournalSlots, 'bytesSince'>
   readonly files: LogFiles
   readonly space: DiskSpaceManager
-  readonly logs: () => Iterable<Log>
   /** Resumes the appends that `holdsBackAppends` delayed. */
   readonly resumeAppends: () => void
   readonly onError: (error: unknown) => void
@@ -39,6 +45,8 @@ export interface WritebackSchedulerDeps extends Pick<StoreEnv, 'clock' | 'timers
 
 export class WritebackScheduler {
   readonly #deps: WritebackSchedulerDeps
+  /** Includes every log that has a tail, those that were compared least recently first. */
+  readonly #dirty = new Set<Log>()
   readonly #queued = new Set<Log>()
   /** Logs that keep a journal file from being recycled, each with the callback to run after its writeback. */
   readonly #awaited = new Map<Log, () => void>()
@@ -52,9 +60,20 @@ export class WritebackScheduler {
     this.#deps = deps
   }
 
+  /** Starts tracking a recovered log. */
+  adopt(log: Log): void {
+    if (log.state.tailBytes > 0) this.#dirty.add(log)
+  }
+
+  /** Called when the log is dropped. */
+  forget(log: Log): void {
+    this.#dirty.delete(log)
+  }
+
   /** Called after each group commit, to queue the writebacks that are due. */
   committed(commits: readonly CommitGroupLogChanges[]): void {
-    for (const { log } of commits) {
+    for (const { log, onlyExtendsTail } of commits) {
+      if (!onlyExtendsTail && !log.lifecycle.isDropped) this.adopt(log)
       // `tailBytes` does not shrink until a writeback ends, so check `canWriteBack` to avoid queuing the log again meanwhile.
       const isDue = log.state.tailBytes >= this.#tailBytesMax(log)
       if (isDue && this.#deps.files.canWriteBack(log)) this.#queued.add(log)
@@ -124,11 +143,11 @@ export class WritebackScheduler {
     this.#idleTimer?.cancel()
     for (const log of this.#awaited.keys()) this.#notify(log)
     await files.idle()
-    const logs = [...this.#deps.logs()].filter((log) => files.canWriteBack(log)).values()
+    const logs = [...this.#dirty].values()
     const worker = async (): Promise<void> => {
       for (const log of logs) {
         if (clock.monotonicMs() >= untilMs) return
-        await files.writeBack(log)
+        if (files.canWriteBack(log)) await files.writeBack(log)
       }
     }
     await Promise.all(Array.from({ length: WRITEBACKS_AT_ONCE }, worker))
@@ -174,16 +193,30 @@ export class WritebackScheduler {
   }
 
   #queueRound(): void {
-    const { space, files, logs } = this.#deps
+    const { space, files } = this.#deps
     let bytes = space.dirtyBytes - this.#runningBytes
     if (bytes <= space.dirtyBytesMax * START_SHARE) return
     // Skip logs that are already being written back. They would take the place of other candidates, and then be written again for
     // only a few new bytes.
-    for (const log of this.#ranked([...logs()].filter((each) => files.canWriteBack(each)))) {
+    for (const log of this.#ranked(this.#nextCandidates().filter((each) => files.canWriteBack(each)))) {
       if (bytes <= this.#targetBytes) return
       bytes -= memoryOf(log)
       this.#queued.add(log)
     }
+  }
+
+  #nextCandidates(): Log[] {
+    const candidates: Log[] = []
+    for (const log of this.#dirty) {
+      if (log.state.tailBytes === 0) this.#dirty.delete(log)
+      else if (candidates.push(log) === CANDIDATES_MAX) break
+    }
+    if (candidates.length === this.#dirty.size) return candidates
+    for (const log of candidates) {
+      this.#dirty.delete(log)
+      this.#dirty.add(log)
+    }
+    return candidates
   }
 
   /**
@@ -207,15 +240,19 @@ export class WritebackScheduler {
   }
 
   #writeBackIdle(): void {
-    const { clock, options, logs } = this.#deps
+    const { clock, options } = this.#deps
     const nowMs = clock.monotonicMs()
-    const dirty = [...logs()].filter((log) => log.state.tailBytes > 0)
+    const dirty = this.#nextCandidates()
     // Add the interval to the commit time, as the timer does. Subtracting it from the current time could round differently and delay
     // the writeback by a whole interval.
-    const idle = dirty.filter((log) => log.durableState.lastCommitMs + options.idleWritebackMs <= nowMs)
+    const bytesMin = this.#dirty.size > CANDIDATES_MAX ? IDLE_TAIL_BYTES_MIN : 0
+    const idle = dirty.filter(
+      ({ state, durableState }) =>
+        state.tailBytes >= bytesMin && durableState.lastCommitMs + options.idleWritebackMs <= nowMs,
+    )
     const chosen = this.#ranked(idle).slice(0, IDLE_WRITEBACKS_MAX)
     for (const log of chosen) this.#queued.add(log)
-    if (chosen.length < dirty.length) this.#armIdleTimer()
+    if (chosen.length < this.#dirty.size) this.#armIdleTimer()
     this.start()
   }
 }

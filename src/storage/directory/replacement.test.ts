@@ -8,6 +8,7 @@ import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { LOG_DESCRIPTOR_BYTES_MAX, StoreError, type StoredLog } from '../store.ts'
+import { GROUP_LIMITS } from '../journal/committer.ts'
 import { SMALL_LOG_CONFIG, SMALL_STORE_OPTIONS, testBatch } from '../testing/batches.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 
@@ -298,7 +299,7 @@ test('the suspect flag is durable with the hard state', async () => {
 test('all flushes requested in one event loop turn share one frame', async () => {
   const world = new StoreTestMachine()
   const store = await world.open({ journalFileBytes: 1 << 20, journalFirstFileBytes: 1 << 20 })
-  const logs = Array.from({ length: 2000 }, (_, i) =>
+  const logs = Array.from({ length: GROUP_LIMITS.logs }, (_, i) =>
     store.create(asLogId(`log-${i}`), { directory: 'log', config: SMALL_LOG_CONFIG }),
   )
   await world.do(store.flush())

@@ -14,24 +14,26 @@ export interface TxnIndexFilesOptions {
   readonly disk: Disk
   readonly logger: Logger
   readonly host: Pick<Host, 'fatal'>
-  readonly directory: string
-  /** Makes sure that the log's folder exists. */
-  readonly ready: () => Promise<void>
-  /** False if no earlier process can have left a checkpoint. */
-  readonly mayExist: boolean
+  /** Makes sure that a log's folder exists. */
+  readonly ready: (directory: string) => Promise<void>
 }
+
+const NOTHING_QUEUED = Promise.resolve()
 
 export class TxnIndexFiles implements TxnIndexStore {
   readonly #options: TxnIndexFilesOptions
+  readonly #directory: string
   #generation = 0
   #mayExist: boolean
   #discarding = 0
   /** Operations run one at a time, in order. */
-  #last: Promise<unknown> = Promise.resolve()
+  #last: Promise<unknown> = NOTHING_QUEUED
 
-  constructor(options: TxnIndexFilesOptions) {
+  /** `mayExist` is false if no earlier process can have left a checkpoint. */
+  constructor(options: TxnIndexFilesOptions, directory: string, mayExist: boolean) {
     this.#options = options
-    this.#mayExist = options.mayExist
+    this.#directory = directory
+    this.#mayExist = mayExist
   }
 
   get generation(): number {
@@ -61,7 +63,8 @@ export class TxnIndexFiles implements TxnIndexStore {
     if (!this.#mayExist && !this.isDiscarding) return Promise.resolve()
     this.#mayExist = false
     this.#discarding++
-    const { disk, directory, host } = this.#options
+    const { disk, host } = this.#options
+    const directory = this.#directory
     return this.#enqueue(async () => {
       try {
         await unlinkIfExists(disk, `${directory}/${TXNINDEX_CHECKPOINT}`)
@@ -85,7 +88,8 @@ export class TxnIndexFiles implements TxnIndexStore {
   }
 
   async #read(name: string): Promise<Uint8Array | undefined> {
-    const { disk, directory, logger } = this.#options
+    const { disk, logger } = this.#options
+    const directory = this.#directory
     try {
       return await readFileIfExists(disk, `${directory}/${name}`)
     } catch (error) {
@@ -98,9 +102,10 @@ export class TxnIndexFiles implements TxnIndexStore {
 
   async #write({ generation, changed, kept, checkpoint }: TxnIndexUpdate): Promise<boolean> {
     if (generation !== this.#generation) return false
-    const { disk, directory, logger, ready } = this.#options
+    const { disk, logger, ready } = this.#options
+    const directory = this.#directory
     try {
-      await ready()
+      await ready(directory)
       for (const { base, bytes } of changed) {
         await writeFileAtomically(disk, directory, txnIndexName(base), bytes)
       }

@@ -60,56 +60,95 @@ export interface Checkpoint {
   readonly state: JournaledNodeState
 }
 
-/** The lowest version that can hold the state. */
-function versionOf({ logs, tombstones }: JournaledNodeState): number {
-  let version = tombstones.size > 0 ? VERSION : PLAIN_VERSION
-  for (const log of logs.values()) {
-    if (log.voters !== undefined || log.hardState.floor !== undefined) return VERSION
-    if (log.beginsInside) version = Math.max(version, RELEASED_VERSION)
+/** The lowest version that can hold a set of logs, and their estimated size. */
+export class CheckpointLayout {
+  #version = PLAIN_VERSION
+  #bytes = LOG_BYTES_ESTIMATE
+
+  get version(): number {
+    return this.#version
   }
-  return version
+
+  /** Lets the buffer be allocated once. A checkpoint can be megabytes, and growing the buffer would create a lot of garbage. */
+  get bytes(): number {
+    return this.#bytes
+  }
+
+  add(log: JournaledLogState): void {
+    this.require(log)
+    this.#bytes += LOG_BYTES_ESTIMATE + (log.tail.length + log.segments.length) * PIECE_BYTES
+  }
+
+  /** Raises the version to what the log needs. */
+  require(log: JournaledLogState): void {
+    if (log.voters !== undefined || log.hardState.floor !== undefined) this.#version = VERSION
+    else if (log.beginsInside) this.#version = Math.max(this.#version, RELEASED_VERSION)
+  }
+
+  requireTombstones(): void {
+    this.#version = VERSION
+  }
 }
 
+/** Encodes a checkpoint log by log. The constructor takes everything else from the state. */
+export class CheckpointEncoder {
+  readonly version: number
+  readonly #body: ByteWriter
+  readonly #tombstones: JournaledNodeState['tombstones']
+  #logsLeft: number
+
+  constructor({ cursor, state }: Checkpoint, layout: CheckpointLayout) {
+    if (state.tombstones.size > 0) layout.requireTombstones()
+    const body = new ByteWriter(layout.bytes)
+    this.version = layout.version
+    this.#body = body
+    this.#tombstones = new Map(state.tombstones)
+    this.#logsLeft = state.logs.size
+    // Reserve space for the header, which is filled in last.
+    body.bytes(new Uint8Array(CHECKPOINT_HEADER_BYTES))
+    body.u32(cursor.generation.number)
+    body.u32(cursor.generation.salt)
+    body.i64(cursor.nextLsn)
+    body.u32(cursor.previousCrc)
+    body.i64(cursor.sequence)
+    body.i64(cursor.position)
+    body.i64(state.nextIncarnation)
+    body.u32(state.logs.size)
+  }
+
+  add(log: JournaledLogState): void {
+    this.#logsLeft--
+    encodeLog(this.#body, log, this.version)
+  }
+
+  finish(): Uint8Array {
+    assert(this.#logsLeft === 0, 'a checkpoint holds each log once')
+    const body = this.#body
+    if (this.version >= 4) body.u32(this.#tombstones.size)
+    for (const [id, tombstone] of this.#tombstones) {
+      body.string(id)
+      encodeHardState(body, tombstone)
+    }
+    const bytes = body.view()
+    const head = new ByteWriter(CHECKPOINT_HEADER_BYTES)
+    head.u32(MAGIC)
+    head.u16(this.version)
+    head.u16(0)
+    head.u32(bytes.length - CHECKPOINT_HEADER_BYTES)
+    head.u32(crc32c(bytes.subarray(CHECKPOINT_HEADER_BYTES)))
+    bytes.set(head.view())
+    return bytes
+  }
+}
+
+/** Encodes the state in one go, in the lowest version that can hold it. */
 export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
-  const { cursor, state } = checkpoint
-  const body = new ByteWriter(estimatedBytes(state))
-  // Reserve space for the header, which is filled in last.
-  body.bytes(new Uint8Array(CHECKPOINT_HEADER_BYTES))
-  const version = versionOf(state)
-  body.u32(cursor.generation.number)
-  body.u32(cursor.generation.salt)
-  body.i64(cursor.nextLsn)
-  body.u32(cursor.previousCrc)
-  body.i64(cursor.sequence)
-  body.i64(cursor.position)
-  body.i64(state.nextIncarnation)
-  body.u32(state.logs.size)
-  for (const log of state.logs.values()) encodeLog(body, log, version)
-  if (version >= 4) body.u32(state.tombstones.size)
-  for (const [id, tombstone] of state.tombstones) {
-    body.string(id)
-    encodeHardState(body, tombstone)
-  }
-  const bytes = body.view()
-  const head = new ByteWriter(CHECKPOINT_HEADER_BYTES)
-  head.u32(MAGIC)
-  head.u16(version)
-  head.u16(0)
-  head.u32(bytes.length - CHECKPOINT_HEADER_BYTES)
-  head.u32(crc32c(bytes.subarray(CHECKPOINT_HEADER_BYTES)))
-  bytes.set(head.view())
-  return bytes
-}
-
-/**
- * Estimates the encoded size so that the buffer is allocated once. A checkpoint can be megabytes, and growing the buffer would create
- * a lot of garbage.
- */
-function estimatedBytes({ logs }: JournaledNodeState): number {
-  let bytes = LOG_BYTES_ESTIMATE
-  for (const { tail, segments } of logs.values())
-    bytes += LOG_BYTES_ESTIMATE + (tail.length + segments.length) * PIECE_BYTES
-  return bytes
+  const { logs } = checkpoint.state
+  const layout = new CheckpointLayout()
+  for (const log of logs.values()) layout.add(log)
+  const encoder = new CheckpointEncoder(checkpoint, layout)
+  for (const log of logs.values()) encoder.add(log)
+  return encoder.finish()
 }
 
 /** Returns what the header of a checkpoint that this build wrote says of its body, or undefined if the header is damaged. */

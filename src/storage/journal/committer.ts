@@ -25,6 +25,9 @@ import type { JournaledNodeState } from './node-state.ts'
 import { tailAppendBytes } from '../cache/tail-append.ts'
 import { crcOfBatches } from '../segments/segment-writer.ts'
 
+/** Bounds the event loop turns that gather a group and report it as durable. */
+export const GROUP_LIMITS = { logs: 1_000 }
+
 /** The committer's callbacks into the rest of the store, including everything that touches segment files. */
 export interface JournalCommitterHooks {
   /** Writes the log's journaled tail and these appends directly to segments. */
@@ -39,6 +42,8 @@ export interface JournalCommitterHooks {
   filesMayFollow(log: Log): void
   /** Whether producers' appends must wait for memory. `retryStalled` ends the wait. */
   holdsBackAppends(): boolean
+  /** Called for each `wake`. */
+  woken(log: Log): void
   /** After each group. */
   committed(commits: readonly CommitGroupLogChanges[]): void
 }
@@ -82,6 +87,7 @@ export class JournalCommitter {
   }
 
   wake(log: Log): void {
+    this.#hooks.woken(log)
     if (log.queue.schedule()) this.#ready.push(log)
     if (this.#running || this.#scheduled) return
     this.#scheduled = true
@@ -119,9 +125,10 @@ export class JournalCommitter {
     const group = new CommitGroup(this.#writer.frame(), this.#state)
     const isHeldBack = this.#hooks.holdsBackAppends()
     const logs = this.#ready
-    this.#ready = []
+    this.#ready = logs.length > GROUP_LIMITS.logs ? logs.splice(GROUP_LIMITS.logs) : []
     for (const log of logs) {
       log.queue.unschedule()
+      this.#state.beforeChange(log.state)
       if (this.#takeExtents(group, log) && this.#takeCopies(group, log)) {
         const moved = log.queue.finishMove()
         if (moved !== undefined) group.markers.push(...moved)

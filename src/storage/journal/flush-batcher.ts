@@ -1,15 +1,22 @@
-// Waits until all accepted changes are durable. Callers in the same event loop turn share one pass over the logs, because otherwise a
-// thousand logs that open together would each scan all the others.
+// Waits until all accepted changes are durable. It looks only at the logs that have changed since an earlier flush found them settled,
+// and callers in the same event loop turn share one pass over those.
 
 import type { Log } from '../log/log.ts'
 
 export class FlushBatcher {
-  readonly #logs: () => Iterable<Log>
+  /** Includes every log that is `unsettled`. */
+  readonly #changed = new Set<Log>()
   /** The next pass, which has not started yet. */
   #next: Promise<void> | undefined
 
-  constructor(logs: () => Iterable<Log>) {
-    this.#logs = logs
+  /** Must be called whenever the log has something new for the journal. */
+  changed(log: Log): void {
+    this.#changed.add(log)
+  }
+
+  /** Called once the log's drop is durable. */
+  forget(log: Log): void {
+    if (!log.unsettled) this.#changed.delete(log)
   }
 
   flush(): Promise<void> {
@@ -22,8 +29,9 @@ export class FlushBatcher {
 
   async #all(): Promise<void> {
     const waiting: Promise<void>[] = []
-    for (const log of this.#logs()) {
+    for (const log of this.#changed) {
       if (log.unsettled) waiting.push(log.settled())
+      else this.#changed.delete(log)
     }
     await Promise.all(waiting)
   }

@@ -50,7 +50,8 @@ export class JournaledLogState {
   /** The name of the log's folder. Only recovery changes it, and only if the folder cannot exist. */
   directory: string
   config: LogConfig
-  readonly descriptor: Uint8Array
+  /** Its bytes never change, so logs with equal descriptors may share one. */
+  descriptor: Uint8Array
   hardState: StoredHardState = { term: 0, votedFor: undefined, suspect: false }
   logStart = asOffset(0)
   /** Data below this offset is only in tiered storage. It may fall inside the first segment, whose earlier bytes are then ignored. */

@@ -3,7 +3,9 @@
 import type { Disk } from '../../env/disk.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import { sleepFor } from '../../env/retry.ts'
-import { encodeCheckpoint, writeCheckpoint } from './checkpoint.ts'
+import { filterInTurns } from '../../env/turns.ts'
+import { writeCheckpoint } from './checkpoint.ts'
+import { captureCheckpoint } from './checkpoint-capture.ts'
 import type { CommitGroupLogChanges } from './commit-group.ts'
 import type { JournalCommitter } from './committer.ts'
 import { isDiskError } from '../files.ts'
@@ -20,6 +22,10 @@ import type { WritebackScheduler } from '../cache/writebacks.ts'
 
 /** The pause after each MiB of a new journal file that is not needed yet. */
 const FILL_PAUSE_MS = 50
+/** A large checkpoint is written less often, so that it adds at most this share to the journal's writes. */
+const CHECKPOINT_SHARE_MAX = 1 / 4
+/** How many logs copy their tails forward at a time. Appends share the group commits with those copies. */
+export const RECYCLE_LIMITS = { logs: 250 }
 
 export class JournalMaintenance {
   readonly #deps: JournalMaintenanceDeps
@@ -32,6 +38,7 @@ export class JournalMaintenance {
   #wantedBytes = 0
   /** The value of `slots.filledBytes` when the last checkpoint started. */
   #checkpointedBytes = 0
+  #lastCheckpointBytes = 0
   #isRecycling = false
   #stopped = false
   #closed = false
@@ -88,7 +95,8 @@ export class JournalMaintenance {
   #isCheckpointDue(): boolean {
     const { slots, options } = this.#deps
     if (this.#stopped || this.#freeingSpace !== undefined || this.#checkpointing !== undefined) return false
-    return slots.filledBytes - this.#checkpointedBytes >= options.journalFileBytes
+    const intervalBytes = Math.max(options.journalFileBytes, this.#lastCheckpointBytes / CHECKPOINT_SHARE_MAX)
+    return slots.filledBytes - this.#checkpointedBytes >= intervalBytes
   }
 
   /** Starts a checkpoint write. If `isNeeded` and the disk is full, spare journal files are deleted to make space for the checkpoint. */
@@ -235,21 +243,19 @@ export class JournalMaintenance {
     const old = slots.live.slice(0, -1)
     const upTo = old[Math.max(0, Math.ceil(old.length / 2) - 1)]?.sequence
     if (upTo !== undefined) {
-      const holders: Log[] = []
-      for (const log of this.#deps.logs()) {
-        if (log.state.tail.some((piece) => piece.sequence <= upTo)) {
-          holders.push(log)
-        }
-      }
+      const isHolder = (log: Log): boolean => log.state.tail.some((piece) => piece.sequence <= upTo)
+      const holders = await filterInTurns(this.#deps, this.#deps.logs(), isHolder)
       // Write long tails back to their segments, and copy short ones forward in the journal. Wait only for these logs, because under
       // load some other writeback is always running.
-      const long: Log[] = []
-      for (const log of holders) {
-        if (log.state.tailBytes > options.copyForwardBytesMax) long.push(log)
-        else log.queue.requestCopies(upTo)
+      const long = new Set(holders.filter((log) => log.state.tailBytes > options.copyForwardBytesMax))
+      const move = (log: Log): Promise<void> => {
+        if (!long.has(log) && !log.lifecycle.isDropped) log.queue.requestCopies(upTo)
+        return this.#moved(log)
       }
-      await this.#deps.writebacks.flush(long)
-      await Promise.all(holders.map((log) => this.#moved(log)))
+      await this.#deps.writebacks.flush([...long])
+      for (let at = 0; at < holders.length; at += RECYCLE_LIMITS.logs) {
+        await Promise.all(holders.slice(at, at + RECYCLE_LIMITS.logs).map(move))
+      }
     }
     await this.checkpoint()
   }
@@ -265,10 +271,9 @@ export class JournalMaintenance {
   async #writeCheckpoint(isNeeded: boolean): Promise<boolean> {
     const { disk, options, writer, slots, state, space } = this.#deps
     for (;;) {
-      const cursor = writer.cursor()
       this.#checkpointedBytes = slots.filledBytes
-      const bytes = encodeCheckpoint({ cursor, state })
-      const needed = state.neededSequences()
+      const { cursor, bytes, needed } = await captureCheckpoint(this.#deps, state, () => writer.cursor())
+      this.#lastCheckpointBytes = bytes.length
       try {
         await writeCheckpoint(disk, options.directory, bytes, () => writer.whenDurable(cursor.nextLsn - 1))
       } catch (error) {

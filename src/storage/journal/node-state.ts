@@ -14,6 +14,13 @@ export class JournaledNodeState {
   readonly tombstones = new Map<LogId, StoredHardState>()
   /** Incarnations are never reused, so a folder that matches no live incarnation belongs to a dropped log. */
   nextIncarnation = 1
+  /** Set while a checkpoint is being captured. */
+  capture: ((log: JournaledLogState) => void) | undefined
+
+  /** The committer calls this before it journals anything of a log. */
+  beforeChange(log: JournaledLogState): void {
+    this.capture?.(log)
+  }
 
   /** Applies one record. `append` and `copy` records need `piece`. */
   apply(record: JournalRecord, piece?: TailAppend): void {

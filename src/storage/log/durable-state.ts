@@ -10,7 +10,7 @@ import type { StoredHardState } from '../store.ts'
 import type { DurablePositionUpdate } from './log-op.ts'
 
 export class DurableState {
-  readonly #listeners: ((durable: Position) => void)[] = []
+  #listeners: readonly ((durable: Position) => void)[] = []
   #position: Position
   #hardState: StoredHardState
   /** The number of truncations and installs that are accepted but not yet durable. */
@@ -41,7 +41,7 @@ export class DurableState {
   }
 
   listen(listener: (durable: Position) => void): void {
-    this.#listeners.push(listener)
+    this.#listeners = this.#listeners.concat(listener)
   }
 
   /** Records an accepted truncation or install, and lowers the durable position to at most `below`. */

@@ -25,41 +25,39 @@ const VERSION = 1
 const KEPT = 2
 export const SNAPSHOT_HEADER_BYTES = 28
 
+export interface SnapshotFilesOptions {
+  readonly disk: Disk
+  readonly time: Pick<Env, 'clock' | 'timers'>
+  readonly isClosed: () => boolean
+  readonly logger: Logger
+  /** Makes sure that a log's folder exists. */
+  readonly ready: (directory: string) => Promise<void>
+  /** Called when the disk is full. Returns true if it freed some space. */
+  readonly freeSpace?: () => Promise<boolean>
+}
+
+const NOTHING_QUEUED = Promise.resolve(true)
+
 export class SnapshotFiles implements LogSnapshotStore {
-  readonly #disk: Disk
-  readonly #time: Pick<Env, 'clock' | 'timers'>
-  readonly #isClosed: () => boolean
-  readonly #logger: Logger
+  readonly #options: SnapshotFilesOptions
   readonly #log: StoredLog
   readonly #directory: string
-  readonly #ready: () => Promise<void>
-  readonly #freeSpace: () => Promise<boolean>
-  #last: Promise<boolean> = Promise.resolve(true)
+  #last = NOTHING_QUEUED
+  #mayExist = true
   #waiting: Snapshot | undefined
   #settled: Position | undefined
   /** The position of the last snapshot received from another replica. That snapshot is kept until the log reaches its position. */
   #adopted: Position | undefined
 
-  /** `ready` makes sure that the log's folder exists. */
-  constructor(deps: {
-    readonly disk: Disk
-    readonly time: Pick<Env, 'clock' | 'timers'>
-    readonly isClosed: () => boolean
-    readonly logger: Logger
-    readonly log: StoredLog
-    readonly directory: string
-    readonly ready: () => Promise<void>
-    /** Called when the disk is full. Returns true if it freed some space. */
-    readonly freeSpace?: () => Promise<boolean>
-  }) {
-    this.#disk = deps.disk
-    this.#time = deps.time
-    this.#isClosed = deps.isClosed
-    this.#logger = deps.logger
-    this.#log = deps.log
-    this.#directory = deps.directory
-    this.#ready = deps.ready
-    this.#freeSpace = deps.freeSpace ?? (() => Promise.resolve(false))
+  constructor(options: SnapshotFilesOptions, log: StoredLog, directory: string) {
+    this.#options = options
+    this.#log = log
+    this.#directory = directory
+  }
+
+  /** Spares the listings of a folder that recovery did not find, until a snapshot is written. */
+  assumeNone(): void {
+    this.#mayExist = false
   }
 
   /** Saves a snapshot. If several arrive faster than they can be written, only the last one is written. */
@@ -117,7 +115,7 @@ export class SnapshotFiles implements LogSnapshotStore {
     await this.#last
     const newest = intact.findLast((at) => this.#holds(at) && this.#isSettled(at))
     const superseded = damaged.filter((at) => newest !== undefined && comparePositions(at, newest) < 0)
-    for (const at of superseded) await unlinkIfExists(this.#disk, this.pathOf(at))
+    for (const at of superseded) await unlinkIfExists(this.#options.disk, this.pathOf(at))
     return superseded.length === damaged.length
   }
 
@@ -140,10 +138,10 @@ export class SnapshotFiles implements LogSnapshotStore {
 
   async #read(at: Position, onDiskError: () => void): Promise<Snapshot | undefined> {
     try {
-      const file = await readFileIfExists(this.#disk, this.pathOf(at))
+      const file = await readFileIfExists(this.#options.disk, this.pathOf(at))
       const bytes = file === undefined ? undefined : decodeSnapshot(file, at)
       if (file !== undefined && bytes === undefined) {
-        this.#logger.warn('a snapshot is corrupt, or was written by a newer version', {
+        this.#options.logger.warn('a snapshot is corrupt, or was written by a newer version', {
           directory: this.#directory,
           offset: at.offset,
         })
@@ -151,22 +149,23 @@ export class SnapshotFiles implements LogSnapshotStore {
       return bytes === undefined ? undefined : { at, bytes }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      this.#logger.warn('a snapshot could not be read', { directory: this.#directory, why: error.code })
+      this.#options.logger.warn('a snapshot could not be read', { directory: this.#directory, why: error.code })
       onDiskError()
       return undefined
     }
   }
 
   async #write({ at, bytes }: Snapshot): Promise<boolean> {
+    this.#mayExist = true
     try {
-      await this.#ready()
-      await writeFileAtomically(this.#disk, this.#directory, nameOf(at), encodeSnapshot(at, bytes))
+      await this.#options.ready(this.#directory)
+      await writeFileAtomically(this.#options.disk, this.#directory, nameOf(at), encodeSnapshot(at, bytes))
       await this.#removeOld()
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      if (error.code === 'ENOSPC' && (await this.#freeSpace())) return this.#write({ at, bytes })
-      this.#logger.warn('a snapshot could not be written', { directory: this.#directory, why: error.code })
+      if (error.code === 'ENOSPC' && (await this.#options.freeSpace?.()) === true) return this.#write({ at, bytes })
+      this.#options.logger.warn('a snapshot could not be written', { directory: this.#directory, why: error.code })
       return false
     }
   }
@@ -188,28 +187,30 @@ export class SnapshotFiles implements LogSnapshotStore {
     const isPast = adopted && (this.#holds(adopted) || adopted.offset < this.#log.logStart)
     if (adopted !== undefined && isPast === false) kept.add(nameOf(adopted))
     for (const name of names) {
-      if (!kept.has(name)) await unlinkIfExists(this.#disk, `${this.#directory}/${name}`)
+      if (!kept.has(name)) await unlinkIfExists(this.#options.disk, `${this.#directory}/${name}`)
     }
   }
 
   /** Retries a listing that fails with EIO, because no caller can decide anything without it. Never resolves after the store closes. */
   async #namesOnceListed(): Promise<string[]> {
-    const loop = new RetryLoop(this.#time, { delay: REREAD_BACKOFF })
+    const loop = new RetryLoop(this.#options.time, { delay: REREAD_BACKOFF })
     for (;;) {
       try {
         return await this.#names()
       } catch (error) {
         if (!isDiskError(error, 'EIO')) throw error
-        if (loop.attempt === 1) this.#logger.error('the disk failed to list a folder', { directory: this.#directory })
+        if (loop.attempt === 1)
+          this.#options.logger.error('the disk failed to list a folder', { directory: this.#directory })
       }
       await loop.again()
-      if (this.#isClosed()) return new Promise<never>(() => {})
+      if (this.#options.isClosed()) return new Promise<never>(() => {})
     }
   }
 
   /** Lists the snapshot files, sorted by offset and then epoch. */
   async #names(): Promise<string[]> {
-    const names = (await listIfExists(this.#disk, this.#directory)) ?? []
+    if (!this.#mayExist) return []
+    const names = (await listIfExists(this.#options.disk, this.#directory)) ?? []
     return names.filter((name) => parseName(name) !== undefined).toSorted(byPosition)
   }
 }

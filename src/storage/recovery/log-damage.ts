@@ -2,22 +2,23 @@
 // finds a flipped bit again, and recovery finds a missing file.
 
 import type { Offset } from '../../base/brand.ts'
+import { SparseMap } from '../../base/sparse-map.ts'
 import type { LogStartOffsets } from '../log/start-offsets.ts'
 import type { SegmentDamage } from './find-damage.ts'
 import type { DamagedRange } from '../store.ts'
 
 export class LogDamage {
-  readonly #bySegment = new Map<Offset, SegmentDamage>()
+  readonly #bySegment = new SparseMap<Offset, SegmentDamage>()
   /** The log's start offsets. Damage below the local start offset is not reported, but is still tracked so that file scans can skip it. */
   readonly #starts: Pick<LogStartOffsets, 'localStart'>
-  readonly #listeners: ((damage: DamagedRange) => void)[] = []
+  #listeners: readonly ((damage: DamagedRange) => void)[] = []
 
   constructor(starts: Pick<LogStartOffsets, 'localStart'>) {
     this.#starts = starts
   }
 
   onDamage(listener: (damage: DamagedRange) => void): void {
-    this.#listeners.push(listener)
+    this.#listeners = this.#listeners.concat(listener)
   }
 
   /** The lowest damaged range that reaches above the local start offset. */

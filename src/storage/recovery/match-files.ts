@@ -15,13 +15,20 @@ import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from '../segm
 
 const DIRECTORIES_AT_ONCE = 8
 
-/** Returns the missing ranges of each log, by incarnation. `level` is the directory's feature level. */
+export interface ReconciledFiles {
+  /** The ranges missing from segment files, by log incarnation. */
+  readonly damaged: ReadonlyMap<number, readonly SegmentDamage[]>
+  /** Includes the name of every log's folder that exists. */
+  readonly folders: ReadonlySet<string>
+}
+
+/** `level` is the directory's feature level. */
 export async function reconcileSegmentFiles(
   env: StoreEnv,
   logsDirectory: string,
   state: JournaledNodeState,
   level: number,
-): Promise<Map<number, SegmentDamage[]>> {
+): Promise<ReconciledFiles> {
   const { disk } = env
   const damaged = new Map<number, SegmentDamage[]>()
   const byDirectory = new Map<string, JournaledLogState>()
@@ -53,7 +60,7 @@ export async function reconcileSegmentFiles(
     for (const { from, to } of ranges)
       env.log.error('a segment is missing or too short', { event: 'damage', id, directory, from, to })
   }
-  return damaged
+  return { damaged, folders: names }
 }
 
 /**

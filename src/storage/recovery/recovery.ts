@@ -29,8 +29,7 @@ import {
 } from '../journal/journal-frame.ts'
 import { replayJournal, type ReplayedFrame } from '../journal/journal-reader.ts'
 import { JournalSlots } from '../journal/journal-slots.ts'
-import type { SegmentDamage } from './find-damage.ts'
-import { reconcileSegmentFiles } from './match-files.ts'
+import { type ReconciledFiles, reconcileSegmentFiles } from './match-files.ts'
 import type { JournaledNodeState } from '../journal/node-state.ts'
 import type { StoreEnv, StoreOptions } from '../options.ts'
 import { recoveredTailAppend } from '../cache/tail-append.ts'
@@ -41,15 +40,13 @@ const SPARES_MIN = 2
 const SECTOR_BYTES = 512
 const READS_PER_FILE = 16
 
-export interface RecoveryResult {
+export interface RecoveryResult extends ReconciledFiles {
   readonly state: JournaledNodeState
   readonly generation: JournalGeneration
   /** The generation of the previous run. */
   readonly previous: JournalGeneration
   readonly nextLsn: number
   readonly slots: JournalSlots
-  /** The ranges missing from segment files, by log incarnation. */
-  readonly damaged: ReadonlyMap<number, readonly SegmentDamage[]>
 }
 
 interface FoundSlot {
@@ -94,7 +91,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
     if (used) await slot.file.sync()
   }
   await asJournalDamage(journal, state, () => loadLogTailsFromJournal([...state.logs.values()], found))
-  const damaged = await reconcileSegmentFiles(env, `${directory}/logs`, state, level)
+  const files = await reconcileSegmentFiles(env, `${directory}/logs`, state, level)
   const slots = new JournalSlots(disk, journal, {
     fileBytes: options.journalFileBytes,
     firstFileBytes: options.journalFirstFileBytes,
@@ -119,7 +116,7 @@ async function runRecovery(env: StoreEnv, options: StoreOptions, level: number):
     idle: new Set(idle.map((slot) => slot.name)),
   })
   await addSpares(env, slots)
-  return { state, generation, previous: cursor.generation, nextLsn, slots, damaged }
+  return { state, generation, previous: cursor.generation, nextLsn, slots, ...files }
 }
 
 /**

@@ -6,7 +6,8 @@
 // its age is taken from its first timestamp.
 
 import type { Offset } from '../../base/brand.ts'
-import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../../env/env.ts'
+import type { Clock, Timer, Timers } from '../../env/env.ts'
+import { TimerHeap } from '../../env/timer-heap.ts'
 import type { Log } from '../log/log.ts'
 import type { JournaledLogState } from '../journal/log-state.ts'
 import { firstBatchMaxTimestamp } from '../cache/tail-append.ts'
@@ -30,10 +31,12 @@ export class SegmentRollScheduler {
   readonly #deps: SegmentRollSchedulerDeps
   /** Has entries only for logs whose active segment holds records. */
   readonly #active = new Map<Log, ActiveSegment>()
+  readonly #timers: TimerHeap<Log>
   #closed = false
 
   constructor(deps: SegmentRollSchedulerDeps) {
     this.#deps = deps
+    this.#timers = new TimerHeap(deps, (log) => this.#onTimer(log))
   }
 
   /** Starts tracking a recovered log. */
@@ -90,11 +93,14 @@ export class SegmentRollScheduler {
   #schedule(log: Log, active: ActiveSegment): void {
     active.timer?.cancel()
     const delayMs = Math.max(this.#remainingMs(log, active), this.#deps.delayMsMin)
-    active.timer = this.#deps.timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
-      // Re-arm the timer until the roll has happened, because the writeback that it needs can fail on a full disk.
-      this.#schedule(log, active)
-      if (this.#remainingMs(log, active) <= 0) this.#roll(log)
-    })
+    active.timer = this.#timers.after(delayMs, log)
+  }
+
+  #onTimer(log: Log): void {
+    const active = this.#active.get(log)!
+    // Re-arm the timer until the roll has happened, because the writeback that it needs can fail on a full disk.
+    this.#schedule(log, active)
+    if (this.#remainingMs(log, active) <= 0) this.#roll(log)
   }
 
   #roll(log: Log): void {

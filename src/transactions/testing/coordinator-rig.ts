@@ -78,7 +78,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
       return topic && { topicId: topic.topicId, leader: { nodeId, epoch: asLeaderEpoch(1) } }
     },
     participant: byId,
-    ledParticipants: () => topics.values(),
+    ledParticipants: async () => topics.values(),
     nextProducerId: async () => nextProducerId++,
   }
   const env = { ...time, log: FakeLogger.failingAt('error') }

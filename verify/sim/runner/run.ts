@@ -8,11 +8,13 @@ import { SnapshotSender } from '../../../src/replication/catch-up/snapshot-sende
 import { type Client, ignoreTransientError } from '../client/client.ts'
 import { loadServerBuilds } from '../cluster/builds.ts'
 import { requireLatestFeatureLevel, upgradeAll } from '../faults/upgrades.ts'
+import { scale } from '../features/scale/feature.ts'
 import { requireQuiet } from '../invariants/quiet.ts'
 import type { Bug } from '../world/bug.ts'
 import type { FeatureHooks } from '../world/feature.ts'
 import { formatErrorStack } from '../world/problems.ts'
 import { replaceMethod } from '../world/replace.ts'
+import { hasSmallBatches, shrinkBatches } from '../world/small-batches.ts'
 import { World } from '../world/world.ts'
 import { planSeed } from './plan-seed.ts'
 import { matchesFinding, type SeedOptions, type SeedResult } from './summary.ts'
@@ -33,6 +35,7 @@ export async function runSeed(options: SeedOptions): Promise<SeedResult> {
     const bugChance = simulation.chance.split('bug')
     if (bug?.wrap !== undefined) cluster.wraps.push(bug.wrap(bugChance, simulation))
     if (counters.includes('installs')) world.instrument(countInstalls(world))
+    if (hasSmallBatches(seed) && !features.includes(scale)) world.instrument(shrinkBatches())
     const runs = features.map((feature) => feature.create(world))
     if (options.bug?.provoke !== undefined) runs.push({ disturb: () => provoke(world, options.bug!) })
     if (bug?.plant !== undefined) world.instrument(bug.plant(bugChance))

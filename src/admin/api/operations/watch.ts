@@ -39,8 +39,14 @@ const work = namedSchema(
     eventLoopMs: withDescription('The p99 of the event loop delay.', z.number()),
     diskFreeBytes: z.nullable(integerField()),
     diskSizeBytes: z.nullable(integerField()),
-    logBytes: withDescription('The total size of all replicas on the node.', integerField()),
-    leaders: withDescription('The number of partitions that the node leads.', integerField()),
+    logBytes: withDescription(
+      'The total size of all replicas on the node. It is up to 5 s old for every 4,000 replicas.',
+      integerField(),
+    ),
+    leaders: withDescription(
+      'The number of partitions that the node leads. It is as old as `logBytes`.',
+      integerField(),
+    ),
     uptimeSeconds: integerField(),
   }),
 )

@@ -1,5 +1,9 @@
 // The bugs that the scale simulation must find.
 
+import { PASS_LIMITS } from '../../../../src/env/turns.ts'
+import { GRACE_STEP } from '../../../../src/peers/cluster-node.ts'
+import { ELECTION_LIMITS } from '../../../../src/replication/election-queue.ts'
+import { SCHEDULER_LIMITS } from '../../../../src/replication/group-scheduler.ts'
 import type { Bug } from '../../world/bug.ts'
 
 export const SCALE_BUGS: readonly Bug[] = [
@@ -7,5 +11,15 @@ export const SCALE_BUGS: readonly Bug[] = [
     name: 'election-storm-of-0.3.0',
     what: 'all nodes run release 0.3.0, whose recovery work stalls the heartbeats and so causes more recovery work',
     builds: '0.3.0',
+  },
+  {
+    name: 'elections-unpaced',
+    what: 'every election starts as soon as it is due, and every pass over the groups takes one turn',
+    plant() {
+      const limits: Record<string, number>[] = [ELECTION_LIMITS, SCHEDULER_LIMITS, PASS_LIMITS, GRACE_STEP]
+      const before = limits.map((limit) => ({ ...limit }))
+      for (const limit of limits) for (const name of Object.keys(limit)) limit[name] = 1_000_000
+      return () => limits.forEach((limit, i) => Object.assign(limit, before[i]))
+    },
   },
 ]

@@ -1,11 +1,31 @@
 // Scales the product's limits that count partitions, such as the elections in one turn. A simulated partition stands for many, so a turn
 // of 50 would otherwise cost as much as one of several thousand.
 
+import { CONCURRENT_TRANSFERS } from '../../../../src/broker/leader-balancer.ts'
 import { LOG_CHANGES } from '../../../../src/broker/partitions.ts'
+import { PASS_LIMITS } from '../../../../src/env/turns.ts'
+import { GRACE_STEP } from '../../../../src/peers/cluster-node.ts'
+import { ELECTION_LIMITS } from '../../../../src/replication/election-queue.ts'
+import { SCHEDULER_LIMITS } from '../../../../src/replication/group-scheduler.ts'
+import { TRANSFER_LIMITS } from '../../../../src/replication/leader/leader-transfers.ts'
+import { DEFER_LIMITS } from '../../../../src/replication/measured-timing.ts'
+import { GROUP_LIMITS } from '../../../../src/storage/journal/committer.ts'
+import { RECYCLE_LIMITS } from '../../../../src/storage/journal/maintenance.ts'
 import { type Release, RELEASE_0_3 } from '../../../../harness/released/releases.ts'
 
 /** Every member of these objects is a number of partitions. */
-const COUNTS: readonly Record<string, number>[] = [LOG_CHANGES]
+const COUNTS: readonly Record<string, number>[] = [
+  LOG_CHANGES,
+  CONCURRENT_TRANSFERS,
+  PASS_LIMITS,
+  GRACE_STEP,
+  ELECTION_LIMITS,
+  SCHEDULER_LIMITS,
+  TRANSFER_LIMITS,
+  DEFER_LIMITS,
+  GROUP_LIMITS,
+  RECYCLE_LIMITS,
+]
 
 /** Divides the limits of today's build by the weight of a partition. Returns a function that restores them. */
 export function scaleLimits(weight: number): () => void {

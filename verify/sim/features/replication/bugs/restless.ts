@@ -15,9 +15,9 @@ export const RESTLESS_BUGS: readonly Bug[] = [
     plant(chance) {
       const latest = new WeakMap<Liveness, RaftGroup>()
       const undos = [
-        replaceMethod(ReplicaServices.prototype, 'established', ({ cluster }, established, [group]) => {
-          if (cluster.liveness !== undefined) latest.set(cluster.liveness, group)
-          established(group)
+        replaceMethod(ReplicaServices.prototype, 'roleChanged', ({ cluster }, roleChanged, [group]) => {
+          if (cluster.liveness !== undefined && group.raft.established) latest.set(cluster.liveness, group)
+          roleChanged(group)
         }),
         replaceMethod(Liveness.prototype, 'receive', (liveness, receive, [from, bytes]) => {
           receive(from, bytes)
