@@ -49,7 +49,7 @@ class Member {
       levelAge: { ms: 0, persistIfDue: () => Promise.resolve() },
       suspect: false,
       full: false,
-      flush: () => Promise.resolve(),
+      probe: () => Promise.resolve(),
     }
     const peers = this.#others.map((address) => address.nodeId)
     this.cluster = new ClusterNode({ env: this.env, nodeId, store: this.store, peers, levels })

@@ -36,7 +36,7 @@ export interface ClusterNodeOptions {
   readonly nodeId: NodeId
   readonly store: Pick<
     Store,
-    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'flush'
+    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'probe'
   >
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
@@ -227,7 +227,7 @@ export class ClusterNode {
     const diskHealth = new DiskHealth({
       clock,
       timers,
-      flush: () => this.store.flush(),
+      flush: () => this.store.probe(),
       graceMs: () => graceMsFor(handlers.replicaCount()),
       isFull: () => this.store.full,
       isSuspect: () => this.store.suspect,

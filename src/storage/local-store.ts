@@ -313,6 +313,10 @@ export class LocalStore implements Store {
     return this.#flushes.flush()
   }
 
+  probe(): Promise<void> {
+    return this.#flushes.probe()
+  }
+
   get nearlyFull(): boolean {
     return this.#space.nearlyFull
   }

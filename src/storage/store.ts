@@ -61,6 +61,8 @@ export interface Store {
   removeTombstone(id: LogId): void
   /** Resolves when everything accepted before the call, on every log, is durable. Calls in one event loop turn share the work. */
   flush(): Promise<void>
+  /** A `flush` that tests the disk's response time. It does not wait for a log that may be blocked by a single bad sector. */
+  probe(): Promise<void>
   /** True while produce requests are rejected because the disk is full. Clears automatically when space is freed. */
   readonly full: boolean
   /** True if the disk is full, or if producers have less space left than the size of the reserve. */

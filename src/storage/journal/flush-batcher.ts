@@ -22,16 +22,21 @@ export class FlushBatcher {
   flush(): Promise<void> {
     this.#next ??= Promise.resolve().then(() => {
       this.#next = undefined
-      return this.#all()
+      return this.#all(() => true)
     })
     return this.#next
   }
 
-  async #all(): Promise<void> {
+  /** Like `flush`, but leaves out the logs with a queued truncation, which may wait for the repair of an unreadable range. */
+  probe(): Promise<void> {
+    return this.#all((log) => ![...log.queue].some(({ kind }) => kind === 'truncate'))
+  }
+
+  async #all(isAwaited: (log: Log) => boolean): Promise<void> {
     const waiting: Promise<void>[] = []
     for (const log of this.#changed) {
-      if (log.unsettled) waiting.push(log.settled())
-      else this.#changed.delete(log)
+      if (!log.unsettled) this.#changed.delete(log)
+      else if (isAwaited(log)) waiting.push(log.settled())
     }
     await Promise.all(waiting)
   }

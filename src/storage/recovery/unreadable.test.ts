@@ -140,6 +140,20 @@ test('a truncation within bytes that stay unreadable cuts nothing, however long 
   assert.deepEqual(await world.read(log), Buffer.concat(sent.slice(0, 2)))
 })
 
+test('a truncation that waits for a bad sector does not make the disk seem stalled', async () => {
+  const { world, store, log, fail } = await storedLog()
+  fail('read')
+  log.truncate(position(1, 2))
+  const other = createTestLog(store, 'other')
+  appendTestBatch(other, 100)
+  await world.do(store.probe())
+  assert.equal(other.durable.offset, 1)
+  let isFlushed = false
+  void store.flush().then(() => (isFlushed = true))
+  await world.pass(5_000)
+  assert.equal(isFlushed, false)
+})
+
 test('a truncation within a bad sector goes ahead once another replica has supplied the records before it', async () => {
   const { world, log, sent, fail, repair } = await storedLog()
   const recover = fail('read')

@@ -92,6 +92,10 @@ export class MemoryStore implements Store {
     if (tombstone !== undefined) this.tombstones.set(id, tombstone)
   }
 
+  probe(): Promise<void> {
+    return this.flush()
+  }
+
   flush(): Promise<void> {
     const flushed = new Promise<void>((resolve) => this.#flushes.push(resolve))
     if (this.autoSync) void Promise.resolve().then(() => this.sync())
