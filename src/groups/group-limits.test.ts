@@ -50,7 +50,7 @@ test('a flood of classic members is refused, while existing members rejoin and a
     ...Array.from({ length: 30 }, (_, i) => rig.join({ groupInstanceId: `${i}`, ...ofSize(9_000) })),
   )
   const errors = flood.map(({ errorCode }) => errorCode)
-  assert.deepEqual([errors.indexOf(ErrorCode.GROUP_MAX_SIZE_REACHED), errors.lastIndexOf(ErrorCode.NONE)], [15, 14])
+  assert.deepEqual([errors.indexOf(ErrorCode.COORDINATOR_NOT_AVAILABLE), errors.lastIndexOf(ErrorCode.NONE)], [15, 14])
   const [small] = await rig.form(rig.joinWithNewId({ groupId: 'small' }))
   assert.equal(small!.errorCode, ErrorCode.NONE)
 
@@ -66,7 +66,7 @@ test('a flood of classic members is refused, while existing members rejoin and a
     assignments: [{ memberId, assignment: encodeSubscription('t') }],
   })
   assert.equal(assigned.errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
-  assert.equal((await rig.join({ groupId: 'new' })).errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED)
+  assert.equal((await rig.join({ groupId: 'new' })).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
 
   await rig.time.advance(200_000)
   assert.deepEqual(await rig.delete('g', 'small'), [ErrorCode.NONE, ErrorCode.NONE])

@@ -64,7 +64,8 @@ export class GroupLimits {
     const { membersBytesMax = Infinity } = this.#options
     const fill = NEW_MEMBERS_FILL[groupBytes < membersBytesMax * SMALL_GROUP_FRACTION ? 'ofSmallGroup' : 'ofLargeGroup']
     const fits = this.#fits('a group member', 'group members', usedBytes, Math.ceil(membersBytesMax * fill))
-    return fits ? ErrorCode.NONE : ErrorCode.GROUP_MAX_SIZE_REACHED
+    // Not GROUP_MAX_SIZE_REACHED, which ends a Java consumer: other clients cause the shortage, and it passes as their sessions expire.
+    return fits ? ErrorCode.NONE : ErrorCode.COORDINATOR_NOT_AVAILABLE
   }
 
   /** Returns NONE if the subscriptions or assignments of existing members may grow by `bytes`. Clients retry the error. */
