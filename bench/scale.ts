@@ -38,11 +38,13 @@ const CONNECTIONS = 10_000
 const partitions = Number(options.partitions)
 const steps = new Set(options.steps.split(','))
 const directory = options.keep ?? mkdtempSync(path.join(tmpdir(), 'chronik-scale-'))
+// The writer's and the nodes' own connections count towards `max.connections` too.
+const settings = [`chronik.partitions.max=${Math.max(50_000, partitions)}`, `max.connections=${CONNECTIONS + 100}`]
 const cluster = new ClusterProcesses({
   directory,
   nodes: 3,
   portBase: Number(options.port),
-  settings: [`chronik.partitions.max=${Math.max(50_000, partitions)}`, ...options.set].flatMap((one) => ['--set', one]),
+  settings: [...settings, ...options.set].flatMap((one) => ['--set', one]),
   ...(options.checkout === undefined ? {} : { checkout: options.checkout }),
   onCrash: (id, how) => assert.fail(`node ${id} exited (${how})\n${cluster.tail(id)}`),
 })
