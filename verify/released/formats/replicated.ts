@@ -143,6 +143,7 @@ const laterParts: readonly string[] = [
   'formerManifests',
   'bucketLease',
   'groupConfigs',
+  'replicaCounts',
 ]
 
 const sharedPart = (state: object): object =>
