@@ -8,9 +8,9 @@ import { SNAPSHOT_HEADER_BYTES, type SnapshotFiles, snapshotBodyOf } from '../lo
 import { TXNINDEX_CHECKPOINT, txnIndexName } from '../segments/segment-files.ts'
 import type { ScrubContext, UnrepairedFile } from './scrub-target.ts'
 
-/** How long, and how often, the scrub waits for a new snapshot to be written and committed. */
-const SNAPSHOT_WAIT_MS = 1_000
-const SNAPSHOT_WAITS_MAX = 10
+/** How long, and how often, the scrub waits for a new snapshot to be written and committed, or for a log to be repaired. */
+const WAIT_MS = 1_000
+const WAITS_MAX = 10
 
 /** `takeSnapshot` asks the owner of the log's state for a new snapshot. */
 export async function scrubSnapshots(
@@ -22,11 +22,11 @@ export async function scrubSnapshots(
   if (snapshots === undefined) return []
   let seen = await verifySnapshots(context, snapshots)
   for (const at of seen.damaged) context.found('snapshot', snapshots.pathOf(at))
-  for (let waits = 0; seen.damaged.length > 0 && waits < SNAPSHOT_WAITS_MAX && !log.lifecycle.isDropped; waits++) {
+  for (let waits = 0; seen.damaged.length > 0 && waits < WAITS_MAX && !log.lifecycle.isDropped; waits++) {
     const { intact, damaged } = seen
     const isSuperseded = intact.some((at) => comparePositions(at, damaged.at(-1)!) > 0)
     if (!isSuperseded) takeSnapshot()
-    if (!(await snapshots.removeSuperseded(damaged, intact))) await context.wait(SNAPSHOT_WAIT_MS)
+    if (!(await snapshots.removeSuperseded(damaged, intact))) await context.wait(WAIT_MS)
     seen = await verifySnapshots(context, snapshots)
   }
   const reason = 'no new snapshot has replaced it yet'
@@ -65,7 +65,9 @@ export async function scrubTxnIndex(context: ScrubContext, log: Log): Promise<Un
   if (path !== suspected || generation !== txnIndex.generation || log.lifecycle.isClosed) return []
   context.found('transaction-index', path)
   // Keep the index in memory while the log is damaged, because a rebuild would fail.
-  if (log.damage !== undefined) return [{ path, reason: 'it can be rebuilt only from an intact log' }]
+  for (let waits = 0; log.damage !== undefined && waits < WAITS_MAX; waits++) await context.wait(WAIT_MS)
+  if (log.lifecycle.isClosed) return []
+  if (log.damage !== undefined) return [{ path, reason: 'scrub again once its log is repaired, to rebuild it' }]
   await txnIndex.discard()
   return []
 }

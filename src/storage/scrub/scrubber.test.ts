@@ -5,6 +5,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
+import { summarizeBatches } from '../../records/batch-header.ts'
+import { writeFileAtomically } from '../files.ts'
 import { appendTestBatch, createTestLog, existingLog, position, StoreTestMachine } from '../testing/world.ts'
 import type { ScrubSettings } from './scrub-schedule.ts'
 import { decodeScrubState, encodeScrubState } from './scrub-state.ts'
@@ -81,6 +83,20 @@ test('damaged indexes and journal headers are written again', async () => {
     rot(path, at)
     assert.deepEqual([await pass(), await pass()], [[path], []])
   }
+})
+
+test('a damaged transaction index is discarded once its log is repaired, within the same pass', async () => {
+  const { world, scrubber, log, finish, rot } = await scrubbed()
+  const intact = (await world.read(log)).subarray(2 * BATCH_BYTES, 3 * BATCH_BYTES)
+  const index = '/data/logs/a.1/txnindex.checkpoint'
+  await world.do(writeFileAtomically(world.env.disk, '/data/logs/a.1', 'txnindex.checkpoint', Uint8Array.of(1, 2)))
+  rot(`${SEGMENT}.log`, 2 * BATCH_BYTES + 500)
+  await world.do(scrubber.request())
+  await world.pass(3_000)
+  await world.do(log.repair(intact, summarizeBatches(intact)))
+  const { generation } = log.txnIndex
+  assert.deepEqual(await finish(), [`${SEGMENT}.log`, index])
+  assert.deepEqual([scrubber.unrepairedFiles, log.txnIndex.generation], [[], generation + 1])
 })
 
 test('an outage of the disk is waited for, but a file that stays unreadable is damage', async () => {
