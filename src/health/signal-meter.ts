@@ -18,6 +18,8 @@ const NARROW_FACTOR = 4
 const PEAK_DECAY = 0.999
 /** A queue on one link is blamed on its receiver if it is this many times as long as those on the sender's other links. */
 const BLAME_FACTOR = 5
+/** A stall is an incident only if no write completed for this long. Otherwise the disk was merely working through a long queue. */
+const STALL_INCIDENT_MS = 1_000
 /** How many samples a read error stays in the description. */
 const READ_ERROR_SAMPLES = 10
 
@@ -76,8 +78,9 @@ export class SignalMeter {
     this.#samplesSinceReadError = disk.haveReadsFailed ? 0 : this.#samplesSinceReadError + 1
     this.#pauses.add(loop.pausedMs)
     this.#loopLag.add(loop.lagMs)
-    if (stalls.count > this.#stallsSeen) this.#stalls.add(nowMs)
-    this.#stallsSeen = stalls.count
+    const isIncident = stalls.count > this.#stallsSeen && (disk.writesMs ?? 0) >= STALL_INCIDENT_MS
+    if (isIncident) this.#stalls.add(nowMs)
+    if (isIncident || stalls.currentMs === 0) this.#stallsSeen = stalls.count
 
     const peersPeak = Math.max(0, ...reports.map((report) => report.peakBytesPerSecond))
     const narrowBytesPerSecond = Math.max(WIDE_BYTES_PER_SECOND, peersPeak / NARROW_FACTOR)
@@ -137,7 +140,7 @@ export class SignalMeter {
       afterOutageMs >= afterStallMs
         ? { detail: `it froze, crashed or was cut off ${outages} times`, backOffMs: afterOutageMs }
         : { detail: `its disk stalled ${stalls} times`, backOffMs: afterStallMs }
-    return Math.max(outages, stalls - 1)
+    return Math.max(outages, stalls)
   }
 }
 
