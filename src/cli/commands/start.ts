@@ -39,6 +39,7 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
   /** The advertised listeners, with the ports that were actually bound. */
   readonly listeners: BannerInfo['listeners']
   readonly http: Address | undefined
+  countReplicas?(): number
   leave?(): Promise<void>
   stop(): Promise<void>
 }

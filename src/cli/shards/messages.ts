@@ -40,6 +40,8 @@ export interface ShardStatus {
   readonly stopTurn?: number
   readonly stopStage?: ShutdownStage
   readonly stopWaitsFor?: string
+  /** Reported when the controlled shutdown begins. */
+  readonly replicas?: number
   /** Why the node could not start; the process then exits. */
   readonly failure?: { readonly message: string; readonly exitCode: ExitCode }
 }

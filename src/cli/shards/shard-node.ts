@@ -16,7 +16,7 @@ import { type ShardContext, ShutdownStage } from '../../server/shard.ts'
 import { bannerListeners } from '../start/banner.ts'
 import { toChronikOptions } from '../options/start.ts'
 import { explainStartFailure, startFailureRootCause } from '../start/start-failures.ts'
-import { CLEAN_SHUTDOWN_TIMEOUT_MS } from '../start/stopping.ts'
+import { shutdownTimeoutMs } from '../start/stopping.ts'
 import {
   type MessageFromShard,
   notReady,
@@ -152,18 +152,22 @@ export class ShardNode implements ShardContext {
   async #leave(): Promise<void> {
     if (this.#isLeaving) return
     this.#isLeaving = true
+    this.#report({ replicas: this.#countReplicas() })
     await this.#node?.leave((stopWaitsFor) => this.#report({ stopWaitsFor }))
     this.#report({ stopStage: ShutdownStage.DONE })
   }
 
   async #stop(): Promise<void> {
-    this.#env.timers.after(CLEAN_SHUTDOWN_TIMEOUT_MS, () =>
-      this.#fail(
-        new Failure(`shutdown did not finish within ${CLEAN_SHUTDOWN_TIMEOUT_MS} ms; acknowledged data is safe`),
-      ),
+    const timeoutMs = shutdownTimeoutMs(this.#countReplicas())
+    this.#env.timers.after(timeoutMs, () =>
+      this.#fail(new Failure(`shutdown did not finish within ${timeoutMs} ms; acknowledged data is safe`)),
     )
     await this.#node?.stop()
     this.#link.exit(0)
+  }
+
+  #countReplicas(): number {
+    return this.#node?.metrics.sum('chronik_partitions') ?? 0
   }
 
   async #renderMetrics(): Promise<void> {

@@ -49,5 +49,11 @@ export async function startShardSupervisor(
   if (plan.nodeIds.size > 0 && shards.length > plan.nodeIds.size) {
     env.log.info('the new shards are empty; "chronik cluster balance --execute" moves partitions to them')
   }
-  return { ...shards[0]!, shards, leave: () => supervisor.leave(signs?.stoppingAfter), stop: () => supervisor.stop() }
+  return {
+    ...shards[0]!,
+    shards,
+    leave: () => supervisor.leave(signs?.stoppingAfter),
+    countReplicas: () => supervisor.countReplicas(),
+    stop: () => supervisor.stop(),
+  }
 }

@@ -75,6 +75,11 @@ export class ShardSupervisor {
     return this.#shutdown.done
   }
 
+  /** The replicas of all shards, as of the start of their controlled shutdown. */
+  countReplicas(): number {
+    return this.#shards.reduce((sum, { status }) => sum + (status.replicas ?? 0), 0)
+  }
+
   /** Resolves when all processes have ended. Fails with Failure if a shard could not stop cleanly. */
   async stop(): Promise<void> {
     const up = this.#shards.filter(({ isUp }) => isUp)

@@ -65,6 +65,7 @@ export function realStartCliContext(): StartCliContext {
         http: node.http,
         registryAddress: node.registryAddress,
         leave: () => node.leave(signs?.stoppingAfter),
+        countReplicas: () => node.metrics.sum('chronik_partitions'),
         stop: () => {
           started.cancel()
           return node.stop()

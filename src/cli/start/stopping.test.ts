@@ -17,12 +17,13 @@ class Told {
   /** How the run ended. Undefined while it is still running. */
   end: string | undefined
 
+  readonly node = {
+    leave: () => this.left.promise,
+    stop: () => Promise.resolve(void (this.stops += 1)),
+    failed: this.failed.promise,
+  }
+
   constructor() {
-    const node = {
-      leave: () => this.left.promise,
-      stop: () => Promise.resolve(void (this.stops += 1)),
-      failed: this.failed.promise,
-    }
     const world = {
       signals: {
         on: (listener: (signal: string) => void) => {
@@ -37,7 +38,7 @@ class Told {
       say: (text: string) => void this.said.push(text),
     }
     const env = { clock: this.time, timers: this.time }
-    runUntilStopped(world, env, () => Promise.resolve(node)).then(
+    runUntilStopped(world, env, () => Promise.resolve(this.node)).then(
       () => (this.end = 'stopped'),
       (error: unknown) => (this.end = String(error)),
     )
@@ -59,6 +60,17 @@ test('the stop timeout does not interrupt a controlled shutdown, and the node st
   await told.time.advance(0)
   assert.deepEqual([told.stops, told.exitCode, told.end], [1, undefined, 'stopped'])
   assert.equal(told.time.timerCount, 0)
+})
+
+test('a node with many replicas gets longer to stop', async () => {
+  const told = await Told.now()
+  Object.assign(told.node, { countReplicas: () => 10_000, stop: () => new Promise(() => {}) })
+  told.left.resolve()
+  await told.time.advance(0)
+  await told.time.advance(4_799)
+  assert.equal(told.exitCode, undefined)
+  await told.time.advance(1)
+  assert.equal(told.exitCode, 1)
 })
 
 test('a second signal exits during the controlled shutdown', async () => {

@@ -14,11 +14,20 @@ export type ProcessExitFunction = (code: 0 | 1) => never
 
 /** The time limit for a clean stop, after which the process exits anyway. */
 export const CLEAN_SHUTDOWN_TIMEOUT_MS = 1_800
+/** A stop closes and checkpoints every replica. The maximum stays within the 30 s that supervisors commonly allow. */
+const SHUTDOWN_MS_PER_1000_REPLICAS = 300
+const SHUTDOWN_TIMEOUT_MS_MAX = 20_000
+
+export function shutdownTimeoutMs(replicas: number): number {
+  const graceMs = Math.floor(replicas / 1000) * SHUTDOWN_MS_PER_1000_REPLICAS
+  return Math.min(CLEAN_SHUTDOWN_TIMEOUT_MS + graceMs, SHUTDOWN_TIMEOUT_MS_MAX)
+}
 
 export interface Stoppable {
   /** Runs the controlled shutdown that precedes `stop`. Resolves when the node can stop safely, or when the wait times out. */
   leave?(): Promise<void>
   stop(): Promise<void>
+  countReplicas?(): number
   /** Resolves with the error if the node fails and cannot continue. */
   readonly failed?: Promise<Error>
 }
@@ -53,10 +62,9 @@ export async function runUntilStopped(
       const left = node.leave?.().catch((error: Error) => error)
       reason = (await Promise.race([left, ...failures])) ?? reason
     }
-    const deadline = env.timers.after(CLEAN_SHUTDOWN_TIMEOUT_MS, () => {
-      world.say(
-        `shutdown did not finish within ${CLEAN_SHUTDOWN_TIMEOUT_MS} ms, so the process exits; acknowledged data is safe`,
-      )
+    const timeoutMs = shutdownTimeoutMs(node.countReplicas?.() ?? 0)
+    const deadline = env.timers.after(timeoutMs, () => {
+      world.say(`shutdown did not finish within ${timeoutMs} ms, so the process exits; acknowledged data is safe`)
       world.exitNow(1)
     })
     await node.stop()
