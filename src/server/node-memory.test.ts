@@ -61,4 +61,5 @@ test('a machine with 4 GiB allows the default number of partitions, and an expli
   assert.ok(plan(4096).replicasMax! > 50_000)
   assert.ok(plan(4096, {}, 2).replicasMax! <= plan(4096).replicasMax! / 2)
   assert.equal(plan(4096, { 'chronik.partitions.max': 0.5 }).replicasMax, undefined)
+  assert.equal(plan(4096, { 'chronik.partitions.max': 1 / 1024 }).replicasMax, plan(4096).replicasMax)
 })

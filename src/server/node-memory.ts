@@ -36,7 +36,7 @@ export interface NodeMemory {
   readonly memory: MemoryBudget
   /** The given configs, plus those whose default the budget lowers. */
   readonly configs: RawConfigValues
-  /** The number of replicas beyond which the node gets no new partitions. Undefined if `chronik.partitions.max` is explicit. */
+  /** The number of replicas beyond which the node gets no new partitions. Undefined if an explicit `chronik.partitions.max` is higher. */
   readonly replicasMax: number | undefined
 }
 
@@ -68,7 +68,9 @@ export function planNodeMemory(given: RawConfigValues, env: Pick<Env, 'host' | '
       budgetBytes: bytes,
     })
   }
-  const replicasMax = given.has('chronik.partitions.max') ? undefined : replicasMaxOf(bytes, heapBytes)
+  const fitting = replicasMaxOf(bytes, heapBytes)
+  const isLifted = given.has('chronik.partitions.max') && config['chronik.partitions.max'] > fitting
+  const replicasMax = isLifted ? undefined : fitting
   return { memory: new MemoryBudget(bytes, shares), configs, replicasMax }
 }
 

@@ -169,6 +169,8 @@ function valuesOf(definition: AnyConfigDefinition): string {
   return `${min} … ${max}`
 }
 
+const LARGE_PROBE = 2 ** 30
+
 /** Returns a config's documentation, plus the values that this version rejects, which are found by probing. */
 function meaningOf(definition: AnyConfigDefinition): string {
   const refused = probes(definition)
@@ -177,6 +179,9 @@ function meaningOf(definition: AnyConfigDefinition): string {
   const reason = refused[0]?.reason
   if (reason === undefined) return `${definition.documentation}${whenChanged(definition)}`
   const all = refused.length === probes(definition).length
+  // The probes lie next to the default, so they are all below the minimum of a config whose default is -1.
+  const hasMinimum = all && definition.default === -1 && definition.refuse(LARGE_PROBE) === undefined
+  if (hasMinimum) return `${definition.documentation} *Small values are rejected: ${reason}.*${whenChanged(definition)}`
   const which = all
     ? 'Only the default is accepted'
     : typeof definition.default === 'number' && definition.refuse(definition.default + 2) !== undefined

@@ -352,8 +352,8 @@ export const brokerConfigs = {
     min: 1,
     max: 1_000_000,
     documentation:
-      'The maximum number of partitions in the cluster. Unless this config is set on a node, its memory budget also limits ' +
-      'the replicas that new partitions may add to it.',
+      "The maximum number of partitions in the cluster. A node's memory budget also limits the replicas that new " +
+      'partitions may add to it, unless this config is set to a higher value on that node.',
   }),
   'metadata.log.max.record.bytes.between.snapshots': longConfig({
     default: 20 * MIB,
