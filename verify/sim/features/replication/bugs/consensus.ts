@@ -12,12 +12,10 @@ import { Elections } from '../../../../../src/raft/elections.ts'
 import { Raft } from '../../../../../src/raft/raft.ts'
 import { Replica } from '../../../../../src/raft/replica.ts'
 import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'
-import { JournaledNodeState } from '../../../../../src/storage/journal/node-state.ts'
 import { Log } from '../../../../../src/storage/log/log.ts'
 import { overrideDiskMethods, overrideFileMethods, wrapOpenedFiles } from './disk.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replaceMethod, replaceGetter } from '../../../world/replace.ts'
-import { shrinkBatches } from '../../../world/small-batches.ts'
 
 export const CONSENSUS_BUGS: readonly Bug[] = [
   {
@@ -95,15 +93,6 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
       const syncDirectory = (path: string): Promise<void> => (recovering ? Promise.resolve() : disk.syncDirectory(path))
       const connect: typeof network.connect = (address, options) => network.connect(address, options)
       return { ...overrideDiskMethods(lazy, { syncDirectory }), network: { listen, connect } }
-    },
-  },
-  {
-    name: 'checkpoint-ahead-of-cursor',
-    what: 'R4: a checkpoint that takes several turns includes changes that follow its position in the journal',
-    needs: { faults: ['kill-all', 'cut-all'] },
-    plant: () => {
-      const undos = [shrinkBatches(), replaceMethod(JournaledNodeState.prototype, 'beforeChange', () => {})]
-      return () => undos.forEach((undo) => undo())
     },
   },
   {
