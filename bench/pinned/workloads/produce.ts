@@ -123,7 +123,7 @@ export const manyProducersWorkload: PinnedWorkload = {
   title: '1,000 producers, one record in flight each',
   partitions: PARTITIONS,
   seconds: 2.5,
-  headlines: ['recordsPerSecond', 'p99Ms'],
+  headlines: ['recordsPerSecond', 'p999Ms'],
   async run(pass) {
     const { load } = pass
     const requests = singleRecordRequests(load)
