@@ -16,7 +16,7 @@ type Times = NodeStats['produceMs']
 export const STATS_INTERVAL_MS = 5_000
 export const STATS_HISTORY_MS = 15 * 60_000
 
-/** The totals over all replicas are summed anew only when their age allows for this many replicas per interval. */
+/** The totals over all replicas are cached for one sampling interval per this many replicas. */
 const REPLICAS_PER_INTERVAL = 4_000
 
 export interface DiskSpace {

@@ -116,7 +116,7 @@ test('calls that need a descriptor wait until one is free', async (t) => {
 
 // Check the O_DSYNC flag directly, because only a power failure would otherwise reveal that it is missing.
 test(
-  'on Linux each write to a file that is written durably is durable by itself',
+  'on Linux, a file for durable writes is opened with O_DSYNC, so no write needs an fsync',
   { skip: process.platform !== 'linux' },
   async (t) => {
     const path = join(await temporaryDirectory(t), 'journal')
