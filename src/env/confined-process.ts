@@ -29,7 +29,7 @@ export interface Confinement {
   readonly memoryBytes?: number | undefined
   /** The limit on CPU time (`ulimit -t`), which also ends a child that outlives its parent. */
   readonly cpuSeconds?: number | undefined
-  /** Whether the child has the lowest CPU priority. It always has the highest OOM score. */
+  /** Whether the child has a lower CPU priority than this process. It always has the highest OOM score. */
   readonly background: boolean
   /** Whether to create a private temporary directory, which is removed when the child ends. */
   readonly scratch: boolean

@@ -153,7 +153,7 @@ test('the engine has no environment, low priority and hard limits, and cancellin
     assert.equal(read('oom_score_adj').trim(), '1000')
     assert.deepEqual(
       new Set(readdirSync(`/proc/${pid}/task`).map((thread) => getPriority(Number(thread)))),
-      new Set([19]),
+      new Set([Math.min(getPriority() + 10, 19)]),
     )
     assert.match(read('limits'), /cpu time +601 +602[^]*data size +\d+ +\d+[^]*core file size +0 +0/)
   } finally {

@@ -9,7 +9,7 @@ import type { Test } from '../suite.ts'
 import { SASL_WITH_ACLS_SETTINGS, withSecuredConsole } from './console-guarded.ts'
 import type { ConsoleFixture } from './console.ts'
 
-/** A query has the lowest CPU priority, so on a busy machine it may take up to its time limit. */
+/** A query has a low CPU priority, so on a busy machine it may take up to its time limit. */
 const DESCRIBE_MS_MAX = 35_000
 
 export function queryTests(bench: ConsoleFixture): readonly Test[] {

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
-import { constants, setPriority, tmpdir } from 'node:os'
+import { constants, getPriority, setPriority, tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import { assert } from '../../../base/assert.ts'
@@ -27,6 +27,14 @@ const BOOTSTRAP = 'import(process.argv[1]).then((child) => child.runConfinedChil
 const SHELL = '/bin/sh'
 const ERROR_OUTPUT_CHARACTERS_MAX = 2_000
 const OUT_OF_MEMORY = /out of memory|bad_alloc|allocation failed|failed to allocate|cannot allocate|\bOOM\b/i
+
+/**
+ * Linux gives a child that is this much nicer a tenth of a contested core. At the lowest priority it would get 1.5%, and starting
+ * Node and DuckDB would take half a minute on a busy machine.
+ */
+const BACKGROUND_NICENESS = 10
+
+const backgroundPriority = (): number => Math.min(getPriority() + BACKGROUND_NICENESS, constants.priority.PRIORITY_LOW)
 
 export function nodeConfinedProcesses(): ConfinedProcesses {
   return {
@@ -154,7 +162,7 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     const { pid, stdin } = this.#child
     if (pid === undefined) return
     try {
-      if (this.#confinement.background) setPriority(pid, constants.priority.PRIORITY_LOW)
+      if (this.#confinement.background) setPriority(pid, backgroundPriority())
       if (process.platform === 'linux') writeFileSync(`/proc/${pid}/oom_score_adj`, '1000')
       stdin?.end()
     } catch (error) {
