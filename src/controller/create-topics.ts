@@ -1,7 +1,6 @@
 // Decides CreateTopics and automatic topic creation. The checks and their order follow Kafka's ReplicationControlManager, but the
 // error messages differ.
 
-import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
 import { FeatureLevel, CHRONIK_FEATURE_NAME } from '../base/format-level.ts'
@@ -12,16 +11,10 @@ import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, va
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { activeFeatureLevelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
-import { type MetadataRecord, newTopicRecords, type ReplicaAssignments } from './metadata/metadata-records.ts'
+import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import {
-  checkAssignments,
-  machineCount,
-  oddQuorumSize,
-  placeReplicas,
-  type Placement,
-  type PlacementNode,
-} from './placement.ts'
+import { checkAssignments, machineCount, oddQuorumSize, type Placement, type PlacementNode } from './placement.ts'
+import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 import { restoreConfigProblem } from './restoring-rules.ts'
 import { icebergConfigProblem } from './iceberg/iceberg-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
@@ -257,11 +250,8 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   )
 }
 
-function placeNew(
-  state: MetadataState,
-  topic: CreateTopicSpec,
-  { nodes, broker, bounds }: BatchCommandContext,
-): Placement {
+function placeNew(state: MetadataState, topic: CreateTopicSpec, context: BatchCommandContext): Placement {
+  const { nodes, broker, bounds } = context
   const { numPartitions, replicationFactor } = topic
   if (topic.assignments.length > 0) return placeAsChosen(topic, nodes)
   if (replicationFactor < -1 || replicationFactor === 0) {
@@ -282,14 +272,15 @@ function placeNew(
     bounds.refused('a partition', 'chronik.partitions.max', partitionsMax)
     return refusedPlacement('INVALID_PARTITIONS', `${count} partitions are more than chronik.partitions.max allows.`)
   }
-  return placeReplicas(nodes, {
+  const wanted = {
     from: state.partitionCount,
     count,
     replicationFactor:
       replicationFactor === -1
         ? defaultReplicas(broker['default.replication.factor'], machineCount(nodes))
         : replicationFactor,
-  })
+  }
+  return placeAroundFullNodes(state, wanted, context)
 }
 
 function placeAsChosen(topic: CreateTopicSpec, nodes: readonly PlacementNode[]): Placement {
@@ -343,29 +334,6 @@ export function checkTopicLimits(
     'POLICY_VIOLATION',
     `The cluster would have ${partitions} partitions, which exceeds the limit of ${partitionsMax} (chronik.partitions.max).`,
   )
-}
-
-/** Refuses new partitions that would give a node more replicas than it reports as its limit (decision 0097). */
-export function checkReplicaLimits(
-  { replicaCounts }: MetadataState,
-  assignments: ReplicaAssignments,
-  { buildOf, bounds }: Pick<BatchCommandContext, 'buildOf' | 'bounds'>,
-): CommandResult | undefined {
-  const counts = new Map<NodeId, number>()
-  for (const replicas of assignments) {
-    for (const node of replicas) counts.set(node, (counts.get(node) ?? replicaCounts.get(node) ?? 0) + 1)
-  }
-  for (const [node, count] of counts) {
-    const max = buildOf(node)?.replicasMax ?? 0
-    if (max === 0 || count <= max) continue
-    bounds.refused('a replica', 'chronik.memory.bytes', max, { node })
-    return commandError(
-      'POLICY_VIOLATION',
-      `Node ${node} would hold ${count} replicas, but its memory budget allows ${max}. Raise chronik.memory.bytes on that node ` +
-        '(and --max-old-space-size, if it is set), or set chronik.partitions.max there to override this limit.',
-    )
-  }
-  return undefined
 }
 
 function described(

@@ -7,14 +7,15 @@ import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { CommandDecision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, COMMAND_OK, commandError, COMMAND_RESULT_FIELDS, validateOnlyOption } from './commands.ts'
-import { checkReplicaLimits, checkTopicLimits } from './create-topics.ts'
+import { checkTopicLimits } from './create-topics.ts'
 import { type BatchCommandContext, defineBatchCommand, topicChunkWeight } from './batch-command.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
-import { checkAssignments, placeReplicas } from './placement.ts'
+import { checkAssignments } from './placement.ts'
 import { replicationFactorOf } from './reassignment/membership.ts'
+import { checkReplicaLimits, placeAroundFullNodes } from './replica-limits.ts'
 
 const absent = json.where<undefined>('absent', (value) => value === undefined)
 const topicKey = json.union(
@@ -134,7 +135,7 @@ export function decideCreatePartitions(
 function decideOne(
   state: MetadataState,
   { name, count, assignments }: CreatePartitions,
-  { nodes, ...context }: BatchCommandContext,
+  context: BatchCommandContext,
 ): readonly MetadataRecord[] | CommandResult {
   const topic = state.topics.get(name)
   if (topic === undefined) {
@@ -165,9 +166,9 @@ function decideOne(
   const replicationFactor = replicationFactorOf(topic.partitions[0]!)
   const placed =
     assignments === null
-      ? placeReplicas(nodes, { from: has, count: added, replicationFactor })
+      ? placeAroundFullNodes(state, { from: has, count: added, replicationFactor }, context)
       : checkAssignments(
-          nodes,
+          context.nodes,
           assignments.map(({ brokerIds }) => brokerIds),
           replicationFactor,
         )

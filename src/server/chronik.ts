@@ -215,7 +215,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const known: LateBoundComponents = { broker: Promise.withResolvers() }
   const { env, events } = watched({ ...world, log: trail.watch(world.log) }, options, known)
   declareProcessMetrics(metrics, env)
-  declareMemoryMetrics(metrics, memory)
+  declareMemoryMetrics(metrics, memory, replicasMax)
   declareShardMetrics(metrics, options.shard)
   options.shard?.onOpening({ nodeId: isJoining ? undefined : nodeId, metrics })
   closing.add('loop watch', monitorStalls(metrics, env, startConfig['chronik.stall.threshold.ms']))

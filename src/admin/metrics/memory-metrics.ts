@@ -3,7 +3,15 @@
 import type { MemoryBudget } from '../../base/memory-budget.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 
-export function declareMemoryMetrics(metrics: Metrics, memory: MemoryBudget): void {
+export function declareMemoryMetrics(metrics: Metrics, memory: MemoryBudget, replicasMax: number | undefined): void {
+  metrics.read(
+    'gauge',
+    {
+      name: 'chronik_replicas_max',
+      help: 'The value of chronik_partitions from which this node gets no new partitions; -1 if lifted',
+    },
+    () => replicasMax ?? -1,
+  )
   metrics.read(
     'gauge',
     { name: 'chronik_memory_budget_bytes', help: "The node's part of chronik.memory.bytes" },
