@@ -159,27 +159,29 @@ export class Housekeeping {
     act: (partition: MaintainedPartition) => Promise<unknown>,
   ): Promise<void> {
     const failures: unknown[] = []
-    for await (const partition of this.#iteratePartitions()) {
-      if (underWay.has(partition)) continue
+    await this.#visit((partition) => {
+      if (underWay.has(partition)) return undefined
       const done = act(partition)
         .catch((error: unknown) => void failures.push(error))
         .finally(() => underWay.delete(partition))
       underWay.add(partition)
-      await this.#waitAtMost(done, DONE_WAIT_MS_MAX)
-    }
+      return this.#waitAtMost(done, DONE_WAIT_MS_MAX)
+    })
     if (failures.length > 0) throw failures[0]
   }
 
-  /** Iterates over the partitions that have something to do, yielding to the event loop regularly. Stops on close. */
-  async *#iteratePartitions(hasWork = (_: MaintainedPartition): boolean => true): AsyncIterable<MaintainedPartition> {
+  /**
+   * Visits the partitions in sequence, yielding to the event loop regularly, and stops on close. `visit` returns a promise only if
+   * it has work to wait for, so that an idle partition allocates nothing.
+   */
+  async #visit(visit: (partition: MaintainedPartition) => Promise<void> | undefined): Promise<void> {
     const { env, partitions } = this.#services
     let seen = 0
-    for (const partition of await filterInTurns(env, partitions.all(), hasWork)) {
-      if (seen++ % PARTITIONS_PER_TURN === PARTITIONS_PER_TURN - 1) {
-        await new Promise<void>((resolve) => void this.#services.env.timers.soon(resolve))
-      }
+    for (const partition of await filterInTurns(env, partitions.all(), () => true)) {
+      if (++seen % PARTITIONS_PER_TURN === 0) await new Promise<void>((resolve) => void env.timers.soon(resolve))
       if (this.#closed) return
-      yield partition
+      const work = visit(partition)
+      if (work !== undefined) await work
     }
   }
 
@@ -195,13 +197,14 @@ export class Housekeeping {
   /** Compacts one log at a time. A failure does not stop the others. */
   async #compact(): Promise<void> {
     const failures: unknown[] = []
-    for await (const partition of this.#iteratePartitions(({ isCompacted }) => isCompacted)) {
+    const compact = async (partition: MaintainedPartition): Promise<void> => {
       try {
         await partition.compact(() => this.#pause(COMPACTION_PAUSE_MS), this.#keyBytesMax)
       } catch (error) {
         failures.push(error)
       }
     }
+    await this.#visit((partition) => (partition.isCompacted ? compact(partition) : undefined))
     if (failures.length > 0) throw failures[0]
   }
 
@@ -212,12 +215,10 @@ export class Housekeeping {
 
   async #expireProducers(): Promise<void> {
     const expirationMs = this.#services.config['producer.id.expiration.ms']
-    for await (const partition of this.#iteratePartitions()) partition.producers.expire(expirationMs)
+    await this.#visit((partition) => void partition.producers.expire(expirationMs))
   }
 
   async #saveSnapshots(): Promise<void> {
-    for await (const partition of this.#iteratePartitions()) {
-      if (partition.checkpoint()) await this.#pause(SNAPSHOT_PAUSE_MS)
-    }
+    await this.#visit((partition) => (partition.checkpoint() ? this.#pause(SNAPSHOT_PAUSE_MS) : undefined))
   }
 }
