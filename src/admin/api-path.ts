@@ -4,6 +4,8 @@ export const API_PATH = '/api/v1'
 export const CLUSTER_PATH = `${API_PATH}/cluster`
 /** This path also responds to callers that have not logged in. */
 export const SESSION_PATH = `${API_PATH}/session`
+/** Reports the node's fingerprint to any caller, so that a client can check an address before it sends credentials there. */
+export const IDENTITY_PATH = '/identity'
 /** The base path of the schema registry. */
 export const REGISTRY_PATH = '/schema-registry'
 /** The base path of the Iceberg REST catalog. */

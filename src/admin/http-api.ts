@@ -19,7 +19,14 @@ import type { Router } from './api/router.ts'
 import type { ApiContext } from './api/context.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { seriesFilter } from './api/visible.ts'
-import { API_PATH, CONSOLE_HEADER, ICEBERG_CATALOG_PATH, REGISTRY_PATH, SESSION_PATH } from './api-path.ts'
+import {
+  API_PATH,
+  CONSOLE_HEADER,
+  ICEBERG_CATALOG_PATH,
+  IDENTITY_PATH,
+  REGISTRY_PATH,
+  SESSION_PATH,
+} from './api-path.ts'
 import type { HttpAuthenticator, IdentifiedCaller } from './callers/callers.ts'
 import { HTTP_LISTENER, requestSourceOf } from './callers/credentials.ts'
 import { RequestIdentity } from './callers/request-identity.ts'
@@ -49,6 +56,8 @@ export interface HttpApiOptions {
   readonly files?: () => Promise<ConsoleFiles>
   /** The HTTP `host:port` of every node that this node knows. */
   readonly nodes?: () => readonly string[]
+  /** See `nodeFingerprint`. Returns undefined until the node serves. */
+  readonly fingerprint?: () => string | undefined
   readonly guard: RequestGuardOptions
   readonly callers: HttpAuthenticator
   /** If true, plain HTTP serves only health checks and directs callers to HTTPS. */
@@ -147,11 +156,12 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
   if (api.httpsOnly === true && request.encrypted !== true) return redirectToHttps(request)
   const { path } = request
   if (path === METRICS_PATH) return answerMetrics(request, api)
-  if (!path.startsWith(`${API_PATH}/`)) {
+  if (path !== IDENTITY_PATH && !path.startsWith(`${API_PATH}/`)) {
     return (api.files && serveConsoleFile(request, await api.files(), api.nodes?.())) ?? notFound
   }
   const refusal = checkRequestGuard(request, api.guard)
   if (refusal !== undefined) return jsonErrorResponse(refusal.status, refusal.code, refusal.message)
+  if (path === IDENTITY_PATH) return identityResponse(api.fingerprint?.())
   const staleness = (): Staleness | undefined => stalenessFor(path, api)
   refuseIfStale(staleness())
   const caller = await authenticateCaller(request, api, path === SESSION_PATH)
@@ -171,6 +181,11 @@ async function answer(request: HttpRequest, api: HttpApiOptions, router: () => P
     isStale: () => staleness() !== undefined,
     quotas: api.quotas?.(),
   })
+}
+
+function identityResponse(fingerprint: string | undefined): HttpResponse {
+  if (fingerprint === undefined) throw new ApiError('NOT_READY', 'the node is starting')
+  return { status: 200, contentType: 'application/json', body: JSON.stringify({ fingerprint }) }
 }
 
 const STATUS_PATH = `${API_PATH}/cluster`

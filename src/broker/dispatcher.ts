@@ -150,7 +150,13 @@ const NON_PRODUCE_REQUEST_BYTES_MAX = 8 * 1024 * 1024
 
 /** What a client needs in order to find another node. While the metadata is stale, any other request closes the connection. */
 const SERVED_WHILE_STALE: ReadonlySet<number> = new Set(
-  [API_KEYS.ApiVersions, API_KEYS.SaslHandshake, API_KEYS.SaslAuthenticate, API_KEYS.Metadata].map(({ key }) => key),
+  [
+    API_KEYS.ApiVersions,
+    API_KEYS.SaslHandshake,
+    API_KEYS.SaslAuthenticate,
+    API_KEYS.Metadata,
+    API_KEYS.DescribeCluster,
+  ].map(({ key }) => key),
 )
 
 export const EMPTY_CONNECTION_REPLY: ConnectionReply = { kind: 'none', chunks: [], bytes: 0, throttleMs: 0 }

@@ -112,6 +112,7 @@ export class BrokerConnection {
   /** The monotonic time after which the SASL session must be renewed. */
   #reauthenticateAtMs = Infinity
   /** While true, only SASL requests are sent. */
+  #isChronik = false
   #isAuthenticating = false
   #closed: RequestError | undefined
   #onClosed: (() => void) | undefined
@@ -171,6 +172,11 @@ export class BrokerConnection {
       signal?.removeEventListener('abort', abandon)
     }
     return opened
+  }
+
+  /** False for Apache Kafka and other brokers. */
+  get isChronik(): boolean {
+    return this.#isChronik
   }
 
   get isClosed(): boolean {
@@ -264,6 +270,7 @@ export class BrokerConnection {
     }
     const levels = body.supportedFeatures.find(({ name }) => name === CHRONIK_FEATURE_NAME)
     const level = levels?.maxVersion ?? 0
+    this.#isChronik = levels !== undefined
     const unlisted = [
       ...(level >= FeatureLevel.LINK ? Object.values(LINK_API_KEYS) : []),
       ...(level >= FeatureLevel.ICEBERG ? Object.values(ICEBERG_API_KEYS) : []),

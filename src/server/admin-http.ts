@@ -31,6 +31,7 @@ import { QuietLog } from '../env/quiet-log.ts'
 import type { NodeHealthView } from '../health/verdict.ts'
 import { failedLoginFields } from '../security/audit.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import { nodeFingerprint } from '../security/node-fingerprint.ts'
 import type { LazyAdminKafkaClientOptions, LazyAdminKafkaClient } from './kafka-access.ts'
 import { NodeMonitoring, type NodeMonitoringOptions } from '../admin/watch/node-monitoring.ts'
 import type { NodeCertificates } from './encrypted-listeners.ts'
@@ -91,6 +92,7 @@ export class AdminHttp {
       staleness: () => state.health?.staleness(),
       registry: () => state.registry,
       catalog: () => state.catalog,
+      fingerprint: () => state.fingerprint,
       guard: {
         access: options.httpApi ?? 'loopback',
         names: namesOf(options, http.host),
@@ -169,6 +171,7 @@ export class AdminHttp {
   ): void {
     this.#state.readiness = readiness
     const { broker, controller } = options
+    this.#state.fingerprint = nodeFingerprint(controller.image.clusterId, options.directoryId)
     this.#state.health = options.health
     this.#state.registry = broker.registry
     this.#state.catalog = lazyIcebergCatalog(options.env, controller)
@@ -236,6 +239,7 @@ interface State {
   here?: (() => Promise<ApiContext>) | undefined
   registry?: Broker['registry'] | undefined
   catalog?: ServeCatalog | undefined
+  fingerprint?: string
   health?: NodeHealthView
   accounts?: UserAccounts
   quotas?: NodeQuotas
@@ -253,6 +257,7 @@ interface HttpParts {
 }
 
 interface ServedBy {
+  readonly directoryId: string
   readonly health: NodeHealthView
   readonly broker: Pick<Broker, 'passwords' | 'quotas' | 'registry'>
   readonly controller: MetadataView

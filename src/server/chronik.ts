@@ -369,7 +369,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await openInternalConnector({ env, nodeId, broker, cluster: node.cluster })
   const scrub = openScrub({ ...shared, store, replication, closing })
-  const served = { ...parts, calls, listeners: bound, own, cleaner, health, scrub }
+  const served = { ...parts, calls, listeners: bound, own, cleaner, health, scrub, directoryId: store.directoryId }
   closing.add('audit trail', await trail.open(served))
   const held = { env, nodeId, controller, node, closing, machine: options.shard }
   const once = StartupCatchUpTracker.watch(held)

@@ -11,6 +11,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/cli/commands/link.test.ts',
   'src/cli/commands/records.test.ts',
   'src/cli/commands/restore.test.ts',
+  'src/cli/connect/http-discovery.test.ts',
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/backup/restore-failures.test.ts',

@@ -4,7 +4,8 @@ import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
-import type { RequestContext } from '../handler.ts'
+import { nodeFingerprint } from '../../security/node-fingerprint.ts'
+import { CLOSE_CONNECTION, type HandlerOutcome, type RequestContext } from '../handler.ts'
 import { BrokerHandler } from './broker-handler.ts'
 import { authorizedClusterOperations } from './cluster-operations.ts'
 
@@ -17,11 +18,15 @@ const CONTROLLERS = 2
 export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Nodes that are down are listed as fenced (version 2). The controller endpoint type ' +
-    '(2, KIP-919) is not supported, because every node is both broker and controller. A Chronik-specific tagged field ' +
-    '(10000) names the machine of a shard.'
+    '(2, KIP-919) is not supported, because every node is both broker and controller. Chronik-specific tagged fields ' +
+    "name the machine of a shard (10000) and, on request, the nodes' HTTP addresses (10001)."
 
-  handle(context: RequestContext, request: Request): Response {
-    const { endpointType } = request
+  handle(context: RequestContext, request: Request): HandlerOutcome<Response> {
+    const { cluster, controller } = this.services
+    const { endpointType, includeHttpEndpoints } = request
+    // The addresses lead an operator to the status of a cluster that has lost its majority (law R8.12).
+    const asksOnlyForAddresses = includeHttpEndpoints && !request.includeClusterAuthorizedOperations
+    if (cluster.isStale && !asksOnlyForAddresses) return CLOSE_CONNECTION
     if (endpointType !== BROKERS) {
       const known = endpointType === CONTROLLERS
       return this.#refused(
@@ -29,7 +34,6 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
         `endpoint type ${endpointType} was requested, but this listener is a broker endpoint (${BROKERS})`,
       )
     }
-    const { cluster, controller } = this.services
     const nodes = cluster.advertised(context.listener)
     const shown = request.includeFencedBrokers ? cluster.registered(context.listener) : nodes
     const { controllerId } = cluster
@@ -52,7 +56,15 @@ export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
         context,
         request.includeClusterAuthorizedOperations,
       ),
+      httpEndpoints: includeHttpEndpoints ? this.#httpEndpoints() : null,
     }
+  }
+
+  #httpEndpoints() {
+    const { brokers, clusterId } = this.services.controller.image
+    return [...brokers.values()].flatMap(({ nodeId, http, directoryId }) =>
+      http === null ? [] : { brokerId: nodeId, address: http, fingerprint: nodeFingerprint(clusterId, directoryId) },
+    )
   }
 
   failed(_request: Request, error: ErrorCode): Response {

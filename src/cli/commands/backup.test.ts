@@ -5,7 +5,6 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { BackupBaseInfo } from '../../backup/bases.ts'
-import { hostPort } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { temporaryDirectory } from '../../env/node/files/temporary-directory.ts'
 import { Chronik } from '../../server/chronik.ts'
@@ -28,11 +27,7 @@ before(async () => {
     httpToken: TOKEN,
     config: { 'chronik.iceberg.warehouse': join(directory.path, 'store-lake') },
   })
-  const environment = {
-    CHRONIK_BOOTSTRAP: node.bootstrap,
-    CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
-    CHRONIK_HTTP_TOKEN_FILE: tokenFile,
-  }
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_HTTP_TOKEN_FILE: tokenFile }
   const runCommand = createCommandRunner(node.bootstrap)
   run = (args, setting) =>
     runCommand(args.replace('KEY', keyFile).replace('STORE', join(directory.path, 'store')), {

@@ -43,12 +43,12 @@ const RETRY_MS = 250
 
 const helpEnd = `
 Runs until it is stopped, a few seconds behind the cluster. It reads records over the Kafka protocol (--bootstrap) and metadata over the
-HTTP API (--http), and keeps no local state: after a restart it resumes from the store. Every new copy reads and stores all records again,
+HTTP API, and keeps no local state: after a restart it resumes from the store. Every new copy reads and stores all records again,
 including those in tiered storage.
 
 Examples:
-  chronik backup -b node1:9092 --http node1:6092 --store s3://bucket/prefix --config chronik.toml --key-file backup.key --keep 2
-  chronik backup -b node1:9092 --http node1:6092 --store /mnt/backups --once
+  chronik backup -b node1:9092 --store s3://bucket/prefix --config chronik.toml --key-file backup.key --keep 2
+  chronik backup -b node1:9092 --store /mnt/backups --once
   chronik backup verify --store /mnt/backups`
 
 export function command(world: () => BackupCliContext = realBackupCliContext): Command {

@@ -39,7 +39,7 @@ accepted once it is printed. --exec runs a program for each record instead, with
 environment. Exit code 0 accepts the record, ${REJECT_EXIT_CODE} rejects it for good, and any other releases it for another attempt.
 The record's lock is renewed while the program runs. Put --exec last, followed by -- if the program has options.
 
-With --decode, keys and values that name a schema of the registry (at --http) are printed as JSON, and others unchanged. One that cannot
+With --decode, keys and values that name a schema of the registry are printed as JSON, and others unchanged. One that cannot
 be decoded is printed unchanged with a warning, and the exit code is 1. --key-format and --value-format read what Kafka's standard
 serializers wrote, such as int64 for LongSerializer.
 

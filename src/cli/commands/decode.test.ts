@@ -39,7 +39,7 @@ before(async () => {
 after(() => node.stop())
 
 function chronik(args: string, input = ''): Promise<CommandRunResult> {
-  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: hostPort(node.http!) }
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap }
   return createCommandRunner(node.bootstrap)(args, { environment, input: [input] })
 }
 

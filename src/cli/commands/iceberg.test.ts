@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hostPort } from '../../base/hosts.ts'
 import { EMPTY_ICEBERG_REPORT } from '../../base/iceberg-table.ts'
 import {
   claimIcebergTable,
@@ -33,7 +32,7 @@ test('status names each problem with its remedy, and drop asks first', async (t)
     cluster.close()
     return node.stop()
   })
-  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: hostPort(node.http!) }
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap }
   const run = async (line: string, exit = 0, setting: CommandRunSetup = {}) => {
     const { code, out, said } = await createCommandRunner(node.bootstrap)(line, { ...setting, environment })
     assert.equal(code, exit, `${line}: ${out}${said}`)
@@ -48,7 +47,10 @@ test('status names each problem with its remedy, and drop asks first', async (t)
 
   await run('topic create orders --partitions 1')
   assert.match(await run('iceberg status'), /There are no Iceberg tables/)
-  assert.match(await run('iceberg status orders', 1), /orders has no Iceberg table.*"chronik iceberg status --http /)
+  assert.match(
+    await run('iceberg status orders', 1),
+    /orders has no Iceberg table.*"chronik iceberg status --bootstrap /,
+  )
   assert.equal(isNeeded, false)
   assert.match(await run('topic alter orders --config chronik.iceberg.warehouse=/x', 1), /is a broker config/)
   assert.match(
@@ -96,7 +98,7 @@ test('status names each problem with its remedy, and drop asks first', async (t)
 
   assert.match(
     await run('iceberg drop orders', 2),
-    /The files stay in file:[^]*starts a new table[^]*rebuilt:\n +partition 0: offsets below 1\n[^]*iceberg drop orders --http \S+ --yes/,
+    /The files stay in file:[^]*starts a new table[^]*rebuilt:\n +partition 0: offsets below 1\n[^]*drop orders --bootstrap \S+ --yes/,
   )
   assert.match(await run('iceberg drop orders', 1, { answer: false }), /nothing was dropped/)
   assert.doesNotMatch(await run('iceberg drop orders', 2), /symbolic link/)
@@ -125,7 +127,7 @@ test('run refuses options that would have no effect, before it connects', async 
     ['--catalog 127.0.0.1', /must begin with http/],
     ['--set chronik.s3.regoin=x', /did you mean chronik\.s3\.region/],
   ] as const) {
-    const { code, said } = await createCommandRunner('no address')(`iceberg run ${options}`)
+    const { code, said } = await createCommandRunner('no address')(`iceberg run ${options} --http 127.0.0.1:1`)
     assert.equal(code, 2)
     assert.match(said, message)
   }

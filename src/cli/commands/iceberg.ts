@@ -17,12 +17,12 @@ serve a read-only REST catalog at /iceberg on their HTTP port. See docs/guides/i
 
 Examples:
   chronik topic alter orders --config chronik.iceberg.mode=schema
-  chronik iceberg run -b node1:9092 --http node1:6092 --config chronik.toml
+  chronik iceberg run -b node1:9092 --config chronik.toml
   chronik iceberg status
   chronik iceberg verify orders`
 
 const runHelp = `
-Reads records over the Kafka protocol (--bootstrap) and schemas over HTTP (--http). The cluster names the warehouse, and --config or
+Reads records over the Kafka protocol (--bootstrap) and schemas over HTTP. The cluster names the warehouse, and --config or
 --set give the chronik.s3.* configs for it. Several writers share the tables. "chronik dev" starts a writer automatically.`
 
 const statusHelp = `

@@ -15,7 +15,7 @@ async function side(t: TestContext, config: Readonly<Record<string, string>>) {
   const node = await Chronik.start({ config, http: { host: '127.0.0.1', port: 0 } })
   t.after(() => node.stop())
   const http = hostPort(node.http!)
-  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: http }
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap }
   /** Runs the command and returns its output and messages. */
   const run = async (line: string, { exit = 0, ...setting }: CommandRunSetup & { exit?: number } = {}) => {
     const { code, out, said } = await createCommandRunner(node.bootstrap)(line, { ...setting, environment })

@@ -67,7 +67,7 @@ because 1.234 means different numbers in different locales. Empty rows and colum
 a warning. If the header or the end of the table is ambiguous, the command fails and names the line.
 
 With --schema, each line, CSV row or --json "value" is encoded with the subject's schema (Avro, Protobuf or JSON Schema), after its
-schema id. CSV cells are converted to the types of their fields. The registry is reached at --http. --key-format and --value-format
+schema id. CSV cells are converted to the types of their fields. --key-format and --value-format
 write what Kafka's standard serializers do, such as int64 for LongSerializer. A warning says if plain text goes to a topic that has a
 schema or binary keys; --value-format string or --key-format string confirms that text is meant.
 

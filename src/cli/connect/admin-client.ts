@@ -1,7 +1,7 @@
 // The CLI's client for the HTTP API. Any node can serve a request, so it tries the next node if one does not respond. It retries
 // idempotent requests during an election or while a node is down.
 
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import type { OperationResponse, BodyOf, QueryOf } from '../../admin/api/operation.ts'
 import type { OperationForRoute, Operations, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
@@ -12,15 +12,18 @@ import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { tryParseJson } from '../../base/try-parse.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http/http-client.ts'
-import { COMMAND_CONFIG_ENV_VAR, CLUSTER_HTTP_ENV_VAR, TOKEN_FILE_ENV_VAR } from './access-variables.ts'
 import {
-  DEFAULT_HTTP_ADDRESSES,
-  tlsErrorHint,
-  type HttpRequestCredentials,
-  resolveHttpTarget,
-  LOGIN_HINT,
-  TIMEOUT_DEFAULT_S,
-} from './admin-credentials.ts'
+  BOOTSTRAP_ENV_VAR,
+  COMMAND_CONFIG_ENV_VAR,
+  CLUSTER_HTTP_ENV_VAR,
+  TOKEN_FILE_ENV_VAR,
+} from './access-variables.ts'
+import { LOGIN_HINT } from './admin-credentials.ts'
+import type { KafkaConnectionOptions } from './cluster-access.ts'
+import { tlsErrorHint } from './cluster-errors.ts'
+import { HttpNotFound, type HttpRequestCredentials, type HttpRoute, type HttpTarget } from './http-route.ts'
+import { resolveHttpTarget, TIMEOUT_DEFAULT_S } from './http-target.ts'
+import { bootstrapServerAlias } from '../kafka-option-aliases.ts'
 import { type Address, parseAddress } from '../../base/parse-options.ts'
 import type { CliContext } from '../cli-context.ts'
 import { Failure } from '../../base/failure.ts'
@@ -70,13 +73,14 @@ export interface AdminCliContext
   readonly callHttp: HttpRequestSender
 }
 
-export interface AdminConnectionOptions {
+export interface AdminConnectionOptions extends KafkaConnectionOptions {
   readonly http?: string
   readonly tokenFile?: string
-  /** The path of a client properties file. */
-  readonly commandConfig?: string
-  /** The timeout in seconds, unparsed. */
-  readonly timeout?: string
+  /**
+   * Set by --bootstrap in a command that uses only HTTP. The flag then overrides an HTTP address from the environment or the
+   * properties file, which may belong to another cluster.
+   */
+  readonly prefersBootstrap?: boolean
 }
 
 /** Adds only the HTTP options, for commands that also use the Kafka protocol and already have its options. */
@@ -84,12 +88,18 @@ export function addHttpOptions(command: Command): Command {
   return command
     .option(
       '--http <host:port>',
-      `HTTP addresses of the nodes, comma-separated (default: $${CLUSTER_HTTP_ENV_VAR} or ${DEFAULT_HTTP_ADDRESSES})`,
+      `HTTP addresses of the nodes, comma-separated (default: $${CLUSTER_HTTP_ENV_VAR}, or found through the bootstrap servers)`,
     )
     .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_FILE_ENV_VAR})`)
 }
 
 export function addAdminConnectionOptions(command: Command): Command {
+  const bootstrap = new Option(
+    '-b, --bootstrap <host:port>',
+    `bootstrap servers, which report the HTTP addresses; also --bootstrap-server (default: $${BOOTSTRAP_ENV_VAR}, or the local cluster)`,
+  )
+  // The alias sets the same attribute, so it implies the same.
+  command.addOption(bootstrap.implies({ prefersBootstrap: true })).addOption(bootstrapServerAlias())
   return addHttpOptions(command)
     .option(
       '--command-config <file>',
@@ -124,27 +134,22 @@ type Outcome =
 
 export class AdminClient {
   readonly #world: AdminCliContext
-  readonly #timeoutMs: number
-  readonly #credentials: HttpRequestCredentials
-  #addresses: readonly Address[]
+  readonly #target: HttpTarget
+  /** Undefined before the first request. Its addresses begin with the one that responded last. */
+  #route: HttpRoute | undefined
+  /** True after every discovered address has failed. */
+  #isRouteOutdated = false
   /** True once any node has responded. Until then, a refused connection is treated as a wrong address and not retried. */
   #hasResponded = false
 
-  private constructor(
-    world: AdminCliContext,
-    timeoutMs: number,
-    { addresses, entry }: { readonly addresses: readonly Address[]; readonly entry: HttpRequestCredentials },
-  ) {
+  private constructor(world: AdminCliContext, target: HttpTarget) {
     this.#world = world
-    this.#timeoutMs = timeoutMs
-    this.#addresses = addresses
-    this.#credentials = entry
+    this.#target = target
   }
 
-  /** Resolves the addresses and credentials. Sends no request. */
+  /** Checks the options and reads the credentials. Sends no request. */
   static async open(world: AdminCliContext, access: AdminConnectionOptions): Promise<AdminClient> {
-    const { timeoutMs, addresses, entry } = await resolveHttpTarget(world, access)
-    return new AdminClient(world, timeoutMs, { addresses, entry })
+    return new AdminClient(world, await resolveHttpTarget(world, access))
   }
 
   /** Fetches the cluster status. By default, the first request of a command is not retried, so a wrong address fails at once. */
@@ -241,13 +246,15 @@ export class AdminClient {
 
   /** Adds the cluster's other nodes as addresses to try when no given address responds. */
   addFallbacks({ nodes, nodeId: asked }: ClusterStatus): void {
-    const isLocal = isLoopback(this.#addresses[0]!.host)
+    if (this.#route === undefined) return
+    const { addresses, entry } = this.#route
+    const isLocal = isLoopback(addresses[0]!.host)
     const others = nodes
       .flatMap(({ nodeId, http }) => (nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`)))
       // Skip the loopback addresses of remote nodes, because from here they would reach a different process.
       .filter(({ host }) => isLocal || !isLoopback(host))
-    const known = new Set(this.#addresses.map(hostPort))
-    this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
+    const known = new Set(addresses.map(hostPort))
+    this.#route = { entry, addresses: [...addresses, ...others.filter((one) => !known.has(hostPort(one)))] }
   }
 
   /** Sends a POST under `/cluster`, following redirects to other nodes. */
@@ -264,7 +271,16 @@ export class AdminClient {
 
   /** Finds a responsive node first, so that a change is not sent to a hung node that might apply it later. */
   async #findNode(): Promise<void> {
-    if (this.#addresses.length > 1) await this.status({ once: true })
+    if ((await this.#locate()).addresses.length > 1) await this.status({ once: true })
+  }
+
+  async #locate(): Promise<HttpRoute> {
+    if (this.#route !== undefined && !this.#isRouteOutdated) return this.#route
+    this.#route = await this.#target.locate().catch((error: unknown) => {
+      throw error instanceof HttpNotFound && error.mayPass ? new NoNodeAvailable(error.message) : error
+    })
+    this.#isRouteOutdated = false
+    return this.#route
   }
 
   /** Retries transient failures, then throws the last one. A non-idempotent change is retried only if it certainly had no effect. */
@@ -277,7 +293,7 @@ export class AdminClient {
       if (loop.attempt === 1) say(`retrying: ${error.message}`)
       return true
     }
-    const timeoutMs = TIMEOUTS_TO_RETRY * this.#timeoutMs
+    const timeoutMs = TIMEOUTS_TO_RETRY * this.#target.timeoutMs
     return retry(env, { delay: RETRY_MS, timeoutMs, timeoutFrom: 'first-failure', isRetriable }, attempt)
   }
 
@@ -288,7 +304,8 @@ export class AdminClient {
     body?: unknown,
     { base = CLUSTER_PATH, isSlow = false, isRepeatable = true } = {},
   ): Promise<T> {
-    const left = [...this.#addresses]
+    const { addresses, entry } = await this.#locate()
+    const left = [...addresses]
     const errors = new Map<string, Error | ErrorBody>()
     for (let address = left.shift(); address !== undefined; address = left.shift()) {
       if (errors.has(hostPort(address))) continue
@@ -297,7 +314,7 @@ export class AdminClient {
       this.#hasResponded ||= outcome.kind !== 'silent'
       if (outcome.kind === 'answer') {
         const first = address
-        this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
+        this.#route = { entry, addresses: [first, ...addresses.filter((other) => other !== first)] }
         return outcome.value as T
       }
       const isOlder = outcome.kind === 'error' && isUnknownRoute(outcome.error)
@@ -309,13 +326,14 @@ export class AdminClient {
         throw new TransientFailure(text, true)
       }
       if (outcome.kind === 'error' && !isOlder && !shouldTryAnotherNode(outcome.error)) {
-        throw new Failure(this.#explained(outcome.error))
+        throw new Failure(explained(outcome.error, entry))
       }
       errors.set(hostPort(address), isOlder ? new Error(OLDER_NODE) : outcome.error)
       const node = outcome.kind === 'error' ? outcome.error.node : undefined
       const other = node === undefined ? undefined : await this.#addressOf(address, node)
       if (other !== undefined) left.unshift(other)
     }
+    this.#isRouteOutdated = entry.verify !== undefined
     const isTransient = [...errors.values()].some((error) =>
       error instanceof NetError
         ? this.#hasResponded || wasConnected(error)
@@ -337,15 +355,17 @@ export class AdminClient {
     },
   ): Promise<Outcome> {
     const { method, base = CLUSTER_PATH, path, body, hasty = false } = asked
-    const { check, checkSecrets, ...entry } = this.#credentials
+    const { check, checkSecrets, verify, ...entry } = (await this.#locate()).entry
+    const { timeoutMs } = this.#target
     check(address)
     if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
     try {
+      await verify?.(address)
       const answer = await this.#world.callHttp(address, {
         method,
         path: `${base}${path}`,
         ...entry,
-        timeoutMs: hasty ? Math.min(QUICK_TIMEOUT_MS, this.#timeoutMs) : this.#timeoutMs,
+        timeoutMs: hasty ? Math.min(QUICK_TIMEOUT_MS, timeoutMs) : timeoutMs,
         ...(body === undefined ? {} : { body }),
       })
       return outcomeOf(answer, address)
@@ -354,14 +374,6 @@ export class AdminClient {
       const hint = entry.tls === undefined ? '' : tlsErrorHint(error.message)
       return { kind: 'silent', error: new NetError(error.code, `${error.message}${hint}`) }
     }
-  }
-
-  #explained({ code, message }: ErrorBody): string {
-    if (code === 'HTTPS_REQUIRED') {
-      return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
-    }
-    const hasShown = this.#credentials.headers?.['authorization'] !== undefined
-    return code === 'UNAUTHORIZED' && !hasShown ? LOGIN_HINT : message
   }
 
   /** Asks the node at `through` for the HTTP address of node `nodeId`. Returns undefined if the address is not known. */
@@ -377,6 +389,13 @@ export class AdminClient {
 const METADATA_PATH = '/metadata'
 const ICEBERG_PATH = '/iceberg'
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
+
+function explained({ code, message }: ErrorBody, { headers }: HttpRequestCredentials): string {
+  if (code === 'HTTPS_REQUIRED') {
+    return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
+  }
+  return code === 'UNAUTHORIZED' && headers?.['authorization'] === undefined ? LOGIN_HINT : message
+}
 
 /** Whether the node lacks the requested route. All Chronik versions use the same error message for an unknown route. */
 function isUnknownRoute({ code, message }: ErrorBody): boolean {

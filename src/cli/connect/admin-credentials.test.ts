@@ -5,12 +5,9 @@ import { test } from 'node:test'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
 import type { AdminConnectionOptions, AdminCliContext } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
-import {
-  tlsErrorHint,
-  type HttpRequestCredentials,
-  resolveHttpCredentials,
-  parseHttpAddresses,
-} from './admin-credentials.ts'
+import { resolveHttpCredentials, parseHttpAddresses } from './admin-credentials.ts'
+import { tlsErrorHint } from './cluster-errors.ts'
+import type { HttpRequestCredentials } from './http-route.ts'
 
 const authority = new TestAuthority('authority')
 const login = 'sasl.username=alice\nsasl.password=s:e'

@@ -44,11 +44,35 @@ export function addKafkaConnectionOptions(command: Command): Command {
     .option('--timeout <seconds>', `time to wait for the cluster (default: ${TIMEOUT_DEFAULT_S})`)
 }
 
+type ClientCliContext = Pick<CliContext, 'environment' | 'env' | 'readFile'>
+
 /** Connects to the cluster and runs `action`. Client errors become a `Failure` that says what to do. */
-export async function withCluster<T>(
-  world: CliContext,
+export function withCluster<T>(
+  world: ClientCliContext,
   options: KafkaConnectionOptions,
   action: (cluster: Cluster) => Promise<T>,
+): Promise<T> {
+  return withUnconnectedCluster(world, options, async (cluster, onConnected) => {
+    // Fail at once if no bootstrap server responds. Later requests retry while a node is briefly down.
+    await retryOnceIfLost(() => cluster.refresh([]))
+    onConnected()
+    return action(cluster)
+  })
+}
+
+/** Repeats a first request whose connection was lost, because another bootstrap server may still respond. */
+export function retryOnceIfLost<T>(request: () => Promise<T>): Promise<T> {
+  return request().catch((error: unknown) => {
+    if (error instanceof RequestError && error.fault === 'lost') return request()
+    throw error
+  })
+}
+
+/** Like `withCluster`, but leaves the first request to `action`. Errors before `onConnected` are blamed on the bootstrap address. */
+export async function withUnconnectedCluster<T>(
+  world: ClientCliContext,
+  options: KafkaConnectionOptions,
+  action: (cluster: Cluster, onConnected: () => void) => Promise<T>,
 ): Promise<T> {
   const config = await commandConfigOf(world, options)
   const bootstrap = resolveBootstrapServers(world, options, config)
@@ -61,14 +85,7 @@ export async function withCluster<T>(
   })
   let isConnected = false
   try {
-    // Fail at once if no bootstrap server responds. Later requests retry while a node is briefly down.
-    await cluster.refresh([]).catch((error: unknown) => {
-      // Retry once if the connection was lost, because another bootstrap server may still respond.
-      if (error instanceof RequestError && error.fault === 'lost') return cluster.refresh([])
-      throw error
-    })
-    isConnected = true
-    return await action(cluster)
+    return await action(cluster, () => (isConnected = true))
   } catch (error) {
     throw explainClientError(error, {
       where: bootstrap.map(hostPort).join(', '),
@@ -97,7 +114,7 @@ export async function commandConfigOf(
 }
 
 export function resolveBootstrapServers(
-  world: CliContext,
+  world: Pick<CliContext, 'environment'>,
   { bootstrap }: KafkaConnectionOptions,
   config: CommandConfig | undefined,
 ): Address[] {

@@ -44,6 +44,16 @@ export function explainClientError(error: unknown, attempt: ClientErrorContext):
 export const truststoreHint = (flag = FLAGS.config): string =>
   ` (set ssl.truststore.location in the ${flag} file to the CA certificates to trust)`
 
+/** Returns a hint at the likely TLS cause of an HTTPS connection error, or an empty string. */
+export function tlsErrorHint(
+  message: string,
+  truststore = truststoreHint(),
+  noTls = ' (does that port use TLS? If not, use http://host:port)',
+): string {
+  if (/wrong version|packet length|EPROTO/i.test(message)) return noTls
+  return /certificate|self.signed|issuer/i.test(message) ? truststore : ''
+}
+
 function requestText({ fault, message }: RequestError, attempt: ClientErrorContext): string {
   const { where, isConnected, usesTls, usesSasl, flags = FLAGS } = attempt
   if (!isConnected && /malformed response|no version of Metadata/.test(message) && !usesTls) {

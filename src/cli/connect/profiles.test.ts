@@ -40,7 +40,10 @@ test('the profile is selected by the flag, or else by the environment', () => {
 
 test('--profile overrides environment variables, which override CHRONIK_PROFILE', async () => {
   assert.deepEqual(await readProfiles(world()), new Map())
-  writeFileSync(path, `${EXAMPLE_PROFILE}\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`)
+  writeFileSync(
+    path,
+    `${EXAMPLE_PROFILE}\nhttp = "10.0.0.1:6092,10.0.0.2:6092"\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`,
+  )
   assert.deepEqual(await profileEnvironmentVariables({ name: 'production', isFlag: true }, world()), {
     CHRONIK_BOOTSTRAP: '10.0.0.1:9092,10.0.0.2:9092',
     CHRONIK_CLUSTER_HTTP: '10.0.0.1:6092,10.0.0.2:6092',

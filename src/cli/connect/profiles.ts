@@ -35,7 +35,6 @@ export type Profiles = ReadonlyMap<string, Readonly<Record<string, string>>>
 
 export const EXAMPLE_PROFILE = `[production]
 bootstrap = "10.0.0.1:9092,10.0.0.2:9092"
-http = "10.0.0.1:6092,10.0.0.2:6092"    # for chronik cluster
 token-file = "/etc/chronik/http-token"`
 
 /** The profiles file: $CHRONIK_PROFILES, or chronik/profiles.toml in $XDG_CONFIG_HOME or ~/.config. */

@@ -57,7 +57,7 @@ export async function warnOfMissingSubject(
   const subject = `${name}-value`
   const { registryOfCluster } = await import('../schema/cluster-registry.ts')
   const subjects = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` }, cluster)
-    .then((registry) => registry?.get<string[]>(`/subjects?subjectPrefix=${encodeURIComponent(subject)}`))
+    .then((registry) => registry.get<string[]>(`/subjects?subjectPrefix=${encodeURIComponent(subject)}`))
     .catch(unknownOnFailure)
   if (subjects?.includes(subject) === true) return
   world.say(

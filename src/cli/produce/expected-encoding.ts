@@ -66,7 +66,7 @@ async function subjectsOf(
   topic: string,
 ): Promise<string[]> {
   const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` }, cluster)
-  return (await registry?.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)) ?? []
+  return registry.get(`/subjects?subjectPrefix=${urlEncodeSubject(`${topic}-`)}`)
 }
 
 function adviceFor(

@@ -1,27 +1,17 @@
 // Finds the schema registry that belongs to the cluster given by --bootstrap.
 
-import { isLoopback } from '../../base/hosts.ts'
-import type { Address } from '../../base/parse-options.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retryKafkaRequest } from '../../client/retrying.ts'
 import { callHttp } from '../../env/node/http/http-client.ts'
 import { describeIcebergApi } from '../../protocol/messages/iceberg.ts'
-import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
-import {
-  type KafkaConnectionOptions,
-  commandConfigOf,
-  resolveBootstrapServers,
-  withCluster,
-} from '../connect/cluster-access.ts'
+import { commandConfigOf, withCluster } from '../connect/cluster-access.ts'
+import { namedHttpAddresses } from '../connect/http-target.ts'
 import type { CliContext } from '../cli-context.ts'
 import { RegistryClient } from './registry-client.ts'
 
-/** The Kafka ports of a default development cluster, whose HTTP addresses are the default of `--http`. */
-const DEFAULT_KAFKA_PORTS = [9092, 9093, 9094]
-
-export const isDefaultDevelopmentCluster = (bootstrap: readonly Address[]): boolean =>
-  bootstrap.every(({ host, port }) => isLoopback(host) && DEFAULT_KAFKA_PORTS.includes(port))
+/** For a look-up that only decides whether to warn, and must not hold up the command if a firewall drops it. */
+const OPTIONAL_PROBE_TIMEOUT_MS = 1000
 
 /**
  * Returns the id of the cluster that the registry must belong to. Apache Kafka has no registry of its own, so there an address that
@@ -38,20 +28,18 @@ export function expectedRegistryClusterId(
 }
 
 /**
- * Opens the cluster's schema registry, or returns undefined if its address is unknown. The default --http address is used only with a
- * local development cluster, because it could otherwise reach a different cluster's registry. Without `cluster`, the first request
- * connects to the brokers to learn their cluster id.
+ * Opens the cluster's schema registry. Without `cluster`, the first request connects to the brokers to learn their cluster id. With it,
+ * the look-up is taken to be optional.
  */
 export async function registryOfCluster(
   world: CliContext,
-  given: KafkaConnectionOptions & AdminConnectionOptions,
+  given: AdminConnectionOptions,
   cluster?: Cluster,
-): Promise<RegistryClient | undefined> {
-  const config = await commandConfigOf(world, given)
-  const isAddressGiven = (given.http ?? world.environment[CLUSTER_HTTP_ENV_VAR] ?? config?.http) !== undefined
-  if (!isAddressGiven && !isDefaultDevelopmentCluster(resolveBootstrapServers(world, given, config))) return undefined
+): Promise<RegistryClient> {
+  const isAddressGiven = namedHttpAddresses(world, given, await commandConfigOf(world, given)) !== undefined
   const idOf = (connected: Cluster) => expectedRegistryClusterId(connected, { isAddressGiven })
   let id: Promise<string | undefined> | undefined
   const expected = () => (id ??= cluster === undefined ? withCluster(world, given, idOf) : idOf(cluster))
-  return RegistryClient.open({ ...world, workingDirectory: world.absolute('.'), callHttp }, given, expected)
+  const options = cluster && { cluster, probeTimeoutMs: OPTIONAL_PROBE_TIMEOUT_MS }
+  return RegistryClient.open({ ...world, workingDirectory: world.absolute('.'), callHttp }, given, expected, options)
 }

@@ -1,12 +1,9 @@
 // Fetches schemas and their references for `consume --decode` and `produce --schema`, and owns the worker thread that encodes and
 // decodes records.
 
-import { usageError } from '../../base/failure.ts'
 import { NodeWorkers } from '../../env/node/processes/node-workers.ts'
 import { type RecordCodecs, createRecordCodecs } from '../../schemas/records/codecs.ts'
-import { CLUSTER_HTTP_ENV_VAR } from '../connect/access-variables.ts'
 import type { AdminConnectionOptions } from '../connect/admin-client.ts'
-import type { KafkaConnectionOptions } from '../connect/cluster-access.ts'
 import type { CliContext } from '../cli-context.ts'
 import { registryOfCluster } from './cluster-registry.ts'
 import type { RegistryClient } from './registry-client.ts'
@@ -21,16 +18,8 @@ export class RecordSchemaResolver extends RegistrySchemas {
     this.codecs = codecs
   }
 
-  static async open(
-    world: CliContext,
-    given: KafkaConnectionOptions & AdminConnectionOptions,
-  ): Promise<RecordSchemaResolver> {
+  static async open(world: CliContext, given: AdminConnectionOptions): Promise<RecordSchemaResolver> {
     const registry = await registryOfCluster(world, given)
-    if (registry === undefined) {
-      throw usageError(
-        `the schema registry is on the cluster's HTTP port; give it with --http host:port or $${CLUSTER_HTTP_ENV_VAR}`,
-      )
-    }
     const codecs = createRecordCodecs({
       timers: world.env.timers,
       workers: new NodeWorkers(),

@@ -10,7 +10,10 @@ import type { HttpAnswer, HttpCall } from '../../env/node/http/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
 import type { AdminConnectionOptions, AdminCliContext } from '../connect/admin-client.ts'
-import { tlsErrorHint, type HttpTarget, resolveHttpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
+import { LOGIN_HINT } from '../connect/admin-credentials.ts'
+import { tlsErrorHint } from '../connect/cluster-errors.ts'
+import type { HttpRequestCredentials, HttpRoute, HttpTarget } from '../connect/http-route.ts'
+import { type HttpTargetOptions, resolveHttpTarget } from '../connect/http-target.ts'
 import { absolutePath } from '../paths.ts'
 import { readSecret, USER_PASSWORD_SECRET_KIND } from '../options/secret.ts'
 import { narrowJitter, RetryLoop } from '../../env/retry.ts'
@@ -61,6 +64,9 @@ export class NotARegistry extends Failure {}
 /** Thrown if no address of the registry has served the request. */
 export class RegistryUnavailable extends Failure {}
 
+/** Thrown if the registry requires credentials, and the command has none for it. */
+export class RegistryLoginRequired extends Failure {}
+
 /** Thrown if the addresses lead to the registry of another cluster, whose schema ids mean other schemas. */
 export class RegistryOfOtherCluster extends Failure {}
 
@@ -108,8 +114,8 @@ export class RegistryClient {
   readonly #callHttp: AdminCliContext['callHttp']
   readonly #env: ClientEnv
   readonly #endpoint: Endpoint
-  /** The addresses to try, starting with the one that responded last. */
-  #addresses: readonly Address[]
+  /** The addresses to try, starting with the one that responded last. Undefined until they are needed, and after all have failed. */
+  #route: Promise<HttpRoute> | undefined
   /** True once the registry has responded. Until then, a refused connection means a wrong address rather than a restart. */
   #hasResponded = false
 
@@ -117,7 +123,6 @@ export class RegistryClient {
     this.#env = env
     this.#callHttp = callHttp
     this.#endpoint = endpoint
-    this.#addresses = endpoint.addresses
   }
 
   /**
@@ -128,9 +133,10 @@ export class RegistryClient {
     world: AdminCliContext,
     access: AdminConnectionOptions,
     expectedClusterId?: ExpectedClusterId,
+    options?: HttpTargetOptions,
   ): Promise<RegistryClient> {
     const hints = { address: "give a node's HTTP address with --http host:port", login: LOGIN_HINT }
-    const target = await resolveHttpTarget(world, access)
+    const target = await resolveHttpTarget(world, access, options)
     return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints, expectedClusterId })
   }
 
@@ -183,12 +189,15 @@ export class RegistryClient {
     const usesTls = url.protocol === 'https:'
     const headers = userInfo === undefined ? {} : { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }
     const allow = (): void => undefined
-    return new RegistryClient(world, {
+    const route = {
       addresses: urls.map(({ hostname, port }) => ({
         host: hostname.replace(/^\[(.*)\]$/, '$1'),
         port: port === '' ? (usesTls ? 443 : 80) : Number(port),
       })),
       entry: { ...(usesTls ? { tls } : {}), headers, check: allow, checkSecrets: allow },
+    }
+    return new RegistryClient(world, {
+      locate: () => Promise.resolve(route),
       timeoutMs: FOREIGN_TIMEOUT_MS,
       basePath: url.pathname.replace(/\/+$/, ''),
       hints,
@@ -224,10 +233,14 @@ export class RegistryClient {
    */
   async refuseOtherCluster(): Promise<void> {
     const expected = await this.#endpoint.expectedClusterId?.()
+    const route = await this.#locate().catch((error: unknown) => {
+      if (!(error instanceof Failure)) throw error
+    })
+    if (route === undefined) return
     let ofOther: RegistryOfOtherCluster | undefined
-    for (const address of this.#addresses) {
+    for (const address of route.addresses) {
       try {
-        return await this.#checkCluster(address, expected)
+        return await this.#checkCluster(address, route.entry, expected)
       } catch (error) {
         if (error instanceof RegistryOfOtherCluster) ofOther ??= error
         else if (!(error instanceof NetError || error instanceof Failure)) throw error
@@ -238,7 +251,7 @@ export class RegistryClient {
 
   /** Fails over to the next node, and retries during an election. A deletion whose outcome is unknown is not retried. */
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
-    const { entry, hints } = this.#endpoint
+    const { hints } = this.#endpoint
     const delay = { firstMs: 100, maxMs: 2000, jitter: narrowJitter(this.#env.random) }
     const loop = new RetryLoop(this.#env, { delay, timeoutMs: RETRY_TIMEOUT_MS, timeoutFrom: 'first-failure' })
     for (;;) {
@@ -246,10 +259,12 @@ export class RegistryClient {
       const expected = await this.#endpoint.expectedClusterId?.()
       let isTransient = false
       let ofOther: RegistryOfOtherCluster | undefined
-      for (const address of this.#addresses) {
+      const route = await this.#locate()
+      const { entry } = route
+      for (const address of route.addresses) {
         try {
-          await this.#checkCluster(address, expected)
-          return (await this.#sendTo(address, { method, path, body })) as T
+          await this.#checkCluster(address, entry, expected)
+          return (await this.#sendTo(address, route, { method, path, body })) as T
         } catch (error) {
           if (error instanceof RegistryOfOtherCluster) {
             ofOther ??= error
@@ -268,6 +283,7 @@ export class RegistryClient {
           }
         }
       }
+      if (entry.verify !== undefined) this.#route = undefined
       if (!isTransient || !(await loop.again())) {
         throw (
           ofOther ??
@@ -277,12 +293,19 @@ export class RegistryClient {
     }
   }
 
-  async #checkCluster(address: Address, expected: string | undefined): Promise<void> {
+  #locate(): Promise<HttpRoute> {
+    return (this.#route ??= this.#endpoint.locate().catch((error: unknown) => {
+      this.#route = undefined
+      throw error instanceof Failure ? new RegistryUnavailable(error.message, { cause: error }) : error
+    }))
+  }
+
+  async #checkCluster(address: Address, entry: HttpRequestCredentials, expected: string | undefined): Promise<void> {
     if (expected === undefined) return
-    const answer = await this.#call(address, { method: 'GET', path: '/v1/metadata/id' })
+    const answer = await this.#call(address, entry, { method: 'GET', path: '/v1/metadata/id' })
     // Nodes before 0.3.0 lack the route.
     if (answer.status === 404) return
-    const found = (this.#valueOf(answer, address) as ClusterIdJson | null)?.scope?.clusters?.['kafka-cluster']
+    const found = (this.#valueOf(answer, address, entry) as ClusterIdJson | null)?.scope?.clusters?.['kafka-cluster']
     if (found === expected) return
     throw new RegistryOfOtherCluster(
       `the schema registry at ${hostPort(address)} belongs to the cluster ${found ?? 'without an id'}, but the brokers to ${expected}, ` +
@@ -290,29 +313,38 @@ export class RegistryClient {
     )
   }
 
-  async #sendTo(address: Address, call: Pick<HttpCall, 'method' | 'path' | 'body'>): Promise<unknown> {
-    const answer = await this.#call(address, call)
+  async #sendTo(
+    address: Address,
+    { addresses, entry }: HttpRoute,
+    call: Pick<HttpCall, 'method' | 'path' | 'body'>,
+  ): Promise<unknown> {
+    const answer = await this.#call(address, entry, call)
     this.#hasResponded = true
     // A refusal such as "subject not found" also shows that this address works.
     if (answer.status < 500 && !RETRIABLE_STATUSES.includes(answer.status)) {
-      this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
+      this.#route = Promise.resolve({ entry, addresses: [address, ...addresses.filter((other) => other !== address)] })
     }
-    return this.#valueOf(answer, address)
+    return this.#valueOf(answer, address, entry)
   }
 
-  #call(address: Address, call: Pick<HttpCall, 'method' | 'path' | 'body'>): Promise<HttpAnswer> {
-    const { entry, basePath } = this.#endpoint
+  async #call(
+    address: Address,
+    entry: HttpRequestCredentials,
+    call: Pick<HttpCall, 'method' | 'path' | 'body'>,
+  ): Promise<HttpAnswer> {
+    const { basePath } = this.#endpoint
     const { tls, headers = {} } = entry
     const timeoutMs = Math.max(this.#endpoint.timeoutMs, call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN)
     entry.check(address)
+    await entry.verify?.(address)
     const path = basePath + call.path
     return this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
   }
 
-  #valueOf({ status, body }: HttpAnswer, address: Address): unknown {
-    const { hints, entry } = this.#endpoint
+  #valueOf({ status, body }: HttpAnswer, address: Address, entry: HttpRequestCredentials): unknown {
+    const { hints } = this.#endpoint
     if (status === 401 && entry.headers?.['authorization'] === undefined) {
-      throw new Failure(hints.login)
+      throw new RegistryLoginRequired(hints.login)
     }
     const value = tryParseJson(body)
     if (status === 200 && value !== undefined) return value

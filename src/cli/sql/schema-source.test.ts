@@ -10,6 +10,8 @@ import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
 
 const SCHEMA = { type: 'AVRO', text: '"long"', references: [] }
 
+const refuse = () => Promise.reject(new NetError('ECONNREFUSED', 'ECONNREFUSED'))
+
 async function open(given: QueryCommandOptions, properties = '', environment = {}, brokersId?: string) {
   const time = new FakeClock()
   const stop = new AbortController()
@@ -29,7 +31,7 @@ async function open(given: QueryCommandOptions, properties = '', environment = {
   }
   const world = {
     environment,
-    env: { clock: time, timers: time, random: new NodeRandom() },
+    env: { clock: time, timers: time, random: new NodeRandom(), network: { connect: refuse } },
     readFile: async () => Buffer.from(properties),
     callHttp,
   }

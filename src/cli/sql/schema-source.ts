@@ -2,13 +2,14 @@
 
 import { Failure, usageError } from '../../base/failure.ts'
 import type { SchemaSource } from '../../query/query.ts'
-import { CLUSTER_HTTP_ENV_VAR, COMMAND_CONFIG_ENV_VAR } from '../connect/access-variables.ts'
-import { commandConfigOf, resolveBootstrapServers } from '../connect/cluster-access.ts'
+import { COMMAND_CONFIG_ENV_VAR } from '../connect/access-variables.ts'
+import { commandConfigOf } from '../connect/cluster-access.ts'
 import type { CommandConfig } from '../connect/command-config.ts'
-import { isDefaultDevelopmentCluster } from '../schema/cluster-registry.ts'
+import { namedHttpAddresses } from '../connect/http-target.ts'
 import {
   NotARegistry,
   RegistryClient,
+  RegistryLoginRequired,
   RegistryOfOtherCluster,
   RegistryResponseError,
   RegistryUnavailable,
@@ -19,13 +20,13 @@ import type { QueryCommandOptions, SqlCliContext } from './sql-context.ts'
 
 const URL_PROPERTY = 'schema.registry.url'
 
-const NO_REGISTRY: SchemaSource = {
+const noRegistry = (reason: string): SchemaSource => ({
   versions: () => Promise.resolve([]),
   byId: () =>
     Promise.resolve(
-      "the record names a schema, but no registry is known; give --registry URL, or a Chronik node's --http",
+      `the record names a schema, but no registry is known; give --registry URL, or a Chronik node's --http (${reason})`,
     ),
-}
+})
 
 /**
  * Sends nothing yet. `signal` ends the source's requests and their retries. `onDenied` is told when a record's value needs a schema
@@ -47,8 +48,7 @@ export async function openSchemaSource(
   // The properties file comes before the environment, whose HTTP address may belong to another cluster with other schema ids.
   const isExternal = given.registry !== undefined || (given.http === undefined && Boolean(config?.text(URL_PROPERTY)))
   if (isExternal) return schemasOf(await openExternalRegistry(world, given, config), onDenied)
-  const isGiven = (given.http ?? world.environment[CLUSTER_HTTP_ENV_VAR] ?? config?.http) !== undefined
-  if (!isGiven && !isDefaultDevelopmentCluster(resolveBootstrapServers(world, given, config))) return NO_REGISTRY
+  const isGiven = namedHttpAddresses(world, given, config) !== undefined
   let id: Promise<string | undefined> | undefined
   const expected = () => (id ??= expectedClusterId({ isAddressGiven: isGiven }))
   const schemas = schemasOf(await RegistryClient.open(world, given, expected), onDenied)
@@ -123,9 +123,16 @@ function parseRegistryUrls(text: string, place: string): [URL, ...URL[]] {
   return urls as [URL, ...URL[]]
 }
 
+const isUnusable = (error: unknown): error is Failure =>
+  [RegistryUnavailable, NotARegistry, RegistryOfOtherCluster, RegistryLoginRequired].some(
+    (kind) => error instanceof kind,
+  ) ||
+  // The Kafka login may be of a kind that HTTP does not take, such as a delegation token.
+  (error instanceof Failure && error.cause instanceof RegistryResponseError && error.cause.status === 401)
+
 /**
- * For the default address, which is only a guess: a broker on port 9092 may be Apache Kafka. If the first request finds no registry
- * there, or another cluster's, the query has none. Once the registry has responded, its absence fails the query.
+ * For a registry that the user did not name: the brokers may be Apache Kafka, or their HTTP port may be closed to this client. If the
+ * first request cannot use the registry, the query has none. Once the registry has responded, its absence fails the query.
  */
 function ifItExists(schemas: SchemaSource): SchemaSource {
   let source: SchemaSource | undefined
@@ -136,9 +143,8 @@ function ifItExists(schemas: SchemaSource): SchemaSource {
       source ??= schemas
       return answer
     } catch (error) {
-      const isAbsent = [RegistryUnavailable, NotARegistry, RegistryOfOtherCluster].some((kind) => error instanceof kind)
-      if (source === schemas || !isAbsent) throw error
-      source = NO_REGISTRY
+      if (source === schemas || !isUnusable(error)) throw error
+      source = noRegistry(error.message)
       return request(source)
     }
   }

@@ -10,6 +10,7 @@ test('a suggestion has the options that select the cluster for its command', () 
     `"chronik group describe 'a$b' --bootstrap k:1 --profile 'my prod'"`,
   )
   assert.equal(suggestedCommand(world, {}, 'cluster status'), '"chronik cluster status --http h:1 --token-file token"')
+  assert.match(suggestedCommand(world, given, 'cluster status'), /status --bootstrap k:1 --token-file token --profile/)
   assert.equal(suggestedDevCommand('chronik', 'kill 1', 'a b'), `"chronik dev kill 1 --data-dir 'a b'"`)
 })
 

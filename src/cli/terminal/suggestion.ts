@@ -24,17 +24,25 @@ export interface ClusterSelection {
 }
 
 const SELECTORS = [
-  { key: 'bootstrap', flag: '--bootstrap', variable: BOOTSTRAP_ENV_VAR, api: 'kafka' },
-  { key: 'http', flag: '--http', variable: CLUSTER_HTTP_ENV_VAR, api: 'http' },
-  { key: 'tokenFile', flag: '--token-file', variable: TOKEN_FILE_ENV_VAR, api: 'http' },
+  { key: 'bootstrap', flag: '--bootstrap', variable: BOOTSTRAP_ENV_VAR },
+  { key: 'http', flag: '--http', variable: CLUSTER_HTTP_ENV_VAR, isHttp: true },
+  { key: 'tokenFile', flag: '--token-file', variable: TOKEN_FILE_ENV_VAR, isHttp: true },
   { key: 'commandConfig', flag: '--command-config', variable: COMMAND_CONFIG_ENV_VAR },
   { key: 'profile', flag: '--profile' },
 ] as const
 
 type Selector = (typeof SELECTORS)[number]
 
-/** These commands use the HTTP API; the others use the Kafka protocol. */
-const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier', 'iceberg status', 'iceberg drop']
+/** These commands use only the HTTP API, and --bootstrap only to find it. The others use the Kafka protocol. */
+const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier', 'schema', 'iceberg status', 'iceberg drop']
+
+const isHttpCommand = (words: string): boolean => HTTP_COMMANDS.some((name) => `${words} `.startsWith(`${name} `))
+
+/** The selectors of a command that uses only HTTP. It needs one address, and a flag takes precedence over a variable. */
+function httpSelectors({ environment }: World, { http, bootstrap }: ClusterSelection): Selector[] {
+  const usesHttp = http !== undefined || (bootstrap === undefined && Boolean(environment[CLUSTER_HTTP_ENV_VAR]))
+  return SELECTORS.filter(({ key }) => key !== (usesHttp ? 'bootstrap' : 'http'))
+}
 
 /**
  * Formats another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the
@@ -47,10 +55,8 @@ export function suggestedCommand(
   ...operands: readonly string[]
 ): string {
   const names = words.split(' ')
-  const api = HTTP_COMMANDS.some((name) => `${words} `.startsWith(`${name} `)) ? 'http' : 'kafka'
-  const options = SELECTORS.filter((one) => !('api' in one) || one.api === api).flatMap((one) =>
-    selecting(world, given, one),
-  )
+  const selectors = isHttpCommand(words) ? httpSelectors(world, given) : SELECTORS.filter((one) => !('isHttp' in one))
+  const options = selectors.flatMap((one) => selecting(world, given, one))
   return `"${lineOf(['chronik', ...names], operands, options)}"`
 }
 
@@ -86,12 +92,14 @@ export function suggestedRerun(world: World, command: Command, ...more: readonly
   const path: Command[] = []
   for (let at: Command | null = command; at !== null; at = at.parent) path.unshift(at)
   const given = command.optsWithGlobals<ClusterSelection>()
-  const implicit = SELECTORS.filter(
+  const names = path.map((one) => one.name())
+  const selectors = isHttpCommand(names.slice(1).join(' ')) ? httpSelectors(world, given) : SELECTORS
+  const implicit = selectors.filter(
     ({ key, flag }) => given[key] === undefined && command.options.some(({ long }) => long === flag),
   )
   const operands: readonly unknown[] = command.processedArgs.flat()
   return lineOf(
-    path.map((one) => one.name()),
+    names,
     operands.filter((one) => typeof one === 'string'),
     [
       // Skip hidden options, which are aliases of visible ones.

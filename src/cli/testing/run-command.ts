@@ -13,6 +13,7 @@ import { programProblem, startJob } from '../../env/node/processes/run-job.ts'
 import { command as acl } from '../commands/acl.ts'
 import { command as backup } from '../commands/backup.ts'
 import { command as bench } from '../commands/bench.ts'
+import { command as cluster } from '../commands/cluster.ts'
 import { command as consume } from '../commands/consume.ts'
 import { command as group } from '../commands/group.ts'
 import { command as iceberg } from '../commands/iceberg.ts'
@@ -21,6 +22,7 @@ import { command as produce } from '../commands/produce.ts'
 import { command as quota } from '../commands/quota.ts'
 import { command as restore } from '../commands/restore.ts'
 import { command as schema } from '../commands/schema.ts'
+import { command as tier } from '../commands/tier.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
 import { commands } from '../commands.ts'
@@ -119,7 +121,23 @@ async function run(
       return () => undefined
     },
   }
-  const modules = { acl, backup, bench, consume, group, iceberg, link, produce, quota, restore, schema, topic, user }
+  const modules = {
+    acl,
+    backup,
+    bench,
+    cluster,
+    consume,
+    group,
+    iceberg,
+    link,
+    produce,
+    quota,
+    restore,
+    schema,
+    tier,
+    topic,
+    user,
+  }
   const table = Object.entries(modules).map(([name, command]) => ({
     name,
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',

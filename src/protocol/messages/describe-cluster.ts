@@ -10,6 +10,11 @@ import { array, bool, field, int16, int32, int8, nullable, string, struct } from
  */
 const MACHINE_TAG = 10_000
 
+/** The tag of another Chronik extension, in the request and the response: the nodes' HTTP addresses (decision 0101). */
+const HTTP_TAG = 10_001
+
+const httpEndpoint = struct([field('brokerId', int32), field('address', string), field('fingerprint', string)])
+
 const describeClusterBroker = struct([
   field('brokerId', int32),
   field('host', string),
@@ -26,6 +31,7 @@ export const describeCluster = defineApi({
     field('includeClusterAuthorizedOperations', bool),
     field('endpointType', int8, { since: 1, default: 1 }),
     field('includeFencedBrokers', bool, { since: 2 }),
+    field('includeHttpEndpoints', bool, { tag: HTTP_TAG, default: false, ignorable: true }),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
@@ -36,5 +42,6 @@ export const describeCluster = defineApi({
     field('controllerId', int32, { default: -1 }),
     field('brokers', array(describeClusterBroker)),
     field('clusterAuthorizedOperations', int32, { default: -2147483648 }),
+    field('httpEndpoints', nullable(array(httpEndpoint)), { tag: HTTP_TAG, default: null, ignorable: true }),
   ]),
 })

@@ -39,7 +39,7 @@ const SKIPPED: Readonly<Record<string, string>> = {
   'chronik dev kill 2': 'needs the cluster of npm start, on fixed ports',
   'chronik schema import --from': 'needs another registry',
   'chronik cluster drain 2': 'needs several nodes',
-  'chronik backup --bootstrap node1:9092 --http node1:6092 --store s3://': 'needs an S3 server',
+  'chronik backup --bootstrap node1:9092 --store s3://': 'needs an S3 server',
 }
 
 /** Replaces the manual's addresses and paths with those of the test. */
