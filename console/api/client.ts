@@ -72,9 +72,14 @@ export class Api {
   }
 
   /** Reads from the schema registry. */
-  async registry<T>(path: string, query: Values, signal: AbortSignal): Promise<T> {
+  async registry<T>(path: string, query: Values, signal?: AbortSignal): Promise<T> {
     const answer = await this.#fetch('GET', withQuery(REGISTRY_PATH + path, query), undefined, signal)
     return (await answer.json()) as T
+  }
+
+  /** Sends a check or a change to the schema registry. The `code` of its errors is the registry's number. */
+  async sendToRegistry<T>(method: 'POST' | 'DELETE', path: string, body?: unknown): Promise<T> {
+    return (await (await this.#fetch(method, REGISTRY_PATH + path, body, undefined)).json()) as T
   }
 
   /** Sends a request and throws `ApiError` on failure. `target` is the expanded path with its query string. */
@@ -107,7 +112,7 @@ async function refusalOf(answer: Response): Promise<ApiError> {
     const body = JSON.parse(text) as
       | { error: { code: string; message: string } }
       | { error_code: number; message: string }
-    if ('error_code' in body) return new ApiError(answer.status, 'OTHER', body.message)
+    if ('error_code' in body) return new ApiError(answer.status, String(body.error_code), body.message)
     return new ApiError(answer.status, body.error.code, body.error.message)
   } catch {
     return new ApiError(answer.status, 'OTHER', text.slice(0, 300) || `status ${answer.status}`)

@@ -29,10 +29,14 @@ export function FormDialog(props: {
   readonly wide?: boolean
   readonly ready?: boolean
   readonly act: () => Promise<void>
+  /** A further button, before the submit button. */
+  readonly otherAction?: ComponentChildren
+  /** If given, an error is shown only as long as this is the value that caused it. */
+  readonly input?: unknown
   readonly onClose: () => void
   readonly children: ComponentChildren
 }) {
-  const [problem, setProblem] = useState('')
+  const [problem, setProblem] = useState<{ readonly text: string; readonly input: unknown }>()
   const [busy, setBusy] = useState(false)
   const submit = async (): Promise<void> => {
     setBusy(true)
@@ -41,7 +45,7 @@ export function FormDialog(props: {
       props.onClose()
     } catch (error) {
       if (!(error instanceof ApiError)) throw error
-      setProblem(error.message)
+      setProblem({ text: error.message, input: props.input })
       setBusy(false)
     }
   }
@@ -54,15 +58,16 @@ export function FormDialog(props: {
         }}
       >
         {props.children}
-        {problem !== '' && (
+        {problem !== undefined && problem.input === props.input && (
           <p class="problem" role="alert">
-            {problem}
+            {problem.text}
           </p>
         )}
         <footer>
           <button type="button" onClick={props.onClose}>
             Cancel
           </button>
+          {props.otherAction}
           <button
             type="submit"
             class={props.danger === true ? 'danger' : 'primary'}

@@ -1,19 +1,29 @@
 // A table of records. Each row expands to show the full record.
 
-import { useState } from 'preact/hooks'
-import type { KeyOrValueData, RecordRow } from '../api/types.ts'
-import { previewKeyOrValue, decodedOrRaw } from '../words/data.ts'
+import { useMemo, useState } from 'preact/hooks'
+import type { RecordRow } from '../api/types.ts'
+import { previewKeyOrValue } from '../words/data.ts'
 import { count, formatDateTime } from '../words/format.ts'
+import { DEFAULT_FIELDS, type FieldCell, fieldCells } from '../words/record-fields.ts'
+import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { Icon } from './icons.tsx'
 import { RecordDetail } from './record-detail.tsx'
 
 const NO_TIMESTAMP = -1
+/** The timestamp, the partition and the offset. */
+const FIXED_COLUMNS = 3
+
+const titleOf = (field: string): string =>
+  field === 'key' ? 'Key' : field === 'value' ? 'Value' : escapeInvisibleCharacters(field)
 
 export function RecordTable(props: {
   readonly records: readonly RecordRow[]
+  /** The paths of the columns after the offset. */
+  readonly fields: readonly string[]
   /** Called when the user expands a record. */
   readonly onOpen: () => void
 }) {
+  const { fields } = props
   const [open, setOpen] = useState<string | undefined>(undefined)
   const toggle = (id: string): void => {
     setOpen(id === open ? undefined : id)
@@ -21,14 +31,17 @@ export function RecordTable(props: {
   }
   return (
     <div class="scroll">
-      <table class="records" aria-label="Messages">
+      <table class="records" aria-label="Messages" style={{ '--fields': fields.length }}>
         <thead>
           <tr>
             <th>Timestamp</th>
             <th class="number">Partition</th>
             <th class="number">Offset</th>
-            <th>Key</th>
-            <th class="wide">Value</th>
+            {fields.map((field) => (
+              <th key={field} class={DEFAULT_FIELDS.includes(field) ? field : 'path'} title={titleOf(field)}>
+                {titleOf(field)}
+              </th>
+            ))}
           </tr>
         </thead>
         <tbody>
@@ -36,10 +49,10 @@ export function RecordTable(props: {
             const id = `${record.partition}:${record.offset}`
             const isOpen = id === open
             return [
-              <Line key={id} record={record} open={isOpen} toggle={() => toggle(id)} />,
+              <Line key={id} record={record} fields={fields} open={isOpen} toggle={() => toggle(id)} />,
               isOpen && (
                 <tr key={`${id} whole`} class="whole">
-                  <td colSpan={5}>
+                  <td colSpan={FIXED_COLUMNS + fields.length}>
                     <RecordDetail record={record} />
                   </td>
                 </tr>
@@ -52,8 +65,14 @@ export function RecordTable(props: {
   )
 }
 
-function Line(props: { readonly record: RecordRow; readonly open: boolean; readonly toggle: () => void }) {
-  const { record, open, toggle } = props
+function Line(props: {
+  readonly record: RecordRow
+  readonly fields: readonly string[]
+  readonly open: boolean
+  readonly toggle: () => void
+}) {
+  const { record, fields, open, toggle } = props
+  const cells = useMemo(() => fieldCells(record, fields), [record, fields.join()])
   return (
     <tr class={open ? 'open' : ''} onClick={toggle}>
       <td class="time">
@@ -73,12 +92,11 @@ function Line(props: { readonly record: RecordRow; readonly open: boolean; reado
       </td>
       <td class="number">{record.partition}</td>
       <td class="number">{count(record.offset)}</td>
-      <td class="data">
-        <Short data={decodedOrRaw(record.key, record.keyDecoded)} none="null" />
-      </td>
-      <td class="data wide">
-        <Short data={decodedOrRaw(record.value, record.valueDecoded)} none="null (tombstone)" />
-      </td>
+      {fields.map((field, i) => (
+        <td key={field} class="data" data-field={DEFAULT_FIELDS.includes(field) ? undefined : titleOf(field)}>
+          <Short cell={cells[i]!} />
+        </td>
+      ))}
     </tr>
   )
 }
@@ -97,13 +115,13 @@ function Time({ record }: { readonly record: RecordRow }) {
   )
 }
 
-function Short({ data, none }: { readonly data: KeyOrValueData; readonly none: string }) {
-  if (data === null) return <i class="quiet">{none}</i>
-  const text = previewKeyOrValue(data)
+function Short({ cell }: { readonly cell: FieldCell }) {
+  if ('note' in cell) return <i class="quiet">{cell.note}</i>
+  const text = previewKeyOrValue(cell.data)
   if (text === '') return <i class="quiet">empty</i>
   return (
     <>
-      {'base64' in data && <span class="badge">hex</span>}
+      {'base64' in cell.data && <span class="badge">hex</span>}
       {text}
     </>
   )

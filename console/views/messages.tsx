@@ -5,6 +5,7 @@ import { useApp } from '../live/app.ts'
 import { isFiltered, RecordReader, type RecordSearch } from '../live/records.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useObservable } from '../live/use-observable.ts'
+import { ChooseFieldsDialog } from '../parts/choose-fields.tsx'
 import { ExportRecords } from '../parts/export-records.tsx'
 import { SerializerFormatHint, parsePrimitiveFormat } from '../parts/formats.tsx'
 import { BlockedPartitionsNotice } from '../parts/held-back.tsx'
@@ -15,6 +16,7 @@ import { SearchForm } from '../parts/search-form.tsx'
 import { WarningBanner, EmptyPlaceholder, ErrorPanel } from '../parts/state.tsx'
 import { TopicPicker } from '../parts/topic-choice.tsx'
 import { count, pluralize } from '../words/format.ts'
+import { FIELDS_MAX, formatFieldList, parseFieldList } from '../words/record-fields.ts'
 import { unevaluatedFilterNotes } from '../words/untested.ts'
 import { TopicSearch } from './topic-search.tsx'
 import type { ViewProps } from './views.ts'
@@ -45,6 +47,7 @@ export function Messages({ path, query }: ViewProps) {
   }
   const search: RecordSearch = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
   const find = (changed: Partial<RecordSearch>): void => changeQuery(['messages', topic], changed)
+  const { fields, ignored } = parseFieldList(query['fields'])
   return (
     <Page
       title={topic}
@@ -69,7 +72,13 @@ export function Messages({ path, query }: ViewProps) {
           receive.
         </WarningBanner>
       )}
-      <Found key={`${JSON.stringify(search)}${written}`} search={search} find={find} />
+      {ignored.length > 0 && (
+        <WarningBanner>
+          Not shown, because a field needs a valid path and the list shows at most {FIELDS_MAX}:{' '}
+          <bdi>{ignored.join(', ')}</bdi>
+        </WarningBanner>
+      )}
+      <Found key={`${JSON.stringify(search)}${written}`} search={search} fields={fields} find={find} />
       {writing && (
         <ProduceDialog search={search} onWritten={() => setWritten(written + 1)} onClose={() => setWriting(false)} />
       )}
@@ -77,8 +86,13 @@ export function Messages({ path, query }: ViewProps) {
   )
 }
 
-function Found(props: { readonly search: RecordSearch; readonly find: (changed: Partial<RecordSearch>) => void }) {
-  const { search, find } = props
+function Found(props: {
+  readonly search: RecordSearch
+  readonly fields: readonly string[]
+  readonly find: (changed: Partial<RecordSearch>) => void
+}) {
+  const { search, fields, find } = props
+  const [isChoosing, setChoosing] = useState(false)
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
   const reading = useObservable(reader.state)
@@ -96,6 +110,9 @@ function Found(props: { readonly search: RecordSearch; readonly find: (changed: 
   return (
     <>
       <div class="found">
+        <button type="button" onClick={() => setChoosing(true)}>
+          Choose fields
+        </button>
         {newest && !busy && (
           <button type="button" aria-pressed={paused} onClick={() => reader.pause(!paused)}>
             {paused ? 'Resume' : 'Pause'}
@@ -111,6 +128,14 @@ function Found(props: { readonly search: RecordSearch; readonly find: (changed: 
         </span>
         {records.length > 0 && <ExportRecords topic={search.topic} records={newest ? records.toReversed() : records} />}
       </div>
+      {isChoosing && (
+        <ChooseFieldsDialog
+          records={records}
+          fields={fields}
+          onChoose={(chosen) => changeQuery(['messages', search.topic], { fields: formatFieldList(chosen) })}
+          onClose={() => setChoosing(false)}
+        />
+      )}
       {error !== undefined && <WarningBanner>This list may be incomplete: {error.message}</WarningBanner>}
       {unevaluatedFilterNotes(search, reading).map((note, i) => (
         <WarningBanner key={i}>{note}</WarningBanner>
@@ -122,7 +147,7 @@ function Found(props: { readonly search: RecordSearch; readonly find: (changed: 
           onPointerEnter={({ pointerType }) => reader.hold(newest && pointerType === 'mouse')}
           onPointerLeave={() => reader.hold(false)}
         >
-          <RecordTable records={records} onOpen={() => reader.pause(true)} />
+          <RecordTable records={records} fields={fields} onOpen={() => reader.pause(true)} />
         </div>
       )}
       {records.length === 0 && !busy && (

@@ -1,15 +1,17 @@
 // The subjects of the schema registry with their latest versions. There may be 100,000, so the node filters them by prefix.
 
-import type { SchemaVersion } from '../api/registry.ts'
+import { useState } from 'preact/hooks'
+import { SCHEMA_TYPE_NAMES, type SchemaVersion } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page } from '../parts/page.tsx'
+import { EMPTY_DRAFT, RegisterSchemaDialog } from '../parts/register-schema.tsx'
 import { DebouncedSearch } from '../parts/search-form.tsx'
 import { type Column, SortedTable } from '../parts/sorting.tsx'
 import { WarningBanner, EmptyPlaceholder, QueryResultView } from '../parts/state.tsx'
 import { count, formatDateTime, UNKNOWN } from '../words/format.ts'
-import { SCHEMA_TYPE_NAMES, Subject } from './subject.tsx'
+import { Subject } from './subject.tsx'
 import type { ViewProps } from './views.ts'
 
 const REFRESH_MS = 30_000
@@ -38,7 +40,7 @@ const COLUMNS: readonly Column<SchemaVersion>[] = [
 
 export function Schemas({ path, query }: ViewProps) {
   const [subject] = path
-  if (subject !== undefined) return <Subject subject={subject} query={query} />
+  if (subject !== undefined) return <Subject key={subject} subject={subject} query={query} />
   return <List prefix={query['search'] ?? ''} />
 }
 
@@ -50,8 +52,15 @@ function List({ prefix }: { readonly prefix: string }) {
       api.registry<SchemaVersion[]>('/schemas', { subjectPrefix, latestOnly: true, limit: ROWS_MAX + 1 }, signal),
     REFRESH_MS,
   )
+  const [isRegistering, setRegistering] = useState(false)
+  const register = (
+    <button type="button" class="primary" onClick={() => setRegistering(true)}>
+      Register schema
+    </button>
+  )
   return (
-    <Page title="Schemas">
+    <Page title="Schemas" actions={register}>
+      {isRegistering && <RegisterSchemaDialog start={EMPTY_DRAFT} onClose={() => setRegistering(false)} />}
       <div class="tools">
         <DebouncedSearch
           label="Find subjects by prefix"
@@ -63,8 +72,7 @@ function List({ prefix }: { readonly prefix: string }) {
         {(rows) =>
           rows.length === 0 ? (
             <EmptyPlaceholder title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}>
-              Point your serializers at <code>{location.origin}/schema-registry</code>, or run{' '}
-              <code>chronik schema register</code>.
+              Point your serializers at <code>{location.origin}/schema-registry</code>, or register a schema here.
             </EmptyPlaceholder>
           ) : (
             <>

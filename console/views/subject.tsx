@@ -1,16 +1,18 @@
-// One subject of the schema registry: a version's schema, and how it differs from another version.
+// One subject of the schema registry: a version's schema, how it differs from another version, and the actions on both.
 
-import { type SchemaVersion, subjectSegment } from '../api/registry.ts'
+import { useState } from 'preact/hooks'
+import { SCHEMA_TYPE_NAMES, type SchemaVersion, subjectSegment } from '../api/registry.ts'
 import { changeQuery, href } from '../live/route.ts'
 import { useApiQuery } from '../live/use-api-query.ts'
+import { DeleteSchemaDialog } from '../parts/delete-schema.tsx'
 import { ClientSuppliedName } from '../parts/name.tsx'
 import { Page, Panel } from '../parts/page.tsx'
+import { EMPTY_DRAFT, RegisterSchemaDialog, type SchemaDraft } from '../parts/register-schema.tsx'
+import { type RegistryMode, RegistryModeNotice, useRegistryMode } from '../parts/registry-mode.tsx'
 import { QueryResultView } from '../parts/state.tsx'
 import { lineDiff } from '../words/line-diff.ts'
 import { indentedJson } from '../words/pretty-json.ts'
 import type { ViewProps } from './views.ts'
-
-export const SCHEMA_TYPE_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' } as const
 
 const REFRESH_MS = 10_000
 const NO_COMPARISON = 'none'
@@ -22,57 +24,124 @@ export function Subject({ subject, query }: { readonly subject: string } & Pick<
     (api, signal) => api.registry<number[]>(`/subjects/${subjectSegment(subject)}/versions`, {}, signal),
     REFRESH_MS,
   )
+  const mode = useRegistryMode(subject)
+  const all = versions.data ?? []
+  const version = Number(query['version'] ?? all.at(-1))
+  const previous = all.findLast((one) => one < version) ?? NO_COMPARISON
+  const against = query['against'] ?? String(previous)
+  const compared = against === NO_COMPARISON ? version : Number(against)
+  const both = useApiQuery(`schema ${version} ${compared} ${all.length > 0} ${subject}`, async (api, signal) => {
+    const get = (one: number): Promise<SchemaVersion> =>
+      api.registry(`/subjects/${subjectSegment(subject)}/versions/${one}`, { deleted: true }, signal)
+    return all.length === 0 ? undefined : Promise.all([get(version), get(compared)])
+  })
   const choose = (changed: Record<string, string>): void => changeQuery(['schemas', subject], changed)
+  const actions = all.length > 0 && (
+    <Actions
+      subject={subject}
+      versions={all}
+      version={version}
+      shown={both.data?.[0]}
+      mode={mode}
+      onChanged={versions.again}
+    />
+  )
   return (
-    <Page title={subject} above={{ name: 'Schemas', href: href(['schemas']) }}>
+    <Page title={subject} above={{ name: 'Schemas', href: href(['schemas']) }} actions={actions}>
+      <RegistryModeNotice mode={mode} />
       <QueryResultView answer={versions}>
-        {(all) => {
-          const version = Number(query['version'] ?? all.at(-1))
-          const previous = all.findLast((one) => one < version) ?? NO_COMPARISON
-          const against = query['against'] ?? String(previous)
-          const newestFirst = all.toReversed()
-          return (
-            <>
-              <div class="tools">
-                <select
-                  aria-label="Version"
-                  value={version}
-                  onChange={(event) => choose({ version: event.currentTarget.value, against: '' })}
-                >
-                  {!all.includes(version) && <option value={version}>Version {version} (deleted)</option>}
-                  {newestFirst.map((one) => (
+        {() => (
+          <>
+            <div class="tools">
+              <select
+                aria-label="Version"
+                value={version}
+                onChange={(event) => choose({ version: event.currentTarget.value, against: '' })}
+              >
+                {!all.includes(version) && <option value={version}>Version {version} (deleted)</option>}
+                {all.toReversed().map((one) => (
+                  <option key={one} value={one}>
+                    Version {one}
+                  </option>
+                ))}
+              </select>
+              <select
+                aria-label="Compare with"
+                value={against}
+                onChange={(event) => choose({ against: event.currentTarget.value })}
+              >
+                <option value={NO_COMPARISON}>No comparison</option>
+                {all
+                  .toReversed()
+                  .filter((one) => one !== version)
+                  .map((one) => (
                     <option key={one} value={one}>
-                      Version {one}
+                      Compared with version {one}
                     </option>
                   ))}
-                </select>
-                <select
-                  aria-label="Compare with"
-                  value={against}
-                  onChange={(event) => choose({ against: event.currentTarget.value })}
-                >
-                  <option value={NO_COMPARISON}>No comparison</option>
-                  {newestFirst
-                    .filter((one) => one !== version)
-                    .map((one) => (
-                      <option key={one} value={one}>
-                        Compared with version {one}
-                      </option>
-                    ))}
-                </select>
-                <Compatibility subject={subject} />
-              </div>
-              <Version
-                subject={subject}
-                version={version}
-                against={against === NO_COMPARISON ? version : Number(against)}
-              />
-            </>
-          )
-        }}
+              </select>
+              <Compatibility subject={subject} />
+            </div>
+            <QueryResultView answer={both}>
+              {(pair) => pair && <Version subject={subject} shown={pair[0]} other={pair[1]} />}
+            </QueryResultView>
+          </>
+        )}
       </QueryResultView>
     </Page>
   )
+}
+
+function Actions(props: {
+  readonly subject: string
+  /** The versions that are not soft-deleted. */
+  readonly versions: readonly number[]
+  readonly version: number
+  /** Undefined while it loads, and if the user may not read it. */
+  readonly shown: SchemaVersion | undefined
+  readonly mode: RegistryMode
+  readonly onChanged: () => void
+}) {
+  const { subject, versions, version, shown, mode, onChanged } = props
+  // A dialog keeps what it was opened for, because a refresh may change the latest version meanwhile.
+  const [draft, setDraft] = useState<SchemaDraft>()
+  const [deleting, setDeleting] = useState<{ readonly version: number | undefined; readonly isSoftDeleted: boolean }>()
+  // The page of an alias shows its target's versions, but a deletion would not follow the alias.
+  const isAlias = shown !== undefined && shown.subject !== subject.replace(/^:\.:/, '')
+  const deletion = {
+    type: 'button',
+    class: 'danger',
+    disabled: !mode.allowsDeleting || isAlias,
+    title: isAlias ? `This is an alias. Delete schemas on the page of ${shown.subject}.` : undefined,
+  } as const
+  const onDeleted = (): void => {
+    const isGone = deleting?.version === undefined || versions.every((one) => one === deleting.version)
+    location.hash = href(isGone ? ['schemas'] : ['schemas', subject])
+    if (!isGone) onChanged()
+  }
+  return (
+    <>
+      <button {...deletion} onClick={() => setDeleting({ version, isSoftDeleted: !versions.includes(version) })}>
+        Delete version {version}
+      </button>
+      <button {...deletion} onClick={() => setDeleting({ version: undefined, isSoftDeleted: false })}>
+        Delete subject
+      </button>
+      <button type="button" class="primary" onClick={() => setDraft(draftOf(subject, shown))}>
+        {mode.restricted === undefined ? 'New version' : 'Check a schema'}
+      </button>
+      {draft && <RegisterSchemaDialog start={draft} onDone={onChanged} onClose={() => setDraft(undefined)} />}
+      {deleting && (
+        <DeleteSchemaDialog subject={subject} {...deleting} onDone={onDeleted} onClose={() => setDeleting(undefined)} />
+      )}
+    </>
+  )
+}
+
+function draftOf(subject: string, from: SchemaVersion | undefined): SchemaDraft {
+  if (from === undefined) return { ...EMPTY_DRAFT, subject }
+  const references = (from.references ?? []).map((one) => ({ ...one, version: String(one.version) }))
+  return { subject, schemaType: from.schemaType ?? 'AVRO', schema: textOf(from), references }
 }
 
 /** Shows the subject's compatibility level. Reading the level needs the DescribeConfigs permission, which the user may lack. */
@@ -94,42 +163,34 @@ function Compatibility({ subject }: { readonly subject: string }) {
   )
 }
 
-function Version(props: { readonly subject: string; readonly version: number; readonly against: number }) {
-  const { subject, version, against } = props
-  const both = useApiQuery(`schema ${version} ${against} ${subject}`, (api, signal) => {
-    const get = (one: number): Promise<SchemaVersion> =>
-      api.registry(`/subjects/${subjectSegment(subject)}/versions/${one}`, { deleted: true }, signal)
-    return Promise.all([get(version), get(against)])
-  })
+function Version(props: { readonly subject: string; readonly shown: SchemaVersion; readonly other: SchemaVersion }) {
+  const { subject, shown, other } = props
+  const [version, against] = [shown.version, other.version]
   return (
-    <QueryResultView answer={both}>
-      {([shown, other]) => (
-        <Panel
-          title={`Version ${version}`}
-          note={`${SCHEMA_TYPE_NAMES[shown.schemaType ?? 'AVRO']}, schema ID ${shown.id}`}
-        >
-          <div class="schema">
-            {shown.references?.map((one) => (
-              <p key={one.name}>
-                <ClientSuppliedName text={one.name} /> is{' '}
-                <a href={href(['schemas', qualified(one.subject, subject)], { version: String(one.version) })}>
-                  <ClientSuppliedName text={one.subject} />, version {one.version}
-                </a>
-              </p>
-            ))}
-            {version !== against && textOf(shown) === textOf(other) && (
-              <p class="quiet">Version {against} has the same schema text. Its references, metadata or rules differ.</p>
-            )}
-            <pre tabIndex={0}>
-              {lineDiff(textOf(other), textOf(shown)).map(({ change, text }, i) => {
-                const Line = DIFF_ELEMENTS[change]
-                return <Line key={i}>{`${text}\n`}</Line>
-              })}
-            </pre>
-          </div>
-        </Panel>
-      )}
-    </QueryResultView>
+    <Panel
+      title={`Version ${version}`}
+      note={`${SCHEMA_TYPE_NAMES[shown.schemaType ?? 'AVRO']}, schema ID ${shown.id}`}
+    >
+      <div class="schema">
+        {shown.references?.map((one) => (
+          <p key={one.name}>
+            <ClientSuppliedName text={one.name} /> is{' '}
+            <a href={href(['schemas', qualified(one.subject, subject)], { version: String(one.version) })}>
+              <ClientSuppliedName text={one.subject} />, version {one.version}
+            </a>
+          </p>
+        ))}
+        {version !== against && textOf(shown) === textOf(other) && (
+          <p class="quiet">Version {against} has the same schema text. Its references, metadata or rules differ.</p>
+        )}
+        <pre tabIndex={0}>
+          {lineDiff(textOf(other), textOf(shown)).map(({ change, text }, i) => {
+            const Line = DIFF_ELEMENTS[change]
+            return <Line key={i}>{`${text}\n`}</Line>
+          })}
+        </pre>
+      </div>
+    </Panel>
   )
 }
 

@@ -1,12 +1,12 @@
-// Indents JSON without parsing its values. Only whitespace between tokens changes, so 64-bit numbers, `1.0`, escapes, duplicate keys
-// and the order of keys stay as the producer wrote them.
+// Indents and splits JSON without parsing its values. Only whitespace between tokens changes, so 64-bit numbers, `1.0`, escapes,
+// duplicate keys and the order of keys stay as the producer wrote them.
 
 /** The maximum nesting depth to indent. The limit is needed because the output grows with the square of the depth. */
 const DEPTH_MAX = 64
 
 /** Returns undefined if the text is not a JSON object or array, or is nested too deeply to indent. */
 export function indentedJson(text: string): string | undefined {
-  if (!/^\s*[[{]/.test(text) || !isJson(text)) return undefined
+  if (!isJsonContainer(text)) return undefined
   let indented = ''
   let depth = 0
   let previous = ''
@@ -24,7 +24,29 @@ export function indentedJson(text: string): string | undefined {
   return indented
 }
 
-function isJson(text: string): boolean {
+/** The JSON text of each member of an object, or of each element of an array by its index. `json` must be one of the two. */
+export function jsonMembers(json: string): Map<string, string> {
+  const members = new Map<string, string>()
+  let depth = 0
+  let name: string | undefined
+  let text = ''
+  for (const token of tokensOf(json)) {
+    if (token === '}' || token === ']') depth--
+    if (depth === 0 || (depth === 1 && token === ',')) {
+      if (text !== '') members.set(name ?? String(members.size), text)
+      text = ''
+    } else if (depth === 1 && token === ':') {
+      name = JSON.parse(text) as string
+      text = ''
+    } else text += token
+    if (token === '{' || token === '[') depth++
+  }
+  return members
+}
+
+/** Whether the text is a JSON object or array. */
+export function isJsonContainer(text: string): boolean {
+  if (!/^\s*[[{]/.test(text)) return false
   try {
     JSON.parse(text)
     return true

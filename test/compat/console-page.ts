@@ -55,6 +55,13 @@ export class ConsolePage {
     await this.page.getByRole('button', { name }).first().click()
   }
 
+  /** Presses a button of the open dialog, and waits until the dialog has closed. */
+  async submit(action: string): Promise<void> {
+    const dialog = this.page.getByRole('dialog')
+    await dialog.getByRole('button', { name: action, exact: true }).click()
+    await dialog.waitFor({ state: 'detached' })
+  }
+
   /** Fills the field with this label. While a dialog is open, only its fields are considered. */
   async fill(label: string, value: string): Promise<void> {
     const fields = this.page.locator(':is(dialog, body:not(:has(dialog))) :is(input, textarea)')

@@ -1,5 +1,6 @@
 // Parses a condition on a JSON field, such as `items[0].price>=10`. Other query syntaxes are rejected with a hint at the right one.
 
+import { parseJsonFieldPath } from '../../base/json-field-path.ts'
 import { ApiError } from '../errors.ts'
 import { decimalOf } from './decimals.ts'
 
@@ -62,24 +63,9 @@ function comparing(steps: string[], sign: string, wanted: string, place: string)
 
 const isJsonString = (text: string): boolean => /^"(?:[^"\\]|\\.)*"$/s.test(text)
 
-/** `items[0]["unit.price"]` is `items`, `0`, `unit.price`. A leading `$` is optional. */
 function stepsOf(path: string, place: string): string[] {
-  if (path === '.') return []
-  const bare = path.replace(/^\$(?=[.[])/, '')
-  const text = /^[.[]/.test(bare) ? bare : `.${bare}`
-  const found = [...text.matchAll(/\.([^.[\]]+)|\[(\d+)\]|\["((?:[^"\\]|\\.)*)"\]/gy)]
-  if (found.map(([whole]) => whole).join('') !== text) {
-    const examples = 'order.id, items[0].sku or ["name.with.dots"]'
-    throw new ApiError('BAD_REQUEST', `${place}: ${path} is not a valid path: write it like ${examples}`)
-  }
-  return found.map(([, name, index, quoted = '']) => name ?? index ?? quoted.replace(/\\(.)/g, '$1'))
-}
-
-/** The inverse of `stepsOf`. */
-export function formatJsonFieldPath(steps: readonly string[]): string {
-  const parts = steps.map((step) => {
-    if (/^\d+$/.test(step)) return `[${step}]`
-    return /^[^.[\]=<>!~\s]+$/.test(step) ? `.${step}` : `["${step.replace(/["\\]/g, '\\$&')}"]`
-  })
-  return parts.join('').replace(/^\./, '') || '.'
+  const steps = parseJsonFieldPath(path)
+  if (steps !== undefined) return steps
+  const examples = 'order.id, items[0].sku or ["name.with.dots"]'
+  throw new ApiError('BAD_REQUEST', `${place}: ${path} is not a valid path: write it like ${examples}`)
 }

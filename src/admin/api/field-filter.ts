@@ -1,9 +1,10 @@
 // Tests a condition on the keys or values of records, and counts those that it could not test, so that an empty result can be explained.
 
+import { formatJsonFieldPath } from '../../base/json-field-path.ts'
 import { nearestName } from '../../base/nearest.ts'
 import { type UndecodedRecord, hasSchemaIdFraming, type RecordPart } from '../../schemas/records/decoder.ts'
 import { compareDecimals, type Decimal, decimalOf } from './decimals.ts'
-import { type FieldCondition, type ComparisonOperator, formatJsonFieldPath } from './field-condition.ts'
+import type { FieldCondition, ComparisonOperator } from './field-condition.ts'
 import { plainTextOf } from './record-json.ts'
 
 /** The number of records for each outcome of the filter. Each record is counted once. */

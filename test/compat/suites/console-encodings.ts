@@ -11,6 +11,7 @@ export function encodingTests({ console }: ConsoleFixture): readonly Test[] {
     { name: 'encodings: produce and export with a schema', run: () => withSchema(console) },
     { name: 'encodings: binary keys are shown and found', run: () => binaryKeys(console) },
     { name: 'encodings: filters say what they could not test', run: () => filters(console) },
+    { name: 'the message list shows the chosen fields', run: () => chosenFields(console) },
     { name: 'lag names the partitions without a commit', run: () => uncommitted(console) },
   ]
 }
@@ -54,6 +55,34 @@ async function withSchema(console: ConsolePage): Promise<void> {
   check((await console.exported('CSV')).includes('""id"":9007199254740993'), 'decoded CSV')
   await page.getByLabel('Export raw bytes').check()
   check((await console.exported('JSON lines')).includes('"valueBase64"'), 'raw JSON lines')
+}
+
+async function chosenFields(console: ConsolePage): Promise<void> {
+  const { page } = console
+  await console.api('/topics', 'POST', { name: 'events', partitions: 1 })
+  const values = ['plain', '{"id":9007199254740993,"user":{"name":"<b>Ann</b>"}}', '{"id":2}']
+  const headers = [{ key: 'trace.id', value: 'abc' }]
+  for (const value of values) await console.api('/topics/events/records', 'POST', { key: 'k', value, headers })
+  await console.go('messages/events?from=oldest')
+  await showsColumn(console, VALUE, values)
+  await console.press('Choose fields')
+  for (const name of ['key', 'value', 'value.id', 'value.user.name', 'headers["trace.id"]']) {
+    await page.getByRole('checkbox', { name, exact: true }).click()
+  }
+  await console.fill('Find or add a field', 'later.field')
+  await page.getByRole('checkbox', { name: 'value.later.field' }).check()
+  await console.submit('Show')
+  await page.reload()
+  const cells = async (): Promise<unknown> => (await console.rows('Messages')).map((row) => row.slice(KEY))
+  await console.same('the chosen fields', cells, async () => [
+    ['no fields', 'no fields', 'abc', 'no fields'],
+    ['9007199254740993', '<b>Ann</b>', 'abc', 'absent'],
+    ['2', 'absent', 'abc', 'absent'],
+  ])
+  await console.press('Choose fields')
+  await console.press('Reset')
+  await console.submit('Show')
+  await showsColumn(console, VALUE, values)
 }
 
 async function binaryKeys(console: ConsolePage): Promise<void> {

@@ -23,12 +23,6 @@ function showsRows(console: ConsolePage, table: string, wanted: readonly (readon
   return console.same(table, shown, async () => wanted)
 }
 
-async function submit(console: ConsolePage, action: string): Promise<void> {
-  const dialog = console.page.getByRole('dialog')
-  await dialog.getByRole('button', { name: action, exact: true }).click()
-  await dialog.waitFor({ state: 'detached' })
-}
-
 function usersAndAcls(bench: ConsoleFixture): Promise<void> {
   const given = {
     name: 'with-acls',
@@ -48,7 +42,7 @@ function usersAndAcls(bench: ConsoleFixture): Promise<void> {
     }
     await console.fill('User', 'admin')
     await console.fill('Password', 'right')
-    await submit(console, 'Log in')
+    await console.submit('Log in')
     await console.go('users')
     await console.press('Create user')
     await console.fill('User name', USER)
@@ -56,10 +50,10 @@ function usersAndAcls(bench: ConsoleFixture): Promise<void> {
     await console.press(/^Create$/)
     await console.shows('The two passwords do not match.')
     await typePasswords('one')
-    await submit(console, 'Create')
+    await console.submit('Create')
     await console.press(`Change password: ${USER}`)
     await typePasswords('two')
-    await submit(console, 'Save')
+    await console.submit('Save')
     equal([await readStatus('one'), await readStatus('two')], [401, 403], 'without an ACL')
 
     await page.getByRole('row').filter({ hasText: USER }).getByRole('link').click()
@@ -67,7 +61,7 @@ function usersAndAcls(bench: ConsoleFixture): Promise<void> {
     await console.fill('Resource name', 'ord')
     await page.getByLabel('Pattern').selectOption('prefixed')
     for (const name of ['Read', 'Write']) await page.getByRole('checkbox', { name }).check()
-    await submit(console, 'Create')
+    await console.submit('Create')
     const row = (permission: string, operation: string): string[] => [
       `User:${USER}`,
       permission,
@@ -79,19 +73,19 @@ function usersAndAcls(bench: ConsoleFixture): Promise<void> {
     ]
     equal(await readStatus('two'), 404, 'with an ACL')
     await console.press('Delete: Allow Write')
-    await submit(console, 'Delete')
+    await console.submit('Delete')
     await console.press('Edit: Allow Read')
-    await submit(console, 'Save')
+    await console.submit('Save')
     await showsRows(console, 'ACLs', [row('Allow', 'Read')])
     await console.press('Edit: Allow Read')
     await page.getByLabel('Permission').selectOption('deny')
-    await submit(console, 'Save')
+    await console.submit('Save')
     await showsRows(console, 'ACLs', [row('Deny', 'Read')])
     equal(await readStatus('two'), 403, 'with a Deny ACL')
 
     await console.go('users')
     await console.press(`Delete: ${USER}`)
-    await submit(console, 'Delete')
+    await console.submit('Delete')
     equal(await readStatus('two'), 401, 'after the user is deleted')
   })
 }
@@ -113,14 +107,14 @@ async function quotas(console: ConsolePage): Promise<void> {
   await page.getByRole('checkbox', { name: 'every client ID' }).check()
   await console.fill('Produce rate', '1048577')
   await console.fill('Request time', '12.5')
-  await submit(console, 'Create')
+  await console.submit('Create')
   await showsRows(console, 'Quotas', [[entity, '1,048,577 B/s', '12.5%']])
   await console.press(`Edit: ${entity}`)
   await console.fill('Produce rate', '')
   await console.fill('Consume rate', '2000')
-  await submit(console, 'Save')
+  await console.submit('Save')
   await showsRows(console, 'Quotas', [[entity, '2,000 B/s', '12.5%']])
   await console.press(`Delete: ${entity}`)
-  await submit(console, 'Delete')
+  await console.submit('Delete')
   await console.shows('There are no quotas yet')
 }

@@ -13,6 +13,7 @@ import { failureTests } from './console-failures.ts'
 import { icebergTests } from './console-iceberg.ts'
 import { linkTests } from './console-links.ts'
 import { queryTests } from './console-query.ts'
+import { schemaTests } from './console-schemas.ts'
 import { searchTests } from './console-search.ts'
 import { securityTests } from './console-security.ts'
 import { timingTests } from './console-timing.ts'
@@ -43,6 +44,7 @@ export const consoleSuite: Suite = {
       consoleWorkflowTests,
       dataFidelityTests,
       encodingTests,
+      schemaTests,
       transactionTests,
       queryTests,
       searchTests,
