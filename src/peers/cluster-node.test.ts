@@ -50,6 +50,7 @@ class Member {
       suspect: false,
       full: false,
       probe: () => Promise.resolve(),
+      stats: () => ({ journalBytes: 0, tailCacheBytes: 0, openFiles: 0, syncs: 0, freeBytes: 0 }),
     }
     const peers = this.#others.map((address) => address.nodeId)
     this.cluster = new ClusterNode({ env: this.env, nodeId, store: this.store, peers, levels })

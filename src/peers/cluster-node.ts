@@ -36,7 +36,7 @@ export interface ClusterNodeOptions {
   readonly nodeId: NodeId
   readonly store: Pick<
     Store,
-    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'probe'
+    'directoryId' | 'presentId' | 'replacedDirectories' | 'levelAge' | 'suspect' | 'full' | 'probe' | 'stats'
   >
   /** The other nodes. Empty on a standalone node, which has no listener. */
   readonly peers: readonly NodeId[]
@@ -228,6 +228,7 @@ export class ClusterNode {
       clock,
       timers,
       flush: () => this.store.probe(),
+      syncs: () => this.store.stats().syncs,
       graceMs: () => graceMsFor(handlers.replicaCount()),
       isFull: () => this.store.full,
       isSuspect: () => this.store.suspect,

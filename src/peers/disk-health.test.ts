@@ -15,12 +15,14 @@ class Watched {
   /** Pending flushes. */
   readonly flushes: (() => void)[] = []
   stalls = false
+  syncs = 0
   full = false
   suspect = false
   readonly diskHealth = new DiskHealth({
     clock: this.time,
     timers: this.time,
     flush: () => (this.stalls ? new Promise<void>((resolve) => this.flushes.push(resolve)) : Promise.resolve()),
+    syncs: () => this.syncs,
     isFull: () => this.full,
     isSuspect: () => this.suspect,
     onChanged: (fit) => this.trace.push(fit ? 'fit' : 'unfit'),
@@ -44,6 +46,23 @@ test('a healthy disk is probed four times a second, and only the initial status 
   await watched.time.advance(5_000)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   assert.ok(watched.diskHealth.fit)
+})
+
+test('a flush that waits behind completing fsyncs is a stall only once they stop, or after 15 s', async () => {
+  for (const [busySeconds, stalledAtMs] of [
+    [5, 5_250],
+    [20, 15_000],
+  ] as const) {
+    const watched = new Watched()
+    watched.stalls = true
+    watched.diskHealth.start()
+    let nowMs = 0
+    for (; watched.diskHealth.fit && nowMs < 30_000; nowMs += 250) {
+      if (nowMs % 1_000 === 0 && nowMs < busySeconds * 1_000) watched.syncs++
+      await watched.time.advance(250)
+    }
+    assert.equal(nowMs, stalledAtMs)
+  }
 })
 
 test('a disk that hangs for a second is reported stalled once, and leaderships move away until it responds', async () => {

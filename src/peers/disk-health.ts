@@ -10,6 +10,8 @@ const PROBE_MS = 250
 const STALLED_MS = 1_000
 /** The upper limit of the stall timeout, which doubles each time a stalled disk turns out to be merely slow. */
 const STALLED_MS_MAX = 2_000
+/** A flush that takes this long has stalled even if other fsyncs complete, because one file may hang alone. */
+const FLUSH_MS_MAX = 15_000
 /** After a stall, a disk is considered healthy again once it has been responsive for this long. */
 const STEADY_MS = 5_000
 
@@ -29,6 +31,8 @@ export interface DiskHealthOptions {
   readonly timers: Timers
   /** Resolves when everything that was written is durable. */
   readonly flush: () => Promise<void>
+  /** The number of completed fsyncs. While it rises, a slow flush is only waiting in a queue, which every replica's node has too. */
+  readonly syncs: () => number
   /** Added to the time after which a flush counts as stalled. Default 0. */
   readonly graceMs?: () => number
   /** Whether appends are rejected for lack of disk space. */
@@ -60,6 +64,9 @@ export class DiskHealth {
   #syncMs = 0
   /** How long the pending flush has taken so far, or undefined if none is pending. */
   #waitedMs: number | undefined
+  /** The part of `#waitedMs` since the last fsync completed. */
+  #stuckMs = 0
+  #syncs = 0
   #stalled = false
   #stalls = 0
   #stalledMs = STALLED_MS
@@ -162,6 +169,9 @@ export class DiskHealth {
     // Cap the elapsed time, so that a pause of the process is not blamed on the disk.
     const sinceMs = Math.min(nowMs - this.#probedMs, 2 * PROBE_MS)
     this.#probedMs = nowMs
+    const syncs = this.#options.syncs()
+    this.#stuckMs = this.#waitedMs === undefined || syncs !== this.#syncs ? 0 : this.#stuckMs + sinceMs
+    this.#syncs = syncs
     if (this.#waitedMs === undefined) {
       this.#waitedMs = 0
       this.#flushedMs = nowMs
@@ -174,7 +184,8 @@ export class DiskHealth {
       })
     } else {
       this.#waitedMs += sinceMs
-      if (!this.#stalled && this.#waitedMs >= this.#stalledMs + (this.#options.graceMs?.() ?? 0)) {
+      const graceMs = this.#options.graceMs?.() ?? 0
+      if (!this.#stalled && (this.#stuckMs >= this.#stalledMs + graceMs || this.#waitedMs >= FLUSH_MS_MAX + graceMs)) {
         this.#stalled = true
         this.#stalls++
       }
