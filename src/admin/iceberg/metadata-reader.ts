@@ -95,3 +95,17 @@ export class IcebergMetadataReader {
     this.#cache.delete(location)
   }
 }
+
+/**
+ * Removes the snapshots that no branch or tag refers to, without parsing a megabyte on the event loop. The built-in catalog has only the
+ * branch main, and prints the snapshots oldest first, just before the snapshot log (`src/iceberg/catalog/built-in-catalog.ts`).
+ */
+export function withCurrentSnapshotOnly(response: Uint8Array): Uint8Array {
+  const bytes = Buffer.from(response.buffer, response.byteOffset, response.length)
+  const opening = ',"snapshots":['
+  const first = bytes.lastIndexOf(opening)
+  const end = bytes.lastIndexOf('],"snapshot-log":[')
+  const current = bytes.lastIndexOf('{"snapshot-id":', end)
+  if (first < 0 || end < first || current < first) return response
+  return Buffer.concat([bytes.subarray(0, first + opening.length), bytes.subarray(current)])
+}

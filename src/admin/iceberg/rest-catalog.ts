@@ -17,7 +17,7 @@ import { authorizationError } from '../api/access.ts'
 import type { IsAuthorized } from '../api/operation.ts'
 import { ApiError, httpJsonResponse } from '../errors.ts'
 import { type IcebergEntry, IcebergTables, mayAccessTable } from './iceberg-tables.ts'
-import { type CommittedTable, IcebergMetadataReader } from './metadata-reader.ts'
+import { type CommittedTable, IcebergMetadataReader, withCurrentSnapshotOnly } from './metadata-reader.ts'
 
 type Metadata = Pick<MetadataView, 'image' | 'brokerConfigs' | 'controllerId' | 'catchUp'>
 type Listed = IcebergEntry & { readonly table: CommittedTable }
@@ -69,7 +69,7 @@ export class IcebergRestCatalog {
     }
     if (name !== undefined) {
       const entry = this.#find({ namespace: decoded(namespace), name: decoded(name) }, may)
-      return method === 'HEAD' ? EXISTS : this.#load(entry, may)
+      return method === 'HEAD' ? EXISTS : this.#load(entry, may, new URLSearchParams(query).get('snapshots') ?? 'all')
     }
     const known = this.#requireNamespace(decoded(namespace), may)
     if (tables === undefined) {
@@ -136,7 +136,8 @@ export class IcebergRestCatalog {
     throw notFound('NoSuchTableException', `${missing}; ${hint}`)
   }
 
-  async #load({ image, topic, table }: Listed, may: IsAuthorized): Promise<HttpResponse> {
+  async #load({ image, topic, table }: Listed, may: IsAuthorized, snapshots: string): Promise<HttpResponse> {
+    if (snapshots !== 'all' && snapshots !== 'refs') throw new ApiError('BAD_REQUEST', 'snapshots must be all or refs')
     // The metadata shows the schema's fields, and the files' bounds show values.
     const needed: Parameters<IsAuthorized>[] =
       image === undefined
@@ -149,7 +150,8 @@ export class IcebergRestCatalog {
     const lacking = needed.find((permission) => !may(...permission))
     if (lacking !== undefined) throw authorizationError(...lacking)
     try {
-      return { status: 200, contentType: 'application/json', body: await this.#reader.load(table) }
+      const body = await this.#reader.load(table)
+      return { status: 200, contentType: 'application/json', body: snapshots === 'all' ? body : withCurrentSnapshotOnly(body) }
     } catch (error) {
       if (!(error instanceof ObjectStoreError)) throw error
       const advice = table.warehouse.startsWith('file:')

@@ -2,6 +2,7 @@
 
 import type { ObjectBody } from '../../objects/object-store.ts'
 import type { Converter, ConvertRequest, RowDigest } from './converter.ts'
+import { isDayOutOfRange } from './rows/days.ts'
 
 const FILES_MAX = 100
 
@@ -34,10 +35,12 @@ const interruptible = (body: ObjectBody, signal: AbortSignal | undefined): Objec
 
 /**
  * Whether both rows must have the same fields. Otherwise the stored row has the value's bytes, and may have been written in another
- * mode, or with another version of the subject's JSON Schema. Only the fields that are null in neither row can then be compared.
+ * mode, or with another version of the subject's JSON Schema; or it has a date beyond the year 9999, as Chronik 0.3 stored them. Only
+ * the fields that are null in neither row can then be compared.
  */
 export const comparesAllFields = (stored: RowDigest, expected: RowDigest): boolean =>
-  stored.value === null || (stored.schemaId !== null && expected.schemaId !== null)
+  (stored.value === null || (stored.schemaId !== null && expected.schemaId !== null)) &&
+  !(expected.hasError && expected.schemaId !== null && !stored.hasError)
 
 /** Names the columns in which two rows of one record differ. */
 export function rowDifference(stored: RowDigest, expected: RowDigest): string | undefined {
@@ -47,7 +50,7 @@ export function rowDifference(stored: RowDigest, expected: RowDigest): string | 
   const isWronglyUndecoded = stored.hasError && !expected.hasError && expected.schemaId !== null
   const columns = [
     isWronglyUndecoded && '_kafka_error, although the record can be decoded',
-    stored.timestamp !== expected.timestamp && '_kafka_timestamp',
+    stored.timestamp !== expected.timestamp && !(isDayOutOfRange(stored.day) && expected.day === null) && '_kafka_timestamp',
     stored.key !== expected.key && '_kafka_key',
     !isOnlyInFields && stored.value !== expected.value && '_kafka_value',
     stored.headers !== expected.headers && '_kafka_headers',

@@ -33,6 +33,6 @@ export const MAINTENANCE_LIMITS: MaintenanceLimits = {
   settledMs: HOUR_MS,
   manifestsMax: 100,
   snapshotsMax: 2000,
-  snapshotBytesMax: 900_000,
+  snapshotBytesMax: 1_150_000,
   retryMs: HOUR_MS / 6,
 }

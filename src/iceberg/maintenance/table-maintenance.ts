@@ -59,7 +59,7 @@ const MANIFESTS_PER_DROP_MAX = 100
 /** How many times per deletion delay the superseded metadata files are listed. */
 const METADATA_SWEEPS_PER_DELAY = 6
 /** What a snapshot and its log entry take in a metadata file, apart from the table's location. */
-const SNAPSHOT_BYTES = 420
+const SNAPSHOT_BYTES = 560
 /** How far the writer's clock is believed beyond the warehouse's, which is known only to within a few renewals of its lease. */
 const CLOCK_LEAD_MS_MAX = 600_000
 

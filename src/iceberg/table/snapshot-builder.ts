@@ -92,7 +92,7 @@ export async function buildSnapshot(
       ...(addedRows > 0n && { 'added-records': String(addedRows) }),
       ...(removedRows > 0n && { 'deleted-records': String(removedRows) }),
       'total-records': String(liveRowsOf(manifests)),
-      ...(!base.isExclusive && runningTotalsOf(base.parent, change)),
+      ...(await totalsOf(base, { manifests, added: change.addedFiles, removed })),
     },
     'schema-id': pending.schema['schema-id'],
   }
@@ -121,24 +121,46 @@ function addedEntriesOf(
   }))
 }
 
-/**
- * Other writers continue these totals from the parent snapshot, so a table that they share needs them. In the built-in catalog, they
- * would only enlarge the metadata.
- */
-function runningTotalsOf(parent: IcebergSnapshot | undefined, change: SnapshotChange): Record<string, string> {
-  assert(change.removedFiles.size === 0, 'a data file is removed from a table that others may change')
-  const addedBytes = change.addedFiles.reduce((sum, file) => sum + file.bytes, 0)
-  const increments = {
-    'total-data-files': change.addedFiles.length,
-    'total-files-size': addedBytes,
-    'total-delete-files': 0,
-    'total-position-deletes': 0,
-    'total-equality-deletes': 0,
+/** The totals are optional, but other writers continue them from the parent snapshot, and some engines fail without them. */
+async function totalsOf(
+  base: SnapshotBase,
+  change: {
+    readonly manifests: readonly ManifestFile[]
+    readonly added: readonly DataFile[]
+    readonly removed: readonly ManifestFileEntry[]
+  },
+): Promise<Record<string, string>> {
+  const { manifests, added, removed } = change
+  const inherited = (name: string): bigint | undefined => {
+    const text = base.parent === undefined ? '0' : (base.parent.summary[name] ?? '')
+    return /^\d+$/.test(text) ? BigInt(text) : undefined
   }
-  const totals: Record<string, string> = { 'added-data-files': String(change.addedFiles.length) }
-  for (const [name, increment] of Object.entries(increments)) {
-    const before = parent === undefined ? '0' : (parent.summary[name] ?? '')
-    if (/^\d+$/.test(before)) totals[name] = String(BigInt(before) + BigInt(increment))
+  const fileCountOf = (isData: boolean): number =>
+    manifests
+      .filter(({ content }) => (content === MANIFEST_DATA_CONTENT) === isData)
+      .reduce((sum, manifest) => sum + liveFileCountOf(manifest), 0)
+  const bytesBefore = inherited('total-files-size') ?? (base.isExclusive ? await liveBytesOf(base) : undefined)
+  const addedBytes = added.reduce((sum, file) => sum + BigInt(file.bytes), 0n)
+  const deletes = (name: string) => (fileCountOf(false) === 0 ? 0 : inherited(name))
+  const totals = {
+    'added-data-files': base.isExclusive ? undefined : added.length,
+    'total-data-files': fileCountOf(true),
+    'total-files-size': bytesBefore === undefined ? undefined : bytesBefore + addedBytes - bytesOf(removed),
+    'total-delete-files': fileCountOf(false),
+    'total-position-deletes': deletes('total-position-deletes'),
+    'total-equality-deletes': deletes('total-equality-deletes'),
   }
-  return totals
+  return Object.fromEntries(
+    Object.entries(totals).flatMap(([name, total]) => (total === undefined ? [] : [[name, String(total)]])),
+  )
+}
+
+const bytesOf = (entries: readonly ManifestFileEntry[]): bigint =>
+  entries.reduce((sum, entry) => sum + entry.data_file.file_size_in_bytes, 0n)
+
+/** Needed once for a table of Chronik 0.3, whose summaries have no totals. */
+async function liveBytesOf({ manifests, manifestStore }: SnapshotBase): Promise<bigint> {
+  let bytes = 0n
+  for (const manifest of manifests) bytes += bytesOf((await manifestStore.readEntries(manifest)).filter(isLiveEntry))
+  return bytes
 }

@@ -117,7 +117,7 @@ export class ColumnBuffer {
     this.view = new DataView(this.data.buffer)
     this.children = childrenOf(new.target, type, place, state)
     this.#state = state
-    this.#range = rangeOf(this.rangeTypeOf(type))
+    this.#range = this.rangeOf(type)
     this.#min = Number(this.#range[0])
     this.#max = Number(this.#range[1])
     this.#rowBytes =
@@ -136,6 +136,11 @@ export class ColumnBuffer {
   /** SQL compares a JSON number with an integer by rounding it, and matches a JSON string with its quotes. So the user must hear of it. */
   reportScalarAsJson(kind: 'number' | 'string'): void {
     this.#state.onScalarAsJson(this, kind)
+  }
+
+  /** Rejects a value that the reader has consumed. A subclass may return instead, which leaves the value NULL. */
+  rejectMisfit(value: string, remedy: string): void {
+    throw new MisfitError(this, value, remedy)
   }
 
   reportLoss(): void {
@@ -180,9 +185,9 @@ export class ColumnBuffer {
     return this.trySetInteger(row, Number.isSafeInteger(product) ? product : BigInt(value) * BigInt(factor))
   }
 
-  /** The type whose range limits the values. The constructor calls it, so an override can't use its own fields. */
-  protected rangeTypeOf(type: ColumnType): ColumnType {
-    return type
+  /** The constructor calls it, so an override can't use its own fields. */
+  protected rangeOf(type: ColumnType): readonly [bigint, bigint] {
+    return rangeOf(type)
   }
 
   #trySetBigInt(row: number, value: bigint): boolean {

@@ -113,8 +113,8 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
   })
 
   test('puts every timestamp in its day, and one that does not fit in the error', async () => {
-    const last = 9_223_372_022_400_000n
-    const timestamps = [-1n, NANOSECOND_TIMESTAMP, -2n, -86_400_000n, 86_399_999n, last, -last, -(2n ** 63n)]
+    const [first, last] = [-62_135_596_800_000n, 253_402_300_799_999n]
+    const timestamps = [-1n, NANOSECOND_TIMESTAMP, -2n, -86_400_000n, 86_399_999n, last, first, last + 1n, first - 1n, -(2n ** 63n)]
     const batch = buildUncheckedBatch({
       records: timestamps.map((timestamp) => ({ timestamp, key: 0, valueBytes: 0 })),
     })
@@ -122,14 +122,14 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     assert.deepEqual(
       files.map(({ day, columns }) => [day, columns[2]]),
       [
-        [null, { fieldId: 3, nullCount: 3 }],
+        [null, { fieldId: 3, nullCount: 5 }],
         [-1, { fieldId: 3, nullCount: 0, lower: -86_400_000_000n, upper: -2000n }],
         [0, { fieldId: 3, nullCount: 0, lower: 86_399_999_000n, upper: 86_399_999_000n }],
-        [106_751_991, { fieldId: 3, nullCount: 0, lower: last * 1000n, upper: last * 1000n }],
-        [-106_751_991, { fieldId: 3, nullCount: 0, lower: -last * 1000n, upper: -last * 1000n }],
+        [2_932_896, { fieldId: 3, nullCount: 0, lower: last * 1000n, upper: last * 1000n }],
+        [-719_162, { fieldId: 3, nullCount: 0, lower: first * 1000n, upper: first * 1000n }],
       ],
     )
-    assert.equal(undecodableRows, 2)
+    assert.equal(undecodableRows, 4)
     assert.match((await select(files[0]!, '_kafka_error'))[1]!, /timestamp 1700000000123456789 does not fit/)
   })
 
@@ -179,6 +179,49 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     }
   })
 
+  test('gives every type its logical type, and a decimal the fewest bytes', async () => {
+    const registry = new Registry()
+    const decimal = (precision: number) => logical('bytes', 'decimal', { precision, scale: 0 })
+    const encode = registry.avro({ a: ['null', decimal(19)], text: 'string', b: map(list(decimal(35))), c: decimal(38) })
+    const digits = (n: bigint) => Buffer.from(BigInt.asUintN(128, n).toString(16).padStart(32, '0'), 'hex')
+    const [a, b] = [10n ** 19n - 1n, 10n ** 35n - 1n]
+    const { file, schema } = await convert(registry, [
+      encode({ a: digits(-a), text: 'x', b: { k: [digits(b), digits(-b)] }, c: digits(1n) }),
+      encode({ a: null, text: 'x', b: {}, c: digits(2n) }),
+      encode({ a: digits(a), text: 'y', b: { k: [] }, c: digits(3n) }),
+    ])
+    for (const one of [file, await merge(schema, [file])]) {
+      assert.deepEqual(await select(one, 'a, text, b, c'), [
+        `${-a} | x | {k=[${b}, ${-b}]} | 1`,
+        'NULL | x | {} | 2',
+        `${a} | y | {k=[]} | 3`,
+      ])
+      const lacking = 'count(*) FILTER (converted_type IS NOT NULL AND logical_type IS NULL)'
+      assert.deepEqual(await select(one, `${lacking}, string_agg(type_length)`, 'parquet_schema'), ['0 | 9,15,16'])
+      const bounds = "max(stats_min || ' ' || stats_max) FILTER (path_in_schema = 'a')"
+      assert.deepEqual(await select(one, bounds, 'parquet_metadata'), [`${-a} ${a}`])
+    }
+  })
+
+  test('leaves only the misfit null, and keeps the bytes', async () => {
+    const registry = new Registry()
+    const avro = registry.avro({ days: list(logical('int', 'date')), at: logical('long', 'timestamp-millis'), n: 'int' })
+    const proto = registry.protobuf(`import "google/protobuf/timestamp.proto";
+      message A { message B { google.protobuf.Timestamp t = 1; int32 k = 2; } B b = 1; repeated int32 l = 2; }`)
+    const { file, undecodableRows } = await convert(registry, [
+      avro({ days: [0, 2_932_897, 1], at: 1.7e15, n: 7 }),
+      proto({ l: [1], b: { t: { seconds: 2 ** 40 }, k: 8 } }),
+      proto({ b: { t: {} } }),
+    ])
+    assert.deepEqual(await select(file, 'days, "at", n, b, l, _kafka_schema_id, _kafka_value IS NULL'), [
+      '[1970-01-01, NULL, 1970-01-02] | NULL | 7 | NULL | NULL | 1 | false',
+      "NULL | NULL | NULL | {'t': NULL, 'k': 8} | [1] | 2 | false",
+      "NULL | NULL | NULL | {'t': '1970-01-01 00:00:00+00', 'k': 0} | [] | 2 | true",
+    ])
+    assert.match((await select(file, '_kafka_error')).join('\n'), /^column days: .*; column at: .*\ncolumn b\.t: .*\nNULL$/)
+    assert.equal(undecodableRows, 2)
+  })
+
   test('holds the lowest and the highest count of nanoseconds', async () => {
     const registry = new Registry()
     const id = registry.add('AVRO', avroRecord('Row', { nanos: logical('long', 'timestamp-nanos') }))
@@ -208,7 +251,7 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
       Buffer.concat([proto({}), Buffer.of(9 << 3, 1)]),
       proto({ n: 1 }, 1),
     ]
-    const undecodable = [avro({ text: 'kept out', tags: {}, at: -1 }), frameWithSchemaId(1, Buffer.of(2))]
+    const undecodable = [avro({ text: 'fits', tags: {}, at: -1 }), frameWithSchemaId(1, Buffer.of(2))]
     const records = [...whole, ...partial, ...undecodable, {}]
     const { file, undecodableRows } = await convert(registry, records)
     const rows = await select(file, '_kafka_offset + 10, lower(hex(_kafka_value)), _kafka_error IS NULL')
@@ -221,7 +264,7 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     assert.equal(undecodableRows, 2)
     const cells = await select(file, 'n, m, text, _kafka_error')
     assert.ok(cells.includes('18446744073709551615 | {7=true} | NULL | NULL'))
-    assert.ok(cells.includes('NULL | NULL | NULL | column at: the value -1 does not fit the type TIME'))
+    assert.ok(cells.includes('NULL | NULL | fits | column at: the value -1 does not fit the type TIME'))
   })
 
   test('merges files from before and after an evolution inside lists and maps', async () => {
@@ -281,10 +324,10 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     const registry = new Registry()
     const version = (fields: Record<string, unknown>) => registry.avro({ items: list(avroRecord('Item', fields)) })
     const wide = version(Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`s${i}`, 'string'])))
-    const narrow = version({ flag: 'boolean' })
+    const narrow = registry.avro({ items: list(avroRecord('Item', { flag: 'boolean' })), n: 'int' })
     const items = Array.from({ length: 25_000 }, () => ({ flag: true }))
-    const { file } = await convert(registry, [wide({ items: [] }), narrow({ items })])
-    assert.match((await select(file, '_kafka_error'))[1]!, /more than 64 MiB as columns/)
+    const { file } = await convert(registry, [wide({ items: [] }), narrow({ items, n: 5 })])
+    assert.match((await select(file, 'items, n, _kafka_error'))[1]!, /^NULL \| 5 \| .*more than 64 MiB as columns/)
   })
 
   test('fills the declared fields of JSON, and never rounds', async () => {
@@ -295,7 +338,7 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
     const { file } = await convert(registry, records)
     assert.deepEqual(await select(file, 'n, "any", o, _kafka_error'), [
       "9007199254740993 | [1] | {'__proto__': 1, '__duckdb_field_id_1': NULL} | NULL",
-      'NULL | NULL | NULL | column n: the value 1.5 does not fit the type BIGINT',
+      'NULL | 1 | NULL | column n: the value 1.5 does not fit the type BIGINT',
       'NULL | NULL | NULL | invalid JSON: expected a value at byte 5',
     ])
     assert.deepEqual(await select(file, 'decode(_kafka_value)'), records)

@@ -13,11 +13,12 @@ import type {
   RowDigest,
   ScratchFile,
 } from '../converter.ts'
+import { conformParquet } from '../parquet/conform.ts'
 import { type ConversionPlan, planConversion } from '../rows/conversion-plan.ts'
 import { dayOfMicroseconds } from '../rows/days.ts'
 import { type Database, openDatabase } from './database.ts'
-import { mergeParquet } from './merge.ts'
-import { describeParquet } from './parquet.ts'
+import { checkMerged } from './merge.ts'
+import { checkFieldIds, describeParquet, parquetSource, writeParquet } from './parquet.ts'
 import { DigestTable } from './row-digests.ts'
 import { RowFeed } from './row-feed.ts'
 import { ScratchFolder } from './scratch-folder.ts'
@@ -145,8 +146,12 @@ class DuckDbConverter implements Converter {
       const inputs = files.map((_, i) => `${folder}/${i}`)
       for (const [i, file] of files.entries()) await scratch.download(file, inputs[i]!)
       database = await openDatabase(scratch.path)
-      await mergeParquet(database.connection, { fields, inputs, output })
-      return await this.#finish(database, output, { fields, day, recordCount })
+      const { connection } = database
+      await checkFieldIds(connection, inputs, { fields, isExhaustive: true })
+      await writeParquet(connection, { from: parquetSource(inputs, fields), fields, path: output })
+      const merged = await this.#finish(database, output, { fields, day, recordCount })
+      await checkMerged(connection, { fields, inputs, output })
+      return merged
     } catch (error) {
       await scratch.remove(output)
       throw error
@@ -156,7 +161,7 @@ class DuckDbConverter implements Converter {
     }
   }
 
-  /** Checks the file against what its manifest will say, because a wrong count or day would hide rows. */
+  /** Completes the file, and checks it against what its manifest will say, because a wrong count or day would hide rows. */
   async #finish(
     { connection }: Database,
     path: string,
@@ -166,6 +171,7 @@ class DuckDbConverter implements Converter {
       recordCount,
     }: Pick<ScratchFile, 'day' | 'recordCount'> & { readonly fields: readonly IcebergField[] },
   ): Promise<ScratchFile> {
+    await conformParquet(this.#scratch.disk, path)
     const found = await describeParquet(connection, path, fields)
     if (found.recordCount !== recordCount) {
       throw new Error(`A new data file has ${found.recordCount} rows instead of ${recordCount}.`)

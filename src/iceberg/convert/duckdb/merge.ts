@@ -1,19 +1,13 @@
-// Rewrites data files as one, and proves that the result has the same rows.
+// Proves that a merged file has the rows of its inputs.
 
 import type { DuckDBConnection } from '@duckdb/node-api'
 import type { IcebergField } from '../../table/schema.ts'
-import { checkFieldIds, columnAlias, parquetSource, writeParquet } from './parquet.ts'
+import { columnAlias, parquetSource } from './parquet.ts'
 
 export interface MergeJob {
   readonly fields: readonly IcebergField[]
   readonly inputs: readonly string[]
   readonly output: string
-}
-
-export async function mergeParquet(connection: DuckDBConnection, { fields, inputs, output }: MergeJob): Promise<void> {
-  await checkFieldIds(connection, inputs, { fields, isExhaustive: true })
-  await writeParquet(connection, { from: parquetSource(inputs, fields), fields, path: output })
-  await checkMerged(connection, { fields, inputs, output })
 }
 
 /** Throws unless the output has the rows of the inputs. */

@@ -6,12 +6,12 @@ import { BODY_READ_BYTES_MAX, type ObjectBody } from '../../../objects/object-st
 
 export class ScratchFolder {
   readonly path: string
-  readonly #disk: Disk
+  readonly disk: Disk
   readonly #lock: { release(): Promise<void> }
   #names = 0
 
   private constructor(disk: Disk, path: string, lock: { release(): Promise<void> }) {
-    this.#disk = disk
+    this.disk = disk
     this.path = path
     this.#lock = lock
   }
@@ -37,12 +37,12 @@ export class ScratchFolder {
   /** Creates a folder for one task, which removes it when it ends. */
   async newFolder(): Promise<string> {
     const path = this.newPath()
-    await this.#disk.makeDirectory(path)
+    await this.disk.makeDirectory(path)
     return path
   }
 
   async download(body: ObjectBody, path: string): Promise<void> {
-    const file = await this.#disk.open(path, 'create')
+    const file = await this.disk.open(path, 'create')
     try {
       for (let from = 0; from < body.bytes; from += BODY_READ_BYTES_MAX) {
         const to = Math.min(body.bytes, from + BODY_READ_BYTES_MAX)
@@ -55,12 +55,12 @@ export class ScratchFolder {
 
   /** The body holds no descriptor between reads. */
   async bodyOf(path: string): Promise<ObjectBody> {
-    const stat = await this.#disk.stat(path)
+    const stat = await this.disk.stat(path)
     if (stat === undefined) throw new DiskError('ENOENT', 'stat', path)
     return {
       bytes: stat.bytes,
       read: async ({ from, to }) => {
-        const file = await this.#disk.open(path, 'read')
+        const file = await this.disk.open(path, 'read')
         try {
           const bytes = Buffer.allocUnsafe(to - from)
           return [bytes.subarray(0, await file.read(bytes, from))]
@@ -73,11 +73,11 @@ export class ScratchFolder {
 
   /** Removes a file, or a folder with its contents, if it exists. */
   async remove(path: string): Promise<void> {
-    const stat = await this.#disk.stat(path)
+    const stat = await this.disk.stat(path)
     if (stat === undefined) return
-    if (stat.kind === 'file') return this.#disk.unlink(path)
-    for (const { name } of await this.#disk.list(path)) await this.remove(`${path}/${name}`)
-    await this.#disk.removeDirectory(path)
+    if (stat.kind === 'file') return this.disk.unlink(path)
+    for (const { name } of await this.disk.list(path)) await this.remove(`${path}/${name}`)
+    await this.disk.removeDirectory(path)
   }
 
   async close(): Promise<void> {

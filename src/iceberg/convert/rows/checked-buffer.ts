@@ -1,23 +1,46 @@
-// A column buffer that reports text which it cannot hold exactly, and counts a list's elements at their size in the table. It is a
-// subclass because even a disabled check slows SQL by 5%.
+// A column buffer that reports text which it cannot hold exactly, goes on after a misfit, and counts a list's elements at their size in
+// the table. It is a subclass because even a disabled check slows SQL by 5%.
 
 import { isUtf8 } from 'node:buffer'
-import { type BufferPlace, ColumnBuffer, type ScanState } from '../../../query/columns/buffer.ts'
+import { type BufferPlace, ColumnBuffer, type FieldBuffers, type ScanState } from '../../../query/columns/buffer.ts'
 import type { ColumnType } from '../../../query/columns/types.ts'
 import type { BoundListType } from '../columns/match-fields.ts'
+import { DAY_RANGE, MICROSECOND_RANGE } from './days.ts'
 
 const REPLACEMENT_CHARACTER = Buffer.from('\uFFFD')
 
+export interface CheckedState extends ScanState {
+  onMisfit(buffer: ColumnBuffer, value: string): void
+  /** The paths of the fields that the current row's reader skips. */
+  readonly skipped: Set<string>
+}
+
+export function withoutSkipped(fields: FieldBuffers, { skipped }: CheckedState): FieldBuffers {
+  const isRead = (buffer: ColumnBuffer | null): boolean => buffer !== null && !skipped.has(buffer.place.path)
+  return {
+    ...fields,
+    byName: new Map(Array.from(fields.byName, ([name, buffer]) => [name, isRead(buffer) ? buffer : null])),
+  }
+}
+
 export class CheckedBuffer extends ColumnBuffer {
   readonly #checksText: boolean
-  readonly #state: ScanState
+  readonly #state: CheckedState
   readonly #paddingBytes: number
 
-  constructor(type: ColumnType, place: BufferPlace, state: ScanState) {
+  constructor(type: ColumnType, place: BufferPlace, state: CheckedState) {
     super(type, place, state)
     this.#checksText = state.onLoss !== undefined && type.kind !== 'BLOB'
     this.#state = state
     this.#paddingBytes = (type as Partial<BoundListType>).paddingBytes ?? 0
+  }
+
+  override fields(): FieldBuffers {
+    return withoutSkipped(super.fields(), this.#state)
+  }
+
+  override rejectMisfit(value: string): void {
+    this.#state.onMisfit(this, value)
   }
 
   override addElement(row: number): number {
@@ -25,9 +48,11 @@ export class CheckedBuffer extends ColumnBuffer {
     return super.addElement(row)
   }
 
-  /** Nanoseconds are stored as a long, so they may also have the values that DuckDB's timestamps reserve for the infinities. */
-  protected override rangeTypeOf(type: ColumnType): ColumnType {
-    return type.kind === 'TIMESTAMP_NS' ? { kind: 'BIGINT' } : type
+  protected override rangeOf(type: ColumnType): readonly [bigint, bigint] {
+    if (type.kind === 'DATE') return DAY_RANGE
+    if (type.kind === 'TIMESTAMP' || type.kind === 'TIMESTAMPTZ') return MICROSECOND_RANGE
+    // Nanoseconds are stored as a long, so they may also have the values that DuckDB's timestamps reserve for the infinities.
+    return super.rangeOf(type.kind === 'TIMESTAMP_NS' ? { kind: 'BIGINT' } : type)
   }
 
   override setBytes(row: number, bytes: Uint8Array, start: number, end: number): void {

@@ -1,14 +1,14 @@
 // Decodes rows that share a schema into column buffers, one chunk at a time.
 
-import { type ColumnBuffer, MisfitError, type ScanState } from '../../../query/columns/buffer.ts'
-import { type Column, typeText } from '../../../query/columns/types.ts'
+import { type ColumnBuffer, MisfitError } from '../../../query/columns/buffer.ts'
+import { type Column, COLUMN_LIMITS, typeText } from '../../../query/columns/types.ts'
 import type { RowReader } from '../../../query/columns/value-format.ts'
 import { NO_TIMESTAMP } from '../../../records/batch-header.ts'
 import { InvalidRecordError } from '../../../schemas/records/codec.ts'
 import { BASE_SCHEMA } from '../base-schema.ts'
 import { storedTypeOf } from '../columns/iceberg-types.ts'
 import type { RowRecord } from './batch-records.ts'
-import { CheckedBuffer } from './checked-buffer.ts'
+import { CheckedBuffer, type CheckedState, withoutSkipped } from './checked-buffer.ts'
 import type { PlannedRow, RowSet } from './conversion-plan.ts'
 
 /** The capacity of a DuckDB vector. */
@@ -16,6 +16,8 @@ const CHUNK_ROWS_MAX = 2048
 const CHUNK_BYTES_MAX = 4 * 1024 * 1024
 const ERROR_CHARACTERS_MAX = 1000
 const MISFIT_CHARACTERS_MAX = 100
+/** More would not fit the error's text. */
+const MISFITS_NAMED_MAX = 20
 
 type KafkaBuffers = Readonly<
   Record<'partition' | 'offset' | 'timestamp' | 'key' | 'value' | 'headers' | 'error' | 'schema_id', ColumnBuffer>
@@ -26,10 +28,13 @@ export class RowChunk {
   readonly buffers: ReadonlyMap<string, ColumnBuffer>
   rowCount = 0
   readonly #set: RowSet
-  readonly #state: ScanState
+  readonly #state: CheckedState
   readonly #kafka: KafkaBuffers
   readonly #fields: readonly ColumnBuffer[]
   readonly #read: RowReader | undefined
+  readonly #newReader: () => RowReader | undefined
+  /** The first misfit of each field of the current row, by path. */
+  readonly #misfits = new Map<string, string>()
   #keepsValue = false
 
   constructor(set: RowSet) {
@@ -37,7 +42,15 @@ export class RowChunk {
     const ignore = (): void => {}
     const onLoss = set.keepsValues ? undefined : keepValue
     this.#set = set
-    this.#state = { bytes: 0, bytesBeforeRow: 0, onUnknownField: ignore, onScalarAsJson: ignore, onLoss }
+    this.#state = {
+      bytes: 0,
+      bytesBeforeRow: 0,
+      onUnknownField: ignore,
+      onScalarAsJson: ignore,
+      onLoss,
+      onMisfit: (buffer, value) => this.#noteMisfit(buffer, value),
+      skipped: new Set(),
+    }
     const create = ({ name, type }: Pick<Column, 'name' | 'type'>): [string, ColumnBuffer] => {
       const buffer = new CheckedBuffer(type, { path: name, containers: [], isDeclared: false }, this.#state)
       buffer.reserve(Math.min(CHUNK_ROWS_MAX, set.rows.length))
@@ -51,7 +64,9 @@ export class RowChunk {
     ) as KafkaBuffers
     this.#fields = fields.map(([, buffer]) => buffer)
     const byName = new Map(set.binding.fields.map(({ source }, i) => [source, this.#fields[i]!]))
-    this.#read = set.source?.format.reader({ byName, onUnknown: ignore, onUndeclaredData: keepValue }, keepValue)
+    const root = { byName, onUnknown: ignore, onUndeclaredData: keepValue }
+    this.#newReader = () => set.source?.format.reader(withoutSkipped(root, this.#state), keepValue)
+    this.#read = this.#newReader()
   }
 
   get isFull(): boolean {
@@ -89,22 +104,49 @@ export class RowChunk {
   }
 
   #decode(payload: Uint8Array, row: number): string | undefined {
+    if (this.#misfits.size > 0) this.#misfits.clear()
     try {
-      this.#read!(payload, row)
+      this.#readFields(payload, row)
     } catch (error) {
       if (!(error instanceof InvalidRecordError || error instanceof MisfitError)) throw error
       for (const buffer of this.#fields) buffer.setNull(row)
-      return error instanceof MisfitError ? misfitText(error) : error.message
+      return error instanceof MisfitError ? misfitText(error.buffer, error.value) : error.message
+    } finally {
+      if (this.#state.skipped.size > 0) this.#state.skipped.clear()
     }
     const id = this.#set.source?.id
     if (id !== undefined) this.#kafka.schema_id.trySetInteger(row, id)
-    return undefined
+    return this.#misfits.size === 0 ? undefined : [...this.#misfits.values()].join('; ')
+  }
+
+  /** A reader that can't go on after a misfit throws it. The payload is then read again without that field. */
+  #readFields(payload: Uint8Array, row: number): void {
+    const state = this.#state
+    const bytesBefore = state.bytes
+    for (let read = this.#read!; ; read = this.#newReader()!) {
+      try {
+        return read(payload, row)
+      } catch (error) {
+        // Each attempt leaves its strings and elements in the buffers.
+        const hasRoom = state.bytes - bytesBefore <= 2 * COLUMN_LIMITS.rowBytesMax
+        if (!(error instanceof MisfitError) || !hasRoom || state.skipped.has(error.buffer.place.path)) throw error
+        this.#noteMisfit(error.buffer, error.value)
+        state.skipped.add(error.buffer.place.path)
+        for (const buffer of this.#fields) buffer.setNull(row)
+        state.bytesBeforeRow = state.bytes
+      }
+    }
+  }
+
+  #noteMisfit(buffer: ColumnBuffer, value: string): void {
+    const { path } = buffer.place
+    if (this.#misfits.size < MISFITS_NAMED_MAX && !this.#misfits.has(path)) this.#misfits.set(path, misfitText(buffer, value))
   }
 }
 
-function misfitText({ buffer, value }: MisfitError): string {
+function misfitText({ place, type }: ColumnBuffer, value: string): string {
   const shown = value.length > MISFIT_CHARACTERS_MAX ? `${value.slice(0, MISFIT_CHARACTERS_MAX)}…` : value
-  return `column ${buffer.place.path}: the value ${shown} does not fit the type ${typeText(buffer.type)}`
+  return `column ${place.path}: the value ${shown} does not fit the type ${typeText(type)}`
 }
 
 function setHeaders(list: ColumnBuffer, row: number, { headers }: RowRecord): void {

@@ -1,6 +1,6 @@
 // Compiles readers that copy JSON values into column buffers, and check that each value fits its column.
 
-import { type ColumnBuffer, type FieldBuffers, MisfitError } from '../buffer.ts'
+import type { ColumnBuffer, FieldBuffers } from '../buffer.ts'
 import { isIntegerKind } from '../types.ts'
 import { remedyFor, trySetNumber, trySetParsed } from './convert.ts'
 import {
@@ -132,7 +132,7 @@ function scalarReader(buffer: ColumnBuffer, other: Read): Read {
   }
 }
 
-/** Reads any value that has no fast path: converts it, or throws MisfitError. */
+/** Reads any value that has no fast path: converts it, or rejects it. */
 function readOther(cursor: JsonCursor, buffer: ColumnBuffer, row: number, isFromSchema: boolean): void {
   const first = cursor.peek()
   const start = cursor.at
@@ -152,5 +152,5 @@ function readOther(cursor: JsonCursor, buffer: ColumnBuffer, row: number, isFrom
     const text = cursor.unescape(start)
     if (trySetParsed(buffer, row, text)) return
   }
-  throw new MisfitError(buffer, json, remedyFor(type, json))
+  buffer.rejectMisfit(json, remedyFor(type, json))
 }
