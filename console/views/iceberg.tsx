@@ -96,7 +96,9 @@ function Tables({ status, search }: { readonly status: IcebergStatus; readonly s
     )
   }
   const tables = status.tables.filter((table) => nameOf(table).toLowerCase().includes(search.toLowerCase()))
-  const troubled = tables.filter(({ problem, gapCount }) => problem !== null || gapCount > 0)
+  const troubled = tables.filter(
+    ({ problem, gapCount, warnings }) => problem !== null || gapCount + warnings.length > 0,
+  )
   // A table that is not being written matters more than an old gap.
   const shown = troubled
     .toSorted((a, b) => Number(a.problem === null) - Number(b.problem === null))
@@ -190,6 +192,13 @@ function Problems({ table }: { readonly table: Row }) {
           {capitalized(table.gapRemedy ?? '')}
         </WarningBanner>
       )}
+      {table.warnings.map(({ kind, message, remedy }) => (
+        <WarningBanner key={kind}>
+          {name}: {message}
+          <br />
+          {remedy}
+        </WarningBanner>
+      ))}
     </>
   )
 }

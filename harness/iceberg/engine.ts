@@ -4,11 +4,13 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { cacheDirectory } from '../install/cache.ts'
 import { childProcessEnvironment, Program } from '../program.ts'
-import { installIcebergPython, installSpark } from './install.ts'
+import { installDataFramePython, installIcebergPython, installSpark } from './install.ts'
 import type { Filter, Row } from './rows.ts'
 
 export const ENGINE_NAMES = ['PyIceberg', 'DuckDB', 'Spark'] as const
-export type EngineName = (typeof ENGINE_NAMES)[number]
+/** They get a table's metadata from PyIceberg, so they are tested only on what they do themselves: reading its files. */
+export const FILE_READER_NAMES = ['Polars', 'Daft', 'ClickHouse'] as const
+export type EngineName = (typeof ENGINE_NAMES | typeof FILE_READER_NAMES)[number]
 
 export interface CatalogAccess {
   readonly url: string
@@ -53,9 +55,14 @@ export async function prepareEngine(
     TZ: 'UTC',
     LC_ALL: 'C.UTF-8',
     AWS_EC2_METADATA_DISABLED: 'true',
+    DO_NOT_TRACK: 'true',
+    SCARF_NO_ANALYTICS: 'true',
+    DAFT_ANALYTICS_ENABLED: '0',
+    DAFT_PROGRESS_BAR: '0',
     PYTHONPATH: import.meta.dirname,
     PYTHONPYCACHEPREFIX: path.join(cacheDirectory, 'python-bytecode'),
   }
+  if (FILE_READER_NAMES.some((one) => one === name)) return { python: await installDataFramePython(), env }
   if (name !== 'Spark') return { python: await installIcebergPython(), env }
   const { python, jars } = await installSpark()
   const settings = { ...SPARK_DEFAULTS, 'spark.local.dir': home }

@@ -7,8 +7,9 @@ import { throwIfInstallFailed, tryInstallJava } from '../install/provide.ts'
 import { installPythonPackages } from '../install/python.ts'
 
 const PYARROW = 'pyarrow==25.0.1'
+const PYICEBERG = 'pyiceberg[pyiceberg-core]==0.12.0'
 const PYTHON_PACKAGES = [
-  'pyiceberg[pyiceberg-core]==0.12.0',
+  PYICEBERG,
   PYARROW,
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
   'grpcio-tools==1.86.0',
@@ -19,6 +20,17 @@ const PYTHON_PACKAGES = [
 
 /** Returns a Python with PyIceberg, DuckDB and Confluent's client. */
 export const installIcebergPython = (): Promise<string> => installPythonPackages('iceberg', PYTHON_PACKAGES)
+
+/** Returns a Python with Polars, Daft and ClickHouse's chDB. They find tables with PyIceberg, and read the files themselves. */
+export const installDataFramePython = (): Promise<string> =>
+  installPythonPackages('iceberg-frames', [
+    PYICEBERG,
+    PYARROW,
+    'polars==2.1.0',
+    'daft==0.7.26',
+    'chdb==4.4.0',
+    'chdb-core==26.9.0',
+  ])
 
 /** Returns a Python with PySpark, and the jars that Spark needs for Iceberg and S3. */
 export async function installSpark(): Promise<{ python: string; jars: string[] }> {

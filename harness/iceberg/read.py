@@ -1,11 +1,13 @@
-"""Reads Iceberg tables through a REST catalog with PyIceberg, DuckDB or Spark. One line of JSON in, one out. See engine.ts."""
+"""Reads Iceberg tables through a REST catalog with PyIceberg, DuckDB, Spark, Polars, Daft or ClickHouse. One line of JSON in, one out. See engine.ts."""
 
 import importlib.resources
 import json
 import sys
 import traceback
-from datetime import timedelta
+from datetime import date, datetime, timedelta
 from decimal import Decimal
+from functools import reduce
+from operator import eq, ge, lt
 
 import pyarrow as pa
 
@@ -204,6 +206,79 @@ class Spark(SqlEngine):
         return self.session.sql(sql).toArrow()
 
 
+class DataFrames(PyIceberg):
+    """PyIceberg finds the table, and the library reads its files."""
+
+    def rows(self, table):
+        return self.collect(self.scan(self.catalog.load_table(("chronik", table))))
+
+    def matches(self, table, filters):
+        frame = self.scan(self.catalog.load_table(("chronik", table)))
+        found = [self.collect(frame.filter(self.condition(**one)).select(*POSITION)) for one in filters]
+        return [list(zip(*(rows[name].to_pylist() for name in POSITION))) for rows in found]
+
+    def condition(self, column, operator, value=None):
+        field = self.field(column)
+        if value is None:
+            return field.is_null()
+        kind, literal = literal_of(value)
+        parse = {"date": date.fromisoformat, "instant": datetime.fromisoformat, "local": datetime.fromisoformat}.get(kind)
+        return {"=": eq, "<": lt, ">=": ge}[operator](field, self.library.lit(parse(literal) if parse else literal))
+
+
+class Polars(DataFrames):
+    def __init__(self):
+        self.library = importlib.import_module("polars")
+
+    def scan(self, table):
+        return self.library.scan_iceberg(table, reader_override="native")
+
+    def collect(self, frame):
+        return frame.collect().to_arrow()
+
+    def field(self, column):
+        return reduce(lambda parent, name: parent.struct.field(name), column[1:], self.library.col(column[0]))
+
+
+class Daft(DataFrames):
+    def __init__(self):
+        self.library = importlib.import_module("daft")
+
+    def scan(self, table):
+        return self.library.read_iceberg(table)
+
+    def collect(self, frame):
+        return frame.to_arrow()
+
+    def field(self, column):
+        return reduce(lambda parent, name: parent.get(name), column[1:], self.library.col(column[0]))
+
+
+class ClickHouse(SqlEngine):
+    QUOTE = "`"
+    LITERALS = {"instant": "TIMESTAMP {}", "local": "TIMESTAMP {}", "text": "unhex({})", "bytes": "unhex({})"}
+
+    def __init__(self):
+        from chdb.session import Session
+
+        self.session = Session()
+        self.finder = PyIceberg()
+
+    def attach(self, catalog):
+        self.finder.attach(catalog)
+
+    def tables(self):
+        return self.finder.tables()
+
+    def name_of(self, table):
+        loaded = self.finder.catalog.load_table(("chronik", table))
+        current = loaded.metadata_location.removeprefix(loaded.location() + "/")
+        return f"icebergLocal('{loaded.location().removeprefix('file://')}', SETTINGS iceberg_metadata_file_path = '{current}')"
+
+    def query(self, sql):
+        return self.session.query(sql, "ArrowTable")
+
+
 def answer(engine, method, arguments):
     result = getattr(engine, method)(*arguments)
     if not isinstance(result, pa.Table):
@@ -212,7 +287,7 @@ def answer(engine, method, arguments):
 
 
 def main():
-    engine = {"PyIceberg": PyIceberg, "DuckDB": DuckDb, "Spark": Spark}[sys.argv[1]]()
+    engine = {"PyIceberg": PyIceberg, "DuckDB": DuckDb, "Spark": Spark, "Polars": Polars, "Daft": Daft, "ClickHouse": ClickHouse}[sys.argv[1]]()
     for line in sys.stdin:
         try:
             response = {"result": answer(engine, **json.loads(line))}

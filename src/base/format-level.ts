@@ -74,11 +74,13 @@ export const FeatureLevel = {
   LONG_TOPIC_NAMES: 17,
   /** Producer snapshots may hold packed entries, and the id ranges of evicted producers (decision 0092). */
   PACKED_PRODUCERS: 18,
+  /** The metadata holds the warnings of Iceberg tables and the names of dropped ones; a rewrite commits without a claim (decision 0104). */
+  ICEBERG_WARNINGS: 19,
 } as const
 
 export const SUPPORTED_FEATURE_LEVELS: FeatureLevelRange = {
   min: FeatureLevel.FIRST,
-  max: FeatureLevel.PACKED_PRODUCERS,
+  max: FeatureLevel.ICEBERG_WARNINGS,
 }
 
 /** The feature name under which Kafka clients and tools see Chronik's feature level. */

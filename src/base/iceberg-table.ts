@@ -12,6 +12,9 @@ export const ICEBERG_LEASE_MS_MIN = 1000
 export const ICEBERG_LEASE_MS_MAX = 600_000
 /** The most gaps that a report lists. It counts the others. */
 export const ICEBERG_GAPS_MAX = 256
+export const ICEBERG_WARNINGS_MAX = 16
+/** The generation under which `chronik iceberg rewrite` commits. A claim's is at least 1. */
+export const ICEBERG_UNCLAIMED = 0
 /** The longest message, remedy, URL or location. */
 export const ICEBERG_TEXT_LENGTH_MAX = 1000
 /** The longest writer id or kind of problem. */
@@ -77,6 +80,12 @@ export interface IcebergProblem {
   readonly remedy: string
 }
 
+/** What a table's readers should know, although the table is running. */
+export interface IcebergWarning extends Omit<IcebergProblem, 'isStopped'> {
+  /** True if it is no fault, so that it does not fail `status --strict`. */
+  readonly isNote: boolean
+}
+
 /** A writer's account of one table. The counts cover the table's whole life. */
 export interface IcebergReport {
   readonly problem: IcebergProblem | null
@@ -88,6 +97,7 @@ export interface IcebergReport {
   readonly missedOffsets: number
   /** Where an external catalog keeps the table. It is only displayed. */
   readonly externalLocation: string | null
+  readonly warnings: readonly IcebergWarning[]
 }
 
 export const EMPTY_ICEBERG_REPORT: IcebergReport = {
@@ -97,14 +107,16 @@ export const EMPTY_ICEBERG_REPORT: IcebergReport = {
   gapCount: 0,
   missedOffsets: 0,
   externalLocation: null,
+  warnings: [],
 }
 
 /** A writer's message may quote a column or a value, so a caller who may not read the topic gets only the kind and the remedy. */
 export function withoutProblemMessage(report: IcebergReport): IcebergReport {
-  const { problem } = report
-  if (problem === null) return report
-  const message = `the writer reports "${problem.kind}"; its message needs the Read ACL on the topic`
-  return { ...report, problem: { ...problem, message } }
+  const hidden = <Text extends { readonly kind: string }>(text: Text): Text => ({
+    ...text,
+    message: `the writer reports "${text.kind}"; its message needs the Read ACL on the topic`,
+  })
+  return { ...report, problem: report.problem && hidden(report.problem), warnings: report.warnings.map(hidden) }
 }
 
 export interface IcebergTableState extends IcebergTableRecord {

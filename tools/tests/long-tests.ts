@@ -12,6 +12,7 @@ export const LONG_TESTS: readonly string[] = [
   'src/cli/commands/records.test.ts',
   'src/cli/commands/restore.test.ts',
   'src/cli/connect/http-discovery.test.ts',
+  'src/iceberg/convert/duckdb/rewrite.test.ts',
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/backup/restore-failures.test.ts',

@@ -93,7 +93,11 @@ async function compare(engine: Engine, lake: Lake, transactions: readonly Transa
 }
 
 const engines = given.engines.split(',') as EngineName[]
-for (const name of engines) assert.ok(ENGINE_NAMES.includes(name), `--engines takes ${ENGINE_NAMES.join()}`)
+for (const name of engines)
+  assert.ok(
+    ENGINE_NAMES.some((one) => one === name),
+    `--engines takes ${ENGINE_NAMES.join()}`,
+  )
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-iceberg-kills-'))
 const lake = new Lake({ directory, portBase: await freePorts(PORTS_PER_CLUSTER), nodes: 3 })
 try {

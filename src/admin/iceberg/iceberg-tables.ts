@@ -14,6 +14,7 @@ import { isReadyForIceberg } from '../../controller/iceberg/iceberg-rules.ts'
 import type { MetadataImage, TopicImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Clock } from '../../env/env.ts'
+import { deletedTableNameOf } from '../../iceberg/table/deleted-name.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../security/acl-operations.ts'
 import type { IsAuthorized } from '../api/operation.ts'
 import { noWriterProblem, reportedProblem, unclaimedProblem } from './status-texts.ts'
@@ -122,7 +123,7 @@ function entryOfTopic(image: TopicImage, table: IcebergTableState | undefined): 
 }
 
 function entryOfDeletedTopic(table: IcebergTableState): IcebergEntry {
-  const { topic, topicId, tableId } = table
-  const name = `${topic}_${Buffer.from(tableId, 'base64url').toString('hex').slice(0, 8)}`
+  const { topic, topicId } = table
+  const name = deletedTableNameOf(table)
   return { topic, topicId, namespace: ICEBERG_DELETED_NAMESPACE, name, mode: 'off', image: undefined, table }
 }

@@ -113,11 +113,8 @@ export class IcebergRestCatalog {
     const exact = visible.find((entry) => entry.name === name)
     if (exact !== undefined) return exact
     const { describe } = AclOperation
-    const isOfTopics = namespace === ICEBERG_NAMESPACE
-    // A name means its own topic, even one that has no table yet.
-    const isTopic = isOfTopics && this.#metadata.image.topics.has(name) && may(describe, AclResource.topic, name)
-    const [alike, another] = isTopic ? [] : visible.filter((entry) => sqlSpelling(entry.name) === sqlSpelling(name))
-    if (alike !== undefined && another === undefined) return alike
+    const alike = visible.find((entry) => sqlSpelling(entry.name) === sqlSpelling(name))
+    if (alike !== undefined && !this.#hasRivalSpelling(alike)) return alike
     const external = this.#tables
       .entries()
       .find((entry) => entry.namespace === namespace && entry.name === name && mayAccessTable(may, describe, entry))
@@ -132,8 +129,19 @@ export class IcebergRestCatalog {
     const hint =
       alike === undefined
         ? '"chronik iceberg status" shows which topics have one'
-        : `write ${alike.name} or ${another?.name} exactly`
+        : `if you mean the table ${alike.name}, write its name exactly`
     throw notFound('NoSuchTableException', `${missing}; ${hint}`)
+  }
+
+  /** Whether another topic has, or another table had, a name with the same spelling. A query could then mean that one. */
+  #hasRivalSpelling({ namespace, name }: Listed): boolean {
+    const { topics, icebergTables, icebergRetiredNames } = this.#metadata.image
+    const names =
+      namespace === ICEBERG_NAMESPACE
+        ? [...topics.keys(), ...Array.from(icebergTables.values(), ({ topic }) => topic), ...icebergRetiredNames]
+        : this.#tables.entries().flatMap((entry) => (entry.namespace === namespace ? [entry.name] : []))
+    const spelling = sqlSpelling(name)
+    return names.some((other) => other.length === name.length && other !== name && sqlSpelling(other) === spelling)
   }
 
   async #load({ image, topic, table }: Listed, may: IsAuthorized, snapshots: string): Promise<HttpResponse> {
@@ -151,7 +159,11 @@ export class IcebergRestCatalog {
     if (lacking !== undefined) throw authorizationError(...lacking)
     try {
       const body = await this.#reader.load(table)
-      return { status: 200, contentType: 'application/json', body: snapshots === 'all' ? body : withCurrentSnapshotOnly(body) }
+      return {
+        status: 200,
+        contentType: 'application/json',
+        body: snapshots === 'all' ? body : withCurrentSnapshotOnly(body),
+      }
     } catch (error) {
       if (!(error instanceof ObjectStoreError)) throw error
       const advice = table.warehouse.startsWith('file:')

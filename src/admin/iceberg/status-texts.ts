@@ -1,6 +1,6 @@
 // What a node adds to a table's status from the cluster's metadata, which its writers do not know or cannot report.
 
-import type { IcebergOffset, IcebergProblem, IcebergTableState } from '../../base/iceberg-table.ts'
+import type { IcebergOffset, IcebergProblem, IcebergReport, IcebergTableState } from '../../base/iceberg-table.ts'
 
 export type StatusText = Omit<IcebergProblem, 'isStopped'>
 
@@ -43,6 +43,9 @@ export function reportedProblem(table: IcebergTableState, configured: string | u
   const restart = `To start a new table instead, from the log's start, run "chronik iceberg drop ${topic}".`
   return { kind, message, remedy: `${moved} ${repair} ${restart}` }
 }
+
+export const reportedWarnings = ({ warnings }: IcebergReport, { isNote }: { readonly isNote: boolean }): StatusText[] =>
+  warnings.filter((one) => one.isNote === isNote).map(({ kind, message, remedy }) => ({ kind, message, remedy }))
 
 export function lateStartNote(starts: readonly IcebergOffset[], isCreated: boolean): StatusText {
   return {

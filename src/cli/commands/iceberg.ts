@@ -1,12 +1,14 @@
-// `chronik iceberg`: writes topics to Apache Iceberg tables, and inspects, verifies and drops those tables.
+// `chronik iceberg`: writes topics to Apache Iceberg tables, and inspects, verifies, rewrites and drops those tables.
 
-import { Command } from 'commander'
+import { Command, Option } from 'commander'
 import { addStoreConfigOptions } from '../backup/backup-store.ts'
 import { addAdminConnectionOptions, addHttpOptions } from '../connect/admin-client.ts'
-import { addKafkaConnectionOptions } from '../connect/cluster-access.ts'
+import { addKafkaConnectionOptions, collectRepeatedOption } from '../connect/cluster-access.ts'
 import type { IcebergClaimOptions } from '../iceberg/claim.ts'
 import { type IcebergCliContext, realIcebergCliContext } from '../iceberg/context.ts'
 import { icebergDropAction, type IcebergDropOptions } from '../iceberg/drop.ts'
+import { KEY_ENCODINGS } from '../iceberg/erased-keys.ts'
+import type { IcebergRewriteOptions } from '../iceberg/rewrite.ts'
 import type { IcebergRunOptions } from '../iceberg/run.ts'
 import { icebergStatusAction, type IcebergStatusOptions } from '../iceberg/status.ts'
 import type { TableAccessOptions } from '../iceberg/table-access.ts'
@@ -26,11 +28,21 @@ Reads records over the Kafka protocol (--bootstrap) and schemas over HTTP. The c
 --set give the chronik.s3.* configs for it. Several writers share the tables. "chronik dev" starts a writer automatically.`
 
 const statusHelp = `
-Exits with 1 if a table is stopped, is blocked, or has no writer. Gaps and undecodable records are permanent, so they are warnings.`
+Exits with 1 if a table is stopped, is blocked, or has no writer. Gaps, undecodable records, diverted columns and missed
+tombstones are warnings.`
 
 const verifyHelp = `
 Reads the whole table and the whole topic, and compares the values of every row whose record still exists. Exits with 1 if a row is
 missing, duplicated, unexpected or different.`
+
+const rewriteHelp = `
+Without keys, decodes the bytes in _kafka_value again with today's schemas, and brings old files to the current format. With keys, only
+erases their rows. Both keep all other rows and the older snapshots, may run beside a writer, and can be repeated after an interruption.
+Erased rows stay in older snapshots and their files until those expire, or until --purge.
+
+Examples:
+  chronik iceberg rewrite orders
+  chronik iceberg rewrite customers --erase-key 4711 --purge`
 
 const dropHelp = `
 The files stay in the warehouse. If the topic's chronik.iceberg.mode is still on, the writer starts a new table from the start of the
@@ -56,7 +68,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
         '--scratch-dir <path>',
         'directory for temporary files, which no other process uses (default: a new one in $TMPDIR)',
       )
-  // Three actions are imported lazily, because `status` and `drop` need none of the table code.
+  // Most actions are imported lazily, because `status` and `drop` need none of the table code.
   workingOnTables('run')
     .description('Writes the tables until it is stopped. Keeps no local state, and resumes after a restart.')
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
@@ -68,7 +80,7 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .description('Shows the state and the lag of each table, and every problem with its remedy.')
     .argument('[topic...]', 'show only these topics or tables')
     .option('--wait <seconds>', 'first wait at most this long until these tables have the records that exist now')
-    .option('--strict', 'exit with 1 also for a gap or an undecodable record')
+    .option('--strict', 'exit with 1 also for a warning')
     .option('--json', 'print one JSON object')
     .addHelpText('after', statusHelp)
     .action((topics: string[], given: IcebergStatusOptions) => icebergStatusAction(world(), topics, given))
@@ -79,6 +91,21 @@ export function command(world: () => IcebergCliContext = realIcebergCliContext):
     .addHelpText('after', verifyHelp)
     .action(async (topic: string, given: TableAccessOptions) =>
       (await import('../iceberg/verify.ts')).icebergVerifyAction(world(), topic, given),
+    )
+  workingOnTables('rewrite')
+    .description("Decodes a table's kept bytes again, or erases the rows of some keys.")
+    .argument('<topic>', 'the topic, or the name that "chronik iceberg status" shows for its table')
+    .option('--erase-key <key>', 'erase all rows with this key; may be repeated', collectRepeatedOption)
+    .option('--erase-keys <file>', 'the same for each line of this file')
+    .addOption(
+      new Option('--key-encoding <encoding>', 'how the keys are written (default: text)').choices(KEY_ENCODINGS),
+    )
+    .option('--purge', 'after erasing, expire all older snapshots and delete their files now')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--json', 'print one JSON object')
+    .addHelpText('after', rewriteHelp)
+    .action(async (topic: string, given: IcebergRewriteOptions, running: Command) =>
+      (await import('../iceberg/rewrite.ts')).icebergRewriteAction(world(), topic, given, running),
     )
   addAdminConnectionOptions(iceberg.command('drop'))
     .description('Removes a table from the catalog, and keeps its files.')

@@ -120,11 +120,12 @@ function problemsOf(table: TableStatus): StatusProblem[] {
       topic,
       severity: 'warning',
       kind: 'undecodable',
-      message: `${plural(undecodableRecords, 'record')} could not be decoded, so the table has the bytes instead of the fields`,
+      message: `${plural(undecodableRecords, 'record')} could not be decoded, or only in part, so the table keeps their bytes`,
       remedy:
         'To see why, select _kafka_error and _kafka_value from the rows in which _kafka_error is not null. ' +
-        `Plain JSON needs a JSON Schema in the subject ${topic}-value. After you fix the cause, "chronik iceberg drop" rebuilds the table.`,
+        `Plain JSON needs a JSON Schema in the subject ${topic}-value. ` +
+        `After you fix the cause, "chronik iceberg rewrite ${topic}" decodes them again.`,
     })
   }
-  return problems
+  return [...problems, ...table.warnings.map((warning): StatusProblem => ({ topic, severity: 'warning', ...warning }))]
 }

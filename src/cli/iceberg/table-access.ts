@@ -1,4 +1,4 @@
-// What `run` and `verify` need to work on tables: the cluster, its registry, DuckDB, the warehouses and the catalog.
+// What `run`, `verify` and `rewrite` need to work on tables: the cluster, its registry, DuckDB, the warehouses and the catalog.
 
 import { Failure, usageError } from '../../base/failure.ts'
 import { KafkaError } from '../../client/client-error.ts'

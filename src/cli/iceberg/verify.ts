@@ -71,6 +71,7 @@ function textOf(findings: Findings, snapshotId: string | null): string {
     [notCompared.expired, 'row', 'whose records the topic has deleted'],
     [notCompared.compacted, 'row', 'whose records compaction has removed'],
     [notCompared.dropped, 'record', 'whose rows chronik.iceberg.retention.ms has dropped'],
+    [notCompared.erased, 'record', 'whose rows "chronik iceberg rewrite" has erased'],
     [notCompared.gaps, 'offset', 'in gaps: the topic deleted them before a writer read them'],
     [notCompared.pending, 'offset', 'that the table does not cover yet'],
   ]

@@ -6,6 +6,7 @@ import {
   ICEBERG_GAPS_MAX,
   ICEBERG_ID_LENGTH_MAX,
   ICEBERG_TEXT_LENGTH_MAX,
+  ICEBERG_WARNINGS_MAX,
   type IcebergOffset,
   type IcebergReport,
   type IcebergTableState,
@@ -30,6 +31,8 @@ export interface IcebergTopic {
   readonly snapshotRetentionMs: number
   /** -1 means unlimited. */
   readonly retentionMs: number
+  /** The topic's `delete.retention.ms`. */
+  readonly deleteRetentionMs: number
 }
 
 export interface IcebergDescription {
@@ -56,7 +59,7 @@ type Change = Partial<RequestOf<typeof alterIcebergApi>> & { readonly action: nu
 
 const CONTEXT = 'Iceberg tables'
 
-/** A linearizable read. Only with `topicId`, which selects one topic and its table, does a table have its offsets and gaps. */
+/** A linearizable read. Only with `topicId`, which selects one topic and its table, does a table have its offsets, gaps and warnings. */
 export function describeIceberg(
   cluster: Cluster,
   { topicId = ZERO_UUID }: { readonly topicId?: string } = {},
@@ -153,6 +156,9 @@ export function reportIcebergTable(cluster: Cluster, claim: IcebergClaim, full: 
     gaps: gaps.slice(-ICEBERG_GAPS_MAX),
     gapCount: Math.max(gapCount, gaps.filter((gap) => !isLateStart(gap)).length),
     externalLocation: externalLocation && cut(externalLocation),
+    warnings: full.warnings
+      .slice(0, ICEBERG_WARNINGS_MAX)
+      .map((warning) => ({ ...warning, message: cut(warning.message), remedy: cut(warning.remedy) })),
   }
   return alter(cluster, { action: IcebergAction.report, ...idsOf(claim), report })
 }

@@ -62,6 +62,18 @@ export const icebergTableDropped = defineRecord({
   changes: 'nothing',
 })
 
+/** Remembers the name of a dropped table, so that the catalog never takes it for a spelling of another table's. */
+export const icebergNameRetired = defineRecord({
+  id: 47,
+  form: recordFormat('IcebergNameRetiredRecord', [field('topic', string)]),
+  apply: (state, { topic }) => {
+    const others = state.icebergRetiredNames.filter((name) => name !== topic)
+    return { ...state, icebergRetiredNames: [...others.slice(1 - ICEBERG_TABLES_MAX), topic] }
+  },
+  snapshot: { ofCluster: ({ icebergRetiredNames }) => icebergRetiredNames.map((topic) => ({ topic })) },
+  changes: 'nothing',
+})
+
 /** Renews a writer's lease, or removes it if `leaseMs` is 0. */
 export const icebergWriter = defineRecord({
   id: 45,

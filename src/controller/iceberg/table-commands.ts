@@ -2,12 +2,15 @@
 // is not, or no longer, the writer's.
 
 import { warehouseUrlOf } from '../../base/config/iceberg-configs.ts'
+import { FeatureLevel } from '../../base/format-level.ts'
 import {
   ICEBERG_GAPS_MAX,
   ICEBERG_ID_LENGTH_MAX,
   ICEBERG_LATE_START,
   ICEBERG_TABLES_MAX,
   ICEBERG_TEXT_LENGTH_MAX,
+  ICEBERG_UNCLAIMED,
+  ICEBERG_WARNINGS_MAX,
   type IcebergOffset,
   type IcebergReport,
   type IcebergTableRecord,
@@ -18,7 +21,7 @@ import {
 } from '../../base/iceberg-table.ts'
 import { json } from '../../protocol/json.ts'
 import type { CommandContext } from '../commands.ts'
-import type { TopicImage } from '../metadata/metadata-image.ts'
+import { activeFeatureLevelOf, type TopicImage } from '../metadata/metadata-image.ts'
 import type { MetadataState } from '../metadata/metadata-state.ts'
 import { changed, defineIcebergCommand, type IcebergDecision, refused } from './iceberg-command.ts'
 import { icebergReport, splitIntoTableRecords } from './iceberg-records.ts'
@@ -50,21 +53,29 @@ const reportJson = json.object({
   gapCount: json.integer,
   missedOffsets: json.integer,
   externalLocation: optionalText,
+  warnings: json.optional(
+    json.array(json.object({ isNote: json.boolean, kind: json.string, message: json.string, remedy: json.string })),
+  ),
 })
 
 const FENCED = refused('FENCED_STATE_EPOCH', 'Another writer has the table, or the table or its topic is gone.')
+
+const hasWarningsLevel = (state: MetadataState): boolean => activeFeatureLevelOf(state) >= FeatureLevel.ICEBERG_WARNINGS
 
 export const icebergTableCommands = {
   /** Gives the table to a writer under a higher generation. The first claim creates the table. */
   claimIcebergTable: defineIcebergCommand(claimJson, decideClaim),
 
   /** Returns INVALID_UPDATE_VERSION if the current metadata is not the one named in `replaces`. */
-  commitIcebergTable: defineIcebergCommand(commitJson, decideCommit),
+  commitIcebergTable: defineIcebergCommand(commitJson, (state, commit, context) =>
+    (commit.generation === ICEBERG_UNCLAIMED ? decideRewrite : decideCommit)(state, commit, context),
+  ),
 
   reportIcebergTable: defineIcebergCommand(json.object({ ...CLAIM, report: reportJson }), (state, asked) => {
     const table = claimedTable(state, asked)
     if (table === undefined) return FENCED
-    const { topicId, report } = asked
+    const { topicId } = asked
+    const report = { ...asked.report, warnings: hasWarningsLevel(state) ? (asked.report.warnings ?? []) : [] }
     if (!isWithinBounds(report)) return refused('INVALID_REQUEST', "The writer's report is out of bounds.")
     const encoded = (one: IcebergReport): Uint8Array => icebergReport.form.encode({ topicId, report: one })
     const isSame = Buffer.compare(encoded(report), encoded(table.report)) === 0
@@ -78,9 +89,12 @@ export const icebergTableCommands = {
   }),
 
   /** Forgets the table, and leaves its files. Does nothing if the topic has no table with this id. */
-  dropIcebergTable: defineIcebergCommand(json.object(TABLE), (state, { topicId, tableId }) =>
-    changed(state.icebergTables.get(topicId)?.tableId === tableId ? [{ type: 'icebergTableDropped', topicId }] : []),
-  ),
+  dropIcebergTable: defineIcebergCommand(json.object(TABLE), (state, { topicId, tableId }) => {
+    const table = state.icebergTables.get(topicId)
+    if (table?.tableId !== tableId) return changed([])
+    const retired = hasWarningsLevel(state) ? [{ type: 'icebergNameRetired', topic: table.topic } as const] : []
+    return changed([{ type: 'icebergTableDropped', topicId }, ...retired])
+  }),
 }
 
 /** Returns the table if the claim is its current one. An expired lease alone fences nobody, so no clock decides about a commit. */
@@ -169,10 +183,32 @@ function decideCommit(
   return stored({ ...table, metadata, committedAtMs: Math.floor(nowMs) }, moved)
 }
 
-function isWithinBounds({ problem, gaps, externalLocation, ...counts }: IcebergReport): boolean {
+/** A rewrite moves no offset, so the compare-and-swap alone orders it among the writers' commits. The topic may be gone. */
+function decideRewrite(
+  state: MetadataState,
+  { topicId, tableId, replaces, metadata }: json.Infer<typeof commitJson>,
+  { nowMs }: CommandContext,
+): IcebergDecision {
+  if (!hasWarningsLevel(state)) {
+    const remedy = 'upgrade all nodes, and run "chronik cluster upgrade"'
+    return refused('UNSUPPORTED_VERSION', `A rewrite needs feature level ${FeatureLevel.ICEBERG_WARNINGS}: ${remedy}.`)
+  }
+  const table = state.icebergTables.get(topicId)
+  if (table?.tableId !== tableId || table.metadata === null) return FENCED
+  if (metadata === null || !isIcebergMetadataName(metadata)) {
+    return refused('INVALID_REQUEST', 'A rewrite names metadata/NAME.metadata.json.')
+  }
+  if (metadata === table.metadata) return changed([])
+  if (replaces !== table.metadata) return refused('INVALID_UPDATE_VERSION', 'The table has a later commit.')
+  return stored({ ...table, metadata, committedAtMs: Math.floor(nowMs) })
+}
+
+function isWithinBounds({ problem, gaps, externalLocation, warnings, ...counts }: IcebergReport): boolean {
+  const texts = problem === null ? warnings : [problem, ...warnings]
   return (
-    (problem?.kind.length ?? 0) <= ICEBERG_ID_LENGTH_MAX &&
-    [problem?.message, problem?.remedy, externalLocation].every(
+    warnings.length <= ICEBERG_WARNINGS_MAX &&
+    texts.every(({ kind }) => kind.length <= ICEBERG_ID_LENGTH_MAX) &&
+    [...texts.flatMap(({ message, remedy }) => [message, remedy]), externalLocation].every(
       (text) => (text?.length ?? 0) <= ICEBERG_TEXT_LENGTH_MAX,
     ) &&
     gaps.length <= ICEBERG_GAPS_MAX &&

@@ -40,6 +40,7 @@ export function metadataImageForBackup(image: MetadataImage): MetadataImage {
     // A restored topic has another id, and may reuse offsets, so it must not continue the table.
     icebergTables: new Map(),
     icebergWriters: new Map(),
+    icebergRetiredNames: [],
     warehouseLease: undefined,
     features: new Map([...image.features, [CHRONIK_FEATURE_NAME, backupLevelOf(image)]]),
   }

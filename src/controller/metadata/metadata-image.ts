@@ -66,6 +66,8 @@ export interface MetadataImage extends MembersImage {
   readonly icebergTables: ReadonlyMap<string, IcebergTableState>
   /** By writer id. May include expired leases. */
   readonly icebergWriters: ReadonlyMap<string, IcebergWriterLease>
+  /** The topics of the latest tables that were dropped, oldest first. */
+  readonly icebergRetiredNames: readonly string[]
   /** Undefined until an Iceberg writer first takes it. */
   readonly warehouseLease: ObjectStoreLease | undefined
 }

@@ -6,6 +6,7 @@ import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
 import { SUPPORTED_FEATURE_LEVELS, type FeatureLevelRange } from '../../base/format-level.ts'
 import {
+  icebergNameRetired,
   icebergReport,
   icebergTable,
   icebergTableDropped,
@@ -69,6 +70,7 @@ const KINDS = {
   icebergTable,
   icebergReport,
   icebergTableDropped,
+  icebergNameRetired,
   icebergWriter,
   warehouseLease,
   topicDeleted,

@@ -267,6 +267,7 @@ const ICEBERG_REPORT = {
   gaps: [{ partition: 1, from: 7, to: 9 }],
   gapCount: 10,
   missedOffsets: 11,
+  warnings: [],
 }
 const ICEBERG: readonly MetadataRecord[] = [
   { type: 'level', level: 16 },
@@ -278,6 +279,21 @@ const ICEBERG: readonly MetadataRecord[] = [
   { type: 'icebergTableDropped', topicId: ID(23) },
   { type: 'icebergWriter', writerId: 'writer-1', renewedAtMs: 13, leaseMs: 14 },
   { type: 'warehouseLease', generation: 15, ids: ['b', 'a'] },
+]
+
+const ICEBERG_WARNINGS: readonly MetadataRecord[] = [
+  { type: 'level', level: 19 },
+  ICEBERG_TABLE,
+  {
+    type: 'icebergReport',
+    topicId: ICEBERG_TABLE.topicId,
+    report: {
+      ...ICEBERG_REPORT,
+      externalLocation: null,
+      warnings: [{ isNote: true, kind: 'k', message: 'm', remedy: 'r' }],
+    },
+  },
+  ...['b', 'a', 'c', 'a'].map((topic) => ({ type: 'icebergNameRetired', topic }) as const),
 ]
 
 /** Keyed by feature level. */
@@ -295,6 +311,7 @@ const STATES: Readonly<Record<string, MetadataState>> = {
   'metadata-snapshot-promoted-link': PROMOTED_LINK.reduce(applyRecord, STATE),
   'metadata-snapshot-link-reports': LINK_REPORTS.reduce(applyRecord, STATE),
   'metadata-snapshot-iceberg': ICEBERG.reduce(applyRecord, STATE),
+  'metadata-snapshot-iceberg-warnings': ICEBERG_WARNINGS.reduce(applyRecord, STATE),
 }
 const fixtureOf = (name: string): string => join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)
 

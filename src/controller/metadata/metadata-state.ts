@@ -63,6 +63,7 @@ export const EMPTY_METADATA: MetadataState = {
   linkReports: PersistentMap.empty(),
   icebergTables: PersistentMap.empty(),
   icebergWriters: PersistentMap.empty(),
+  icebergRetiredNames: [],
   warehouseLease: undefined,
 }
 

@@ -4,8 +4,6 @@ import type { ObjectBody } from '../../objects/object-store.ts'
 import type { Converter, ConvertRequest, RowDigest } from './converter.ts'
 import { isDayOutOfRange } from './rows/days.ts'
 
-const FILES_MAX = 100
-
 /** The runs must be of one partition, in order. The rows are then in the order of their offsets. */
 export async function* expectedRows(
   converter: Converter,
@@ -14,7 +12,15 @@ export async function* expectedRows(
 ): AsyncIterable<readonly RowDigest[]> {
   for (let { runs } = request; runs.length > 0;) {
     signal?.throwIfAborted()
-    const { files, rest } = await converter.convert({ ...request, runs, filesMax: FILES_MAX, isForComparison: true })
+    const conversion = await converter.convert({
+      ...request,
+      runs,
+      filesMax: Infinity,
+      scatteredAbove: 1,
+      isForComparison: true,
+    })
+    const { scattered, rest } = conversion
+    const files = scattered === undefined ? conversion.files : [scattered]
     try {
       yield* converter.readRows({ schema: request.schema, files: files.map(({ body }) => interruptible(body, signal)) })
     } finally {
@@ -24,7 +30,6 @@ export async function* expectedRows(
   }
 }
 
-/** One run with scattered timestamps makes hundreds of files, which take long to read. */
 const interruptible = (body: ObjectBody, signal: AbortSignal | undefined): ObjectBody => ({
   bytes: body.bytes,
   read: async (range) => {
@@ -50,7 +55,9 @@ export function rowDifference(stored: RowDigest, expected: RowDigest): string | 
   const isWronglyUndecoded = stored.hasError && !expected.hasError && expected.schemaId !== null
   const columns = [
     isWronglyUndecoded && '_kafka_error, although the record can be decoded',
-    stored.timestamp !== expected.timestamp && !(isDayOutOfRange(stored.day) && expected.day === null) && '_kafka_timestamp',
+    stored.timestamp !== expected.timestamp &&
+      !(isDayOutOfRange(stored.day) && expected.day === null) &&
+      '_kafka_timestamp',
     stored.key !== expected.key && '_kafka_key',
     !isOnlyInFields && stored.value !== expected.value && '_kafka_value',
     stored.headers !== expected.headers && '_kafka_headers',

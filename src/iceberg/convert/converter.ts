@@ -14,6 +14,10 @@ export interface Converter {
   convert(request: ConvertRequest): Promise<Conversion>
   /** Rewrites files of one day as one file. Rejects if its rows differ from theirs in number or checksum. */
   merge(request: MergeRequest): Promise<ScratchFile>
+  /** Returns the rows as one file for each day. */
+  split(request: SplitRequest): Promise<ScratchFile[]>
+  /** Erases rows of a data file, or decodes its kept bytes again. Rejects like `convert`, and if another row would change its record. */
+  rewrite(request: RewriteRequest): Promise<Rewritten>
   /** Yields the rows of all files in the order of partition and offset, some thousands at a time. */
   readRows(request: DataFilesRequest): AsyncIterable<readonly RowDigest[]>
   /** Waits for the running calls, and removes all scratch files. */
@@ -38,6 +42,8 @@ export interface ConvertRequest {
   readonly registry: SchemaSource
   /** At least 1. The conversion ends before a record whose day would need one more file. */
   readonly filesMax: number
+  /** With more days than this, all rows are returned in `scattered`. */
+  readonly scatteredAbove?: number | undefined
   /** For a comparison with stored rows: fills `_kafka_value` in every row, and never changes the schema. */
   readonly isForComparison?: boolean
 }
@@ -45,10 +51,13 @@ export interface ConvertRequest {
 export interface Conversion {
   /** The request's own object if no column was added or widened. */
   readonly schema: IcebergSchema
-  /** One for each day. Empty if the runs have no records. */
+  /** One for each day. Empty if the runs have no records, or the rows are scattered. */
   readonly files: readonly ScratchFile[]
+  readonly scattered?: ScatteredFile
   /** The number of rows with a `_kafka_error`. */
   readonly undecodableRows: number
+  /** The paths of the first few fields that have no column. */
+  readonly omittedFields: ReadonlySet<string>
   /**
    * Undefined if all runs were converted. Otherwise the runs before `index` were, and so were the records of that run before
    * `run.from`. `run` is what remains of it, and begins with the batch that holds `run.from`.
@@ -66,6 +75,45 @@ export interface ScratchFile {
   readonly columns: readonly ColumnStats[]
   /** Deletes the file. Call it once the file is uploaded or abandoned. Idempotent. */
   remove(): Promise<void>
+}
+
+/** Rows of many days in one file on the scratch disk, which is not a data file. */
+export interface ScatteredFile extends Pick<ScratchFile, 'body' | 'remove'> {
+  /** By day. */
+  readonly recordCounts: ReadonlyMap<number | null, number>
+  /** About what the rows take in memory. */
+  readonly rowBytes: number
+}
+
+export interface SplitRequest {
+  readonly schema: IcebergSchema
+  readonly files: readonly ScatteredFile[]
+}
+
+export type RowChange =
+  /** The keys are in lower-case hex. */
+  | { readonly kind: 'erase'; readonly keys: ReadonlySet<string> }
+  /** In mode `raw`, a file is only brought to the current format. */
+  | ({ readonly kind: 'decode' } & Pick<ConvertRequest, 'topic' | 'mode' | 'registry'>)
+
+export interface RewriteRequest extends Pick<MergeRequest, 'schema' | 'day' | 'recordCount'> {
+  readonly file: ObjectBody
+  readonly change: RowChange
+}
+
+export interface ErasedRow {
+  readonly partition: number
+  readonly offset: number
+  /** In lower-case hex. */
+  readonly key: string
+}
+
+export interface Rewritten extends Pick<Conversion, 'schema' | 'omittedFields'> {
+  /** What replaces the file: nothing if all its rows are erased. Undefined if the file stays. */
+  readonly files: readonly ScratchFile[] | undefined
+  readonly erased: readonly ErasedRow[]
+  /** How many more rows have a `_kafka_error` than before. Usually negative. */
+  readonly addedErrors: number
 }
 
 /** Describes a top-level column of type int, long, date, timestamp or timestamptz. */

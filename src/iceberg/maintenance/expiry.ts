@@ -4,13 +4,28 @@ import { assert } from '../../base/assert.ts'
 import { COMMIT_COUNT_PROPERTY } from '../table/checkpoint.ts'
 import { isLiveEntry, type ManifestFile } from '../table/manifests/manifest-schemas.ts'
 import { type IcebergSnapshot, snapshotAncestryOf } from '../table/metadata.ts'
+import { ownerRetentionOf } from '../table/owner-settings.ts'
 import type { IcebergTable } from '../table/table.ts'
 import { forEachInParallel } from './bulk-reads.ts'
+import type { MaintenanceLimits } from './limits.ts'
 
 /** Expiry waits until a snapshot is overdue by this share of the retention, so that one commit expires many. */
-const SLACK = 1 / 24
+export const EXPIRY_SLACK = 1 / 24
 /** The share of `snapshotsMax` that remains after an expiry by count. */
 const KEPT_SHARE = 0.9
+/** What a snapshot and its log entry take in a metadata file, apart from the table's location. */
+const SNAPSHOT_BYTES = 560
+
+/** At `snapshotsMax` snapshots, the oldest expire early, and `keptCount` remain. */
+export function snapshotCapOf(
+  table: IcebergTable,
+  limits: Pick<MaintenanceLimits, 'snapshotsMax' | 'snapshotBytesMax'>,
+): { snapshotsMax: number; keptCount: number } {
+  const fitting = Math.floor(limits.snapshotBytesMax / (SNAPSHOT_BYTES + Buffer.byteLength(table.location)))
+  const snapshotsMax = Math.min(limits.snapshotsMax, Math.max(3, fitting))
+  // With the expiry's own snapshot, the table must end below the limit.
+  return { snapshotsMax, keptCount: Math.min(Math.floor(snapshotsMax * KEPT_SHARE), snapshotsMax - 2) }
+}
 
 /**
  * A snapshot's age counts from the commit that superseded it. So the table can be read as of any time within the retention, and a
@@ -18,24 +33,27 @@ const KEPT_SHARE = 0.9
  */
 export function chooseExpiredSnapshots(
   table: IcebergTable,
-  { nowMs, retentionMs, snapshotsMax }: { nowMs: number; retentionMs: number; snapshotsMax: number },
+  { nowMs, retentionMs, limits }: { nowMs: number; retentionMs: number; limits: MaintenanceLimits },
 ): readonly IcebergSnapshot[] {
   const { ancestry } = table
   if (table.isGarbageCollectionDisabled) return []
-  // With the expiry's own snapshot, the table must end below the limit.
-  const keptCount = Math.min(Math.floor(snapshotsMax * KEPT_SHARE), snapshotsMax - 2)
+  const { snapshotsMax, keptCount } = snapshotCapOf(table, limits)
+  const owner = ownerRetentionOf(table.version.metadata)
   const excess = ancestry.length >= snapshotsMax ? ancestry.length - keptCount : 0
   const pinned = pinnedSnapshotIdsOf(table)
   const expired: IcebergSnapshot[] = []
   let isDue = false
-  for (let i = 0; i + 1 < ancestry.length; i++) {
+  for (let i = 0; i + Math.max(1, owner.countMin) < ancestry.length; i++) {
     const successor = ancestry[i + 1]!
-    const overdueMs = nowMs - successor['timestamp-ms'] - retentionMs
-    if (overdueMs < 0 && i >= excess) break
+    const ageMs = nowMs - successor['timestamp-ms']
+    const overdueMs = ageMs - retentionMs
+    if ((overdueMs < 0 && i >= excess) || (owner.ageMs > 0 && ageMs < owner.ageMs)) break
     if (pinned.has(ancestry[i]!['snapshot-id'])) continue
     expired.push(ancestry[i]!)
     // An expiry adds a snapshot of its own. If that were a reason for the next expiry, an idle table would commit for ever.
-    isDue ||= i < excess || (overdueMs >= retentionMs * SLACK && !changesNoFile(successor))
+    isDue ||=
+      (i < excess && owner.countMin < keptCount) ||
+      (overdueMs >= retentionMs * EXPIRY_SLACK && !changesNoFile(successor))
   }
   return isDue ? expired : []
 }

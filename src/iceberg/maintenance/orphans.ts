@@ -40,8 +40,15 @@ export async function findSupersededMetadata(table: IcebergTable): Promise<Orpha
   return found.map((object) => ({ ...object, unusedSinceMs: writtenMs.get(object.commit + 2) ?? Infinity }))
 }
 
-/** Returns the manifests, manifest lists and data files that were written before `beforeMs`, and that no snapshot refers to. */
-export async function findOrphans(table: IcebergTable, beforeMs: number): Promise<OrphanObject[]> {
+/**
+ * Returns the manifests, manifest lists and data files that were written before `beforeMs`, were named for `commitMax` at the latest, and
+ * that no snapshot refers to.
+ */
+export async function findOrphans(
+  table: IcebergTable,
+  beforeMs: number,
+  commitMax = Infinity,
+): Promise<OrphanObject[]> {
   const { warehouse, catalog } = table.context
   const { layout } = table.manifestStore
   const orphans: (TableObject & { readonly name: string })[] = []
@@ -54,7 +61,7 @@ export async function findOrphans(table: IcebergTable, beforeMs: number): Promis
       const object = layout.parse(name)
       if (object === undefined || object.commit > table.commitCount) continue
       if (object.commit > expiryCommit && modifiedMs < unusedSinceMs) unusedSinceMs = modifiedMs
-      if (orphans.length === FOUND_MAX || !(modifiedMs < beforeMs)) continue
+      if (orphans.length === FOUND_MAX || object.commit > commitMax || !(modifiedMs < beforeMs)) continue
       referenced ??= await referencedNamesOf(table)
       if (!referenced.has(name)) orphans.push({ ...object, name })
     }

@@ -226,13 +226,13 @@ test('writers that each live for 20 minutes delete old objects, but none within 
 })
 
 test('snapshots expire early if they would take too many bytes', async () => {
-  const lake = new MaintainedTable({ snapshotBytesMax: 5000 })
+  const lake = new MaintainedTable({ snapshotBytesMax: 6400 })
   let table = await lake.create()
   const sizeOf = () => lake.store.objects.get(lake.pointer.name!)!.bytes.length
   const emptyBytes = sizeOf()
   for (let i = 0; i < 15; i++) {
     table = await lake.append(table)
-    assert.ok(sizeOf() - emptyBytes <= 5000)
+    assert.ok(sizeOf() - emptyBytes <= 6400)
     table = await lake.maintain(table)
   }
   assert.ok(table.snapshots.length >= 7)

@@ -9,10 +9,12 @@ import type { DataFile, DataFileRef } from '../table/data-file.ts'
 import { TABLE_DAY_MS } from '../table/layout.ts'
 import { liveFileCountOf } from '../table/manifests/manifest-schemas.ts'
 import type { IcebergSnapshot } from '../table/metadata.ts'
+import { mayMergeManifests } from '../table/owner-settings.ts'
 import { MANIFEST_ENTRIES_MAX } from '../table/snapshot-builder.ts'
 import { DROPPED_BEFORE_DAY_PROPERTY, type IcebergTable } from '../table/table.ts'
 import { isMissingObject } from '../table/warehouse.ts'
 import { type DeletionFence, DeletionQueue } from './deletion-queue.ts'
+import { erasureOf, PURGED_COMMIT_PROPERTY, REWRITE_ID_PROPERTY } from './erasure.ts'
 import { chooseExpiredSnapshots, findExpiredObjects } from './expiry.ts'
 import { DataFileIndex, type IndexedFile, type IndexedManifest, readLiveFiles } from './file-index.ts'
 import { MAINTENANCE_LIMITS, type MaintenanceLimits } from './limits.ts'
@@ -58,8 +60,6 @@ const TARGET_FILES_PER_RUN_MAX = 2
 const MANIFESTS_PER_DROP_MAX = 100
 /** How many times per deletion delay the superseded metadata files are listed. */
 const METADATA_SWEEPS_PER_DELAY = 6
-/** What a snapshot and its log entry take in a metadata file, apart from the table's location. */
-const SNAPSHOT_BYTES = 560
 /** How far the writer's clock is believed beyond the warehouse's, which is known only to within a few renewals of its lease. */
 const CLOCK_LEAD_MS_MAX = 600_000
 
@@ -76,6 +76,7 @@ export class TableMaintenance {
   #isExclusive = false
   /** The commit count at the latest search for superseded metadata files. */
   #sweptCommitCount = -1
+  #rewriteId: string | undefined
 
   constructor(options: TableMaintenanceOptions) {
     this.#options = options
@@ -107,6 +108,12 @@ export class TableMaintenance {
   /** Must not run concurrently with an append. If it throws, reload the table. */
   async run(known: IcebergTable, settings: MaintenanceSettings): Promise<MaintenanceResult> {
     this.#isExclusive = known.context.catalog.isExclusive
+    if (known.properties[REWRITE_ID_PROPERTY] !== this.#rewriteId) {
+      // A purge waits for the search. And it deletes files at once, which a step that worked on an older version may have missed.
+      this.#pausedUntilMs.delete('find erased rows')
+      this.resume()
+    }
+    this.#rewriteId = known.properties[REWRITE_ID_PROPERTY]
     const expired = this.#chooseExpired(known, settings)
     if (this.#isExclusive || expired.length === 0) return this.#run(known, settings, expired)
     // A commit does not conflict with a tag or branch that was created since `known`, and the catalog would drop it with its snapshot.
@@ -124,7 +131,10 @@ export class TableMaintenance {
     await this.#attempt('compare clocks', () => this.#compareClocks())
     const deletedObjects = (await this.#attempt('delete files', () => this.#deleteDue(table))) ?? 0
     await this.#attempt('find old metadata', () => this.#sweepMetadata(table))
-    const orphans = (await this.#attempt('find orphans', () => this.#findOrphans(table))) ?? []
+    const old = (await this.#attempt('find orphans', () => this.#findOrphans(table))) ?? []
+    const erased = await this.#attempt('find erased rows', () => this.#findErased(table))
+    const orphans = [...old, ...(erased ?? [])]
+    const isPurged = erased?.length === 0
     const files = table.context.catalog.isExclusive ? await this.#changeFiles(table, settings) : NO_FILE_CHANGE
     const manifests = [...(await this.#manifestsToMerge(table)), ...files.removed.map((file) => file.manifestUrl)]
     // A paused writer could still commit an orphaned data file. This commit rules that out before the file is deleted.
@@ -132,7 +142,11 @@ export class TableMaintenance {
       .filter(({ kind }) => kind === 'data')
       .reduce((oldest, { commit }) => Math.max(oldest, commit + 1), table.state.oldestPendingCommit)
     const unchanged = { table, mergedFiles: 0, expiredSnapshots: 0, deletedObjects, droppedRecords: 0 }
-    if (manifests.length + expired.length === 0 && oldestPendingCommit === table.state.oldestPendingCommit) {
+    if (
+      manifests.length + expired.length === 0 &&
+      !isPurged &&
+      oldestPendingCommit === table.state.oldestPendingCommit
+    ) {
       this.#queueOrphans(orphans, table)
       return unchanged
     }
@@ -147,6 +161,7 @@ export class TableMaintenance {
       checkpoint: { ...table.checkpoint, generation: settings.generation },
       properties: {
         ...files.properties,
+        ...(isPurged && { [PURGED_COMMIT_PROPERTY]: String(erasureOf(table).commit) }),
         ...(expired.length > 0 && { [EXPIRY_COMMIT_PROPERTY]: String(table.commitCount + 1) }),
       },
     })
@@ -185,12 +200,10 @@ export class TableMaintenance {
   }
 
   #chooseExpired(table: IcebergTable, settings: MaintenanceSettings): readonly IcebergSnapshot[] {
-    const { snapshotsMax, snapshotBytesMax } = this.#limits
-    const fitting = Math.floor(snapshotBytesMax / (SNAPSHOT_BYTES + Buffer.byteLength(table.location)))
     return chooseExpiredSnapshots(table, {
       nowMs: this.#nowMs(),
       retentionMs: settings.snapshotRetentionMs,
-      snapshotsMax: Math.min(snapshotsMax, Math.max(3, fitting)),
+      limits: this.#limits,
     })
   }
 
@@ -212,6 +225,15 @@ export class TableMaintenance {
     const orphans = await findOrphans(table, this.#nowMs() - this.#limits.orphanAgeMs)
     this.#pause('find orphans', this.#limits.orphanSweepIntervalMs)
     return orphans.filter(({ name }) => !this.#deletions.has(name))
+  }
+
+  /** Returns the unused objects that may hold erased rows, however young they are. Undefined unless only such objects can hold them. */
+  async #findErased(table: IcebergTable): Promise<readonly OrphanObject[] | undefined> {
+    const { commit, stage } = erasureOf(table)
+    if (stage !== 'in-files' || !table.context.catalog.isExclusive) return undefined
+    const orphans = await findOrphans(table, Infinity, commit)
+    this.#pause('find erased rows', this.#limits.deletionDelayMs / METADATA_SWEEPS_PER_DELAY)
+    return orphans
   }
 
   #queueOrphans(orphans: readonly OrphanObject[], table: IcebergTable): void {
@@ -279,7 +301,7 @@ export class TableMaintenance {
   async #manifestsToMerge(table: IcebergTable): Promise<string[]> {
     const { manifestsMax } = this.#limits
     const manifests = await table.manifests()
-    if (manifests.length < manifestsMax) return []
+    if (manifests.length < manifestsMax || !mayMergeManifests(table.version.metadata)) return []
     const small = manifests
       .filter((manifest) => liveFileCountOf(manifest) < MANIFEST_ENTRIES_MAX / 2)
       .map((manifest) => manifest.manifest_path)

@@ -43,6 +43,15 @@ export class TableLayout {
     return `${this.folderOf('data')}${dayFolderOf(day)}/${this.#newFileName('data', commit)}`
   }
 
+  /** The folder of the lists of erased offsets, which are never deleted. */
+  get erasuresFolder(): string {
+    return `${this.prefix}erased/${this.#tag}/`
+  }
+
+  newErasureName(): string {
+    return `${this.erasuresFolder}${this.#newRandomPart()}.json`
+  }
+
   folderOf(kind: TableObjectKind): string {
     return `${this.prefix}${kind === 'list' || kind === 'manifest' ? 'manifests' : kind}/`
   }
@@ -57,10 +66,16 @@ export class TableLayout {
   }
 
   #newFileName(kind: TableObjectKind, commit: number): string {
-    const random = Buffer.from(this.#random.bytes(RANDOM_BYTES)).toString('hex')
-    return `${String(commit).padStart(COMMIT_DIGITS, '0')}-${this.#tag}-${random}${SUFFIXES[kind]}`
+    return `${String(commit).padStart(COMMIT_DIGITS, '0')}-${this.#tag}-${this.#newRandomPart()}${SUFFIXES[kind]}`
+  }
+
+  #newRandomPart(): string {
+    return Buffer.from(this.#random.bytes(RANDOM_BYTES)).toString('hex')
   }
 }
+
+/** `name` is relative to the table's folder. Returns 0 unless Chronik gave it. */
+export const commitOfMetadataName = (name: string): number => Number(NAME.exec(name)?.[2] ?? 0)
 
 /** The folder has no `=`, because some readers would take it for a Hive partition and add a column. */
 function dayFolderOf(day: number | null): string {

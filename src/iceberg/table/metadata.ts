@@ -40,6 +40,14 @@ const snapshot = json.object({
   'schema-id': json.optional(json.nullable(json.integer)),
 })
 
+const retention = json.optional(json.nullable(json.number))
+const ref = json.object({
+  'snapshot-id': snapshotId,
+  type: json.string,
+  'min-snapshots-to-keep': retention,
+  'max-snapshot-age-ms': retention,
+})
+
 const tableMetadata = json.object({
   'format-version': json.oneOf(2),
   'table-uuid': json.string,
@@ -50,9 +58,11 @@ const tableMetadata = json.object({
   'current-schema-id': json.integer,
   schemas: json.array(storedSchema),
   'partition-specs': json.array(partitionSpec),
+  'default-spec-id': json.optional(json.integer),
+  'default-sort-order-id': json.optional(json.integer),
   properties: json.optional(json.record(json.string)),
   'current-snapshot-id': json.optional(json.nullable(snapshotId)),
-  refs: json.optional(json.record(json.object({ 'snapshot-id': snapshotId, type: json.string }))),
+  refs: json.optional(json.record(ref)),
   snapshots: json.optional(json.array(snapshot)),
 })
 
@@ -65,6 +75,8 @@ export type StoredIcebergSchema = json.Infer<typeof storedSchema>
 export function parseIcebergJson(bytes: Uint8Array, source: string): unknown {
   const revive = (key: string, value: unknown, context?: { readonly source?: string }): unknown => {
     if (typeof value === 'number' && key.endsWith('snapshot-id')) return BigInt(context!.source!)
+    // Java's "for ever" is 2^63 - 1. As a double it would be sent back too large for a long.
+    if (typeof value === 'number' && key.endsWith('-age-ms')) return Math.min(value, Number.MAX_SAFE_INTEGER)
     const isType = key === 'type' || key === 'element' || key === 'key' || key === 'value'
     return isType && typeof value === 'string' && value.startsWith('decimal(') ? value.replaceAll(' ', '') : value
   }

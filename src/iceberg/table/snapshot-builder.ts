@@ -19,7 +19,7 @@ import { icebergFieldsById } from './schema.ts'
 import type { Warehouse } from './warehouse.ts'
 
 export interface SnapshotChange {
-  readonly operation: 'append' | 'replace' | 'delete'
+  readonly operation: 'append' | 'replace' | 'overwrite' | 'delete'
   readonly addedFiles: readonly DataFile[]
   /** The names of live files. Their manifests must be among `rewrittenManifests`. */
   readonly removedFiles: ReadonlySet<string>
@@ -62,7 +62,9 @@ export async function buildSnapshot(
     assert(isOwn, "another writer's manifest is rewritten")
     for (const entry of (await manifestStore.readEntries(manifest)).filter(isLiveEntry)) {
       if (change.removedFiles.has(manifestStore.fileOf(entry).name)) {
-        removed.push({ ...entry, status: MANIFEST_ENTRY_STATUS.deleted, snapshot_id: pending.id })
+        // The bounds may be values of erased rows.
+        const data_file = { ...entry.data_file, lower_bounds: [], upper_bounds: [] }
+        removed.push({ ...entry, data_file, status: MANIFEST_ENTRY_STATUS.deleted, snapshot_id: pending.id })
       } else live.push({ ...entry, status: MANIFEST_ENTRY_STATUS.existing })
     }
     await flush(live, MANIFEST_ENTRIES_MAX)

@@ -19,7 +19,7 @@ export function currentSchemaOf(metadata: IcebergMetadata): StoredIcebergSchema 
   throw new IcebergTableError('invalid', `The table's metadata lacks its current schema. ${REMEDY}`)
 }
 
-/** Returns the spec that partitions by day. If somebody has added another spec, this one is still valid to write. */
+/** Returns the spec that partitions by day. It may not be the default one (`owner-settings.ts`). */
 export function findDaySpec(metadata: IcebergMetadata, schema: StoredIcebergSchema): IcebergPartitionSpec {
   const sourceId = dayPartitionSpecOf(schema.fields).fields[0]!['source-id']
   const spec = metadata['partition-specs'].find(

@@ -22,6 +22,7 @@ import {
   snapshotAncestryOf,
   type StoredIcebergSchema,
 } from './metadata.ts'
+import { type UnsupportedSetting, unsupportedSettingsOf, withAllowedMetrics } from './owner-settings.ts'
 import { icebergFieldsById, type IcebergSchema, isSameIcebergSchema } from './schema.ts'
 import { buildSnapshot, type SnapshotChange } from './snapshot-builder.ts'
 import { checkNotRolledBack, currentSchemaOf, findDaySpec } from './table-checks.ts'
@@ -163,6 +164,10 @@ export class IcebergTable {
     return !this.context.catalog.isExclusive && this.properties['gc.enabled']?.toLowerCase() === 'false'
   }
 
+  get unsupportedSettings(): readonly UnsupportedSetting[] {
+    return unsupportedSettingsOf(this.version.metadata, this.manifestStore.spec)
+  }
+
   get snapshots(): readonly TableSnapshotInfo[] {
     return this.ancestry.map(({ 'snapshot-id': id, 'timestamp-ms': timestampMs, summary }) => ({
       id,
@@ -248,7 +253,10 @@ export class IcebergTable {
         // Engines reject a snapshot log that goes back in time, and the previous writer's clock may be ahead.
         timestampMs: Math.max(env.clock.nowMs(), this.committedAtMs, parent?.['timestamp-ms'] ?? 0),
       },
-      change,
+      {
+        ...change,
+        addedFiles: change.addedFiles.map((file) => withAllowedMetrics(file, this.version.metadata, change.schema)),
+      },
     )
     const state = { checkpoint, commitCount, sequenceNumber, oldestPendingCommit }
     const outcome = await catalog.commit(this.version, {

@@ -20,7 +20,13 @@ type Update =
   | { action: 'add-schema'; schema: StoredIcebergSchema; 'last-column-id': number }
   | { action: 'set-current-schema' }
   | { action: 'add-snapshot'; snapshot: IcebergSnapshot }
-  | { action: 'set-snapshot-ref'; 'ref-name': string; type: string; 'snapshot-id': bigint }
+  | {
+      action: 'set-snapshot-ref'
+      'ref-name': string
+      type: string
+      'snapshot-id': bigint
+      'min-snapshots-to-keep'?: number
+    }
   | { action: 'set-properties'; updates: Record<string, string> }
   | { action: 'remove-snapshots'; 'snapshot-ids': (number | bigint)[] }
 
@@ -134,8 +140,8 @@ function applyUpdate(metadata: IcebergMetadata, update: Update): IcebergMetadata
       return { ...metadata, snapshots: [...snapshots, snapshot], 'last-sequence-number': snapshot['sequence-number'] }
     }
     case 'set-snapshot-ref': {
-      const { 'ref-name': name, type, 'snapshot-id': id } = update
-      const refs = { ...metadata.refs, [name]: { type, 'snapshot-id': id } }
+      const { action: _action, 'ref-name': name, ...ref } = update
+      const refs = { ...metadata.refs, [name]: ref }
       return { ...metadata, refs, 'current-snapshot-id': refs['main']!['snapshot-id'] }
     }
     case 'set-properties':

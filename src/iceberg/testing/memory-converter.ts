@@ -5,6 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { objectBody, readBodyRange } from '../../objects/object-body.ts'
 import { BODY_READ_BYTES_MAX, type ObjectBody } from '../../objects/object-store.ts'
 import { writtenFields } from '../convert/columns/written-fields.ts'
+import { convertAgain } from '../convert/convert-again.ts'
 import type {
   ColumnStats,
   Conversion,
@@ -12,12 +13,16 @@ import type {
   ConvertRequest,
   MergeRequest,
   DataFilesRequest,
+  RewriteRequest,
+  Rewritten,
   RowDigest,
   ScratchFile,
+  SplitRequest,
 } from '../convert/converter.ts'
 import { planConversion, type RowSet } from '../convert/rows/conversion-plan.ts'
 import { dayOf } from '../convert/rows/days.ts'
 import { RowChunk } from '../convert/rows/row-chunk.ts'
+import { scatteredRowsOf } from '../convert/rows/scattered-rows.ts'
 import type { IcebergSchema } from '../table/schema.ts'
 
 export interface MemoryRow {
@@ -40,6 +45,10 @@ const toBase64 = (bytes: Uint8Array | null): string | null => bytes && Buffer.fr
 const fromBase64 = (text: string | null): Uint8Array | null => (text === null ? null : Buffer.from(text, 'base64'))
 const parseFile = (bytes: Uint8Array): JsonRow[] => JSON.parse(Buffer.from(bytes).toString()) as JsonRow[]
 
+const errorsIn = (rows: readonly JsonRow[]): number => rows.filter(({ error }) => error !== null).length
+const dayOfRow = ({ timestampMs }: Pick<JsonRow, 'timestampMs'>): number | null =>
+  timestampMs === null ? null : dayOf({ timestampMs })
+
 export function memoryRowsOf(fileBytes: Uint8Array): MemoryRow[] {
   return parseFile(fileBytes).map(({ partition, offset, timestampMs, key, value, error }) => {
     return { partition, offset, timestampMs, key: fromBase64(key), value: fromBase64(value), error }
@@ -57,10 +66,58 @@ export class MemoryConverter implements Converter {
   }
 
   async convert(request: ConvertRequest): Promise<Conversion> {
-    const { schema, rest, days } = await planConversion(request, this.#bytesMax)
-    const contents = days.map(({ day, sets }) => ({ day, rows: sets.flatMap((set) => jsonRowsOf(set, day)) }))
-    const undecodableRows = contents.flatMap(({ rows }) => rows).filter(({ error }) => error !== null).length
-    return { schema, rest, undecodableRows, files: contents.map(({ day, rows }) => this.#file(schema, day, rows)) }
+    const plan = await planConversion(request, this.#bytesMax)
+    const { schema, rest, days } = plan
+    const omittedFields = new Set<string>()
+    const contents = days.map(({ day, sets }) => ({
+      day,
+      rows: sets.flatMap((set) => jsonRowsOf(set, day, omittedFields)),
+    }))
+    const all = contents.flatMap(({ rows }) => rows)
+    const result = { schema, rest, omittedFields, undecodableRows: errorsIn(all) }
+    const scattered = scatteredRowsOf(plan, request)
+    if (scattered !== undefined)
+      return { ...result, files: [], scattered: { ...this.#file(schema, null, all), ...scattered } }
+    return { ...result, files: contents.map(({ day, rows }) => this.#file(schema, day, rows)) }
+  }
+
+  async split({ schema, files }: SplitRequest): Promise<ScratchFile[]> {
+    const byDay = Map.groupBy(await readAll(files.map(({ body }) => body)), dayOfRow)
+    return [...byDay].map(([day, rows]) => this.#file(schema, day, rows))
+  }
+
+  async rewrite({ file, day, change, ...request }: RewriteRequest): Promise<Rewritten> {
+    const before = await readAll([file])
+    const hexOf = ({ key }: JsonRow): string => (key === null ? '-' : Buffer.from(key, 'base64').toString('hex'))
+    const isErased = (row: JsonRow): boolean => change.kind === 'erase' && change.keys.has(hexOf(row))
+    const omittedFields = new Set<string>()
+    let after = before.filter((row) => !isErased(row))
+    let { schema } = request
+    if (change.kind === 'decode' && change.mode === 'schema') {
+      const records = before.map((row) => ({
+        ...row,
+        key: fromBase64(row.key),
+        value: fromBase64(row.value),
+        headers: [],
+      }))
+      for await (const conversion of convertAgain(this, { ...change, schema }, records)) {
+        const fresh = await readAll(conversion.files.map(({ body }) => body))
+        await conversion.files[0]!.remove()
+        schema = conversion.schema
+        for (const path of conversion.omittedFields) omittedFields.add(path)
+        after = after.map((row) => {
+          const { error } =
+            fresh.find(({ partition, offset }) => partition === row.partition && offset === row.offset) ?? row
+          return error === null && row.error !== null ? { ...row, error } : row
+        })
+      }
+    }
+    const erased = before
+      .filter(isErased)
+      .map((row) => ({ partition: row.partition, offset: row.offset, key: hexOf(row) }))
+    const result = { omittedFields, erased, addedErrors: errorsIn(after) - errorsIn(before) }
+    if (erased.length === 0 && result.addedErrors === 0) return { ...result, schema: request.schema, files: undefined }
+    return { ...result, schema, files: after.length === 0 ? [] : [this.#file(schema, day, after)] }
   }
 
   async merge({ schema, files, day, recordCount }: MergeRequest): Promise<ScratchFile> {
@@ -73,7 +130,7 @@ export class MemoryConverter implements Converter {
     const rows = (await readAll(files)).toSorted((a, b) => a.partition - b.partition || a.offset - b.offset)
     if (rows.length === 0) return
     yield rows.map(({ partition, offset, timestampMs, key, value, headers }) => {
-      const day = timestampMs === null ? null : dayOf({ timestampMs })
+      const day = dayOfRow({ timestampMs })
       const timestamp = String(timestampMs)
       return {
         partition,
@@ -134,8 +191,8 @@ export class MemoryConverter implements Converter {
   }
 }
 
-function jsonRowsOf(set: RowSet, day: number | null): JsonRow[] {
-  const chunk = new RowChunk(set)
+function jsonRowsOf(set: RowSet, day: number | null, omittedFields: Set<string>): JsonRow[] {
+  const chunk = new RowChunk(set, omittedFields)
   return set.rows.map((row) => {
     const { offset, timestampMs, key, value, headers } = row.record
     if (chunk.isFull) chunk.reset()

@@ -48,6 +48,7 @@ async function compare(stored: readonly (number | RowDigest)[], droppedBefore = 
     log: each(LOG),
     rows,
     findings,
+    isErased: () => false,
     mayBeDropped: ({ offset }) => offset < droppedBefore,
   })
   assert.equal(findings.rows, stored.length)

@@ -31,6 +31,7 @@ export interface PartitionComparison {
   readonly findings: Findings
   /** Whether the table's own retention may have dropped the row. */
   readonly mayBeDropped: (expected: RowDigest) => boolean
+  readonly isErased: (expected: RowDigest) => boolean
 }
 
 /** Consumes all rows of the partition. */
@@ -43,7 +44,7 @@ export async function comparePartition(comparison: PartitionComparison): Promise
 }
 
 async function compareChunk(comparison: PartitionComparison, chunk: LogChunk): Promise<void> {
-  const { partition, rows, findings, mayBeDropped } = comparison
+  const { partition, rows, findings, mayBeDropped, isErased } = comparison
   let excludedAt = 0
   const passRowsWithoutRecord = async (before: number): Promise<void> => {
     for (let row; (row = await rows.takeBefore(partition, before)) !== undefined;) {
@@ -64,7 +65,8 @@ async function compareChunk(comparison: PartitionComparison, chunk: LogChunk): P
       await passRowsWithoutRecord(expected.offset)
       const stored = await rows.takeBefore(partition, expected.offset + 1)
       if (stored === undefined) {
-        if (mayBeDropped(expected)) findings.notCompared.dropped++
+        if (isErased(expected)) findings.notCompared.erased++
+        else if (mayBeDropped(expected)) findings.notCompared.dropped++
         else findings.fault('missing', expected, 'has no row')
         continue
       }

@@ -24,6 +24,8 @@ export class Findings {
     compacted: 0,
     /** Records without a row, whose day is beyond the table's own retention. */
     dropped: 0,
+    /** Records whose rows `chronik iceberg rewrite` has erased. */
+    erased: 0,
     /** Offsets that were deleted before a writer read them. */
     gaps: 0,
     /** Offsets that the table does not cover yet. */

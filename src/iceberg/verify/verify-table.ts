@@ -11,11 +11,12 @@ import { hasValueColumns } from '../convert/base-schema.ts'
 import { expectedRows } from '../convert/compare-rows.ts'
 import type { RowDigest } from '../convert/converter.ts'
 import { storedBody } from '../convert/stored-body.ts'
+import { loadErasedOffsets } from '../rewrite/erased-offsets.ts'
 import type { DataFileRef } from '../table/data-file.ts'
 import type { IcebergSchema } from '../table/schema.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 import { IcebergTable } from '../table/table.ts'
-import { TableContexts } from '../writer/table-contexts.ts'
+import { requireCatalogOf, TableContexts } from '../writer/table-contexts.ts'
 import { ledgerOf } from '../writer/table-ledger.ts'
 import type { WriterOptions } from '../writer/writer-types.ts'
 import { comparePartition } from './compare-partition.ts'
@@ -83,13 +84,7 @@ async function openTable(options: VerifyOptions) {
       ? notYet
       : new Failure(`${topic} has no Iceberg table; the topic config chronik.iceberg.mode=raw or schema creates one`)
   }
-  if (state.catalog !== (externalCatalog?.url ?? null)) {
-    const remedy =
-      state.catalog === null
-        ? 'the built-in catalog: omit --catalog'
-        : `an external catalog: give --catalog ${state.catalog}`
-    throw new Failure(`the table of ${topic} is in ${remedy}`)
-  }
+  requireCatalogOf(state, externalCatalog)
   const context = await new TableContexts(options).of(state)
   const table = await IcebergTable.load(context)
   if (table === undefined) throw notYet
@@ -130,12 +125,13 @@ async function compareTable(
 
   const request = { topic, schema, registry, mode }
   const mayBeDropped = ({ day }: RowDigest): boolean => day !== null && day < (table.droppedBeforeDay ?? -Infinity)
+  const isErased = await loadErasedOffsets(table)
   const rows = new RowCursor(readStoredRows(options, { schema, files, store }), findings)
   const compare = (partition: number): Promise<void> => {
     const log = readLogChunks(cluster, { topic, topicId, partition, end: nextOffsetOf(partition) }, (run) =>
       expectedRows(converter, { ...request, runs: [run] }, signal),
     )
-    return comparePartition({ partition, log, rows, findings, mayBeDropped })
+    return comparePartition({ partition, log, rows, findings, mayBeDropped, isErased })
   }
   try {
     // Rows of a partition that the topic lacks are compared with an empty log.
@@ -185,7 +181,7 @@ async function* readStoredRows(
   }
 }
 
-async function countPendingOffsets(
+export async function countPendingOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   nextOffsetOf: (partition: number) => number,

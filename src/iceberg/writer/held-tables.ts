@@ -103,6 +103,7 @@ export class HeldTables {
     const isClaimed =
       record?.tableId === claim.tableId && record.generation === claim.generation && record.writerId === this.#writerId
     if (topic !== undefined) table.topic = topic
+    table.noteMetadata(record?.metadata)
     table.limitCache(limits.cachedSnapshotsMax / this.#tables.size)
     if (!isClaimed || topic === undefined || lostTo !== undefined) table.retire()
     if (!table.isRetiring || table.isBusy) return

@@ -1,5 +1,6 @@
 // Connects a table's record in the cluster's metadata with its warehouse and its catalog.
 
+import { Failure } from '../../base/failure.ts'
 import type { IcebergTableRecord } from '../../base/iceberg-table.ts'
 import { commitIcebergTable, describeIceberg } from '../../client/admin/iceberg.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -17,6 +18,17 @@ export class ClaimLost extends Error {
 
 export const offsetsOf = ({ partitions }: TableCheckpoint) =>
   Array.from(partitions, ([partition, { nextOffset }]) => ({ partition, offset: nextOffset }))
+
+/** Throws Failure unless a command was given the catalog that has the table. */
+export function requireCatalogOf(
+  { topic, catalog }: IcebergTableRecord,
+  given: WriterOptions['externalCatalog'],
+): void {
+  if (catalog === (given?.url ?? null)) return
+  const remedy =
+    catalog === null ? 'the built-in catalog: omit --catalog' : `an external catalog: give --catalog ${catalog}`
+  throw new Failure(`the table of ${topic} is in ${remedy}`)
+}
 
 export class TableContexts {
   readonly #options: Pick<WriterOptions, 'cluster' | 'openWarehouse' | 'externalCatalog'>

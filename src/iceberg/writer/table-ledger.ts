@@ -2,6 +2,7 @@
 // properties, so it changes atomically with the offsets and survives snapshot expiry.
 
 import { ICEBERG_GAPS_MAX, ICEBERG_LATE_START, type IcebergGap, type IcebergReport } from '../../base/iceberg-table.ts'
+import { tryParseJson } from '../../base/try-parse.ts'
 import type { TablePosition } from '../table/checkpoint.ts'
 import { IcebergTableError } from '../table/table-error.ts'
 
@@ -14,6 +15,15 @@ const MISSED_OFFSETS = 'chronik.missed-offsets'
 const UNDECODABLE_RECORDS = 'chronik.undecodable-records'
 /** A list such as `0:10,3:7` of partitions and the offsets above 0 at which the table began. It never changes. */
 const LATE_STARTS = 'chronik.late-starts'
+
+/** The partitions in which compaction may have removed tombstones unread. */
+const MISSED_TOMBSTONES = 'chronik.missed-tombstones'
+/** A JSON array of the paths of fields that have no column. */
+const OMITTED_FIELDS = 'chronik.omitted-fields'
+/** Since when the table has been reading towards the end of the log, in milliseconds since 1970. */
+export const CAUGHT_UP_PROPERTY = 'chronik.caught-up-ms'
+export const OMITTED_FIELDS_MAX = 10
+const FIELD_PATH_CHARACTERS_MAX = 80
 
 function numbersOf(name: string, text: string, pattern: RegExp): number[] {
   const numbers = pattern.exec(text)?.slice(1).map(Number)
@@ -73,4 +83,27 @@ export function withGap(ledger: TableLedger, gap: IcebergGap): TableLedger {
     gapCount: ledger.gapCount + (continued === undefined ? 1 : 0),
     missedOffsets: Math.min(ledger.missedOffsets + (gap.to - gap.from), Number.MAX_SAFE_INTEGER),
   }
+}
+
+type Properties = Readonly<Record<string, string>>
+
+export function missedTombstonesOf(properties: Properties): number[] {
+  const listed = properties[MISSED_TOMBSTONES]?.split(',') ?? []
+  return listed.map((text) => numbersOf(MISSED_TOMBSTONES, text, /^(\d{1,9})$/)[0]!)
+}
+
+export function missedTombstoneProperties(partitions: readonly number[]): Properties {
+  const listed = [...new Set(partitions)].slice(0, ICEBERG_GAPS_MAX).toSorted((a, b) => a - b)
+  return listed.length === 0 ? {} : { [MISSED_TOMBSTONES]: listed.join() }
+}
+
+export function omittedFieldsOf(properties: Properties): string[] {
+  const listed = tryParseJson(properties[OMITTED_FIELDS] ?? '[]')
+  return Array.isArray(listed) ? listed.map(String) : []
+}
+
+/** Keeps the first few. */
+export function omittedFieldProperties(paths: readonly string[]): Properties {
+  const cut = new Set(paths.map((path) => path.slice(0, FIELD_PATH_CHARACTERS_MAX).toWellFormed()))
+  return { [OMITTED_FIELDS]: JSON.stringify([...cut].slice(0, OMITTED_FIELDS_MAX)) }
 }

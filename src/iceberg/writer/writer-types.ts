@@ -39,7 +39,12 @@ export interface WriterLimits {
   readonly roundsMax: number
   /** The size of the batches that are fetched for one conversion. */
   readonly chunkBytes: number
+  /** Rows in no order need a file for each of their days, so this exceeds the days of any real backfill. */
   readonly filesPerCommitMax: number
+  /** The rows of a conversion with more days than this are collected, and split by day before the commit. */
+  readonly scatteredAbove: number
+  /** A round commits when it has collected this much. */
+  readonly scatteredBytesMax: number
   /** Over all tables. A table with more than its share of these is loaded again for each round. */
   readonly cachedSnapshotsMax: number
   /** A round with a backlog commits after this long, or after `commit.ms` if that is shorter. */
@@ -66,7 +71,9 @@ export const WRITER_LIMITS: WriterLimits = {
   discoveryMs: 2_000,
   roundsMax: 4,
   chunkBytes: CONVERT_BYTES_TARGET,
-  filesPerCommitMax: 100,
+  filesPerCommitMax: 20_000,
+  scatteredAbove: 4,
+  scatteredBytesMax: 128 * 1024 * 1024,
   cachedSnapshotsMax: 20_000,
   roundMsMax: 60_000,
   contendedRoundMsMax: 5_000,

@@ -7,6 +7,8 @@ import type { AnyApi } from '../message.ts'
 import { alterIcebergApi, describeIcebergApi } from './iceberg.ts'
 
 const APIS: readonly AnyApi[] = [describeIcebergApi, alterIcebergApi]
+/** Later fields, which older builds ignore. */
+const TAGGED = new Set(['warnings', 'deleteRetentionMs'])
 
 test('the keys and the wire format of the Iceberg APIs do not change', () => {
   const text = readFileSync(new URL('fixtures/iceberg-v0.json', import.meta.url), 'utf8')
@@ -14,7 +16,11 @@ test('the keys and the wire format of the Iceberg APIs do not change', () => {
   for (const api of APIS) {
     for (const kind of ['request', 'response'] as const) {
       const [base64, value] = fixtures[`${api.key} ${kind}`]!
-      assert.deepEqual(JSON.parse(JSON.stringify(api[kind].decode(Buffer.from(base64, 'base64'), 0))), value)
+      const decoded = api[kind].decode(Buffer.from(base64, 'base64'), 0)
+      assert.deepEqual(
+        JSON.parse(JSON.stringify(decoded, (key, one: unknown) => (TAGGED.has(key) ? undefined : one))),
+        value,
+      )
     }
   }
 })

@@ -34,6 +34,11 @@ export const icebergReportType = struct([
   field('gapCount', int64),
   field('missedOffsets', int64),
   field('externalLocation', nullable(string)),
+  field(
+    'warnings',
+    array(struct([field('isNote', bool), field('kind', string), field('message', string), field('remedy', string)])),
+    { tag: 0 },
+  ),
 ])
 
 const THROTTLE = field('throttleTimeMs', int32, { default: 0 })
@@ -46,6 +51,7 @@ const enabledTopic = struct([
   field('commitMs', int64),
   field('snapshotRetentionMs', int64),
   field('retentionMs', int64),
+  field('deleteRetentionMs', int64, { tag: 0, default: 86_400_000 }),
 ])
 
 export const describeIcebergApi = defineApi({
@@ -72,7 +78,7 @@ export const IcebergAction = {
   renewLease: 0,
   /** `writerId`, `topicId`, `generation`, `catalog`. */
   claim: 1,
-  /** The claim, `replaces`, `metadata`, `offsets`. */
+  /** The claim, `replaces`, `metadata`, `offsets`. A rewrite has the generation `ICEBERG_UNCLAIMED`. */
   commit: 2,
   /** The claim, `report`. */
   report: 3,

@@ -13,7 +13,7 @@ import { once } from './values.ts'
 
 type Way = NonNullable<CatalogAccess['login']>['way']
 
-const WAYS: Readonly<Record<EngineName, readonly Way[]>> = {
+const WAYS: Readonly<Record<(typeof ENGINE_NAMES)[number], readonly Way[]>> = {
   PyIceberg: ['basic', 'oauth'],
   DuckDB: ['oauth'],
   Spark: ['basic', 'oauth'],

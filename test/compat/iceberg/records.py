@@ -62,6 +62,12 @@ def undecodable(value):
     return Record(value, {"_kafka_value": value, "_kafka_error": Cell("like:\\w")})
 
 
+def with_misfits(record, *names):
+    """The record's other fields stay, and so do its bytes."""
+    columns = {name: item for name, item in record.columns.items() if name not in names}
+    return Record(record.value, {**columns, "_kafka_value": record.value, "_kafka_error": Cell(f"like:^column {names[0]}: ")})
+
+
 def framed(value, columns, keeps_bytes):
     return Record(value, {**columns, "_kafka_schema_id": int.from_bytes(value[1:5], "big"), "_kafka_value": value if keeps_bytes else None})
 

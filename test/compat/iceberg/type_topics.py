@@ -4,8 +4,8 @@ from datetime import datetime, time, timezone
 from decimal import Decimal
 from uuid import UUID
 
-from cells import Map
-from records import Becomes, Record, as_json, float32, moved, record_type, undecodable
+from cells import Cell, Map
+from records import Becomes, Record, as_json, float32, moved, record_type, undecodable, with_misfits
 
 TEXTS = ["", "z\u00fcrich \U0001f600 '\"\\\n", "a\0b" + "long " * 100]
 BYTES = [b"", b"\xff" * 300, bytes(range(256))]
@@ -81,6 +81,9 @@ def avro_types(serializers):
     yield records[:3]
     yield [*records[3:], Record(None, {}, key=b"tombstone")]
     yield [undecodable(records[0].value[:20]), undecodable(b"\0\x7f\xff\xff\xffunknown id"), undecodable(b"\xffno frame")]
+    # Microseconds where milliseconds belong, and days where there is no calendar.
+    absurd = {**rows_of({name: values for name, (_, values) in fields.items()})[0], "a_date": 2**31 - 9, "instant_millis": 1_700_000_000_000_000, "local_micros": -(2**62)}
+    yield [with_misfits(*serializers.avro(schema, absurd), "a_date", "instant_millis", "local_micros")]
 
 
 PROTOBUF_TYPES = """
@@ -154,8 +157,8 @@ def json_types(serializers):
     records = serializers.json_schema(properties, *rows_of({name: values for name, (_, values) in fields.items()}))
     yield records[:3]
     yield records[3:]
-    too_large = serializers.json_schema(properties, {"an_integer": 2**63})[0]
-    yield [undecodable(too_large.value), undecodable(records[0].value[:-1])]
+    too_large = serializers.json_schema(properties, {"a_string": "stays", "an_integer": 2**63})[0]
+    yield [with_misfits(too_large, "an_integer"), undecodable(records[0].value[:-1])]
 
 
 def raw_records(_):
@@ -164,7 +167,8 @@ def raw_records(_):
 
     headers = [("trace", b"\xff\0"), ("trace", b""), ("absent", None), ("\u00fc", b"again")]
     yield [raw(b"", key=b""), raw(None, key=b"tombstone"), raw(BYTES[2], key=BYTES[1], headers=headers)]
-    # Both sides of a midnight, the last day of 1969, and the years 9999 and 14645.
-    yield [raw(b"dated", timestamp_ms=ms) for ms in (86_399_999, 86_400_000, -2, 253_402_000_000_000, 400_000_000_000_000)]
-    yield [raw(b"without a timestamp", timestamp_ms=-1)]
+    # Both sides of a midnight, the last day of 1969, and the years 1 and 9999.
+    yield [raw(b"dated", timestamp_ms=ms) for ms in (86_399_999, 86_400_000, -2, -62_135_596_800_000, 253_402_000_000_000)]
+    absurd = {"_kafka_value": b"in the year 14645", "_kafka_timestamp": None, "_kafka_error": Cell("like:^the timestamp 400000000000000 ")}
+    yield [raw(b"without a timestamp", timestamp_ms=-1), Record(absurd["_kafka_value"], absurd, timestamp_ms=400_000_000_000_000)]
     yield [raw(b"\0\0\0\0\x01looks framed"), raw(bytes(range(256)) * 2000)]

@@ -1,4 +1,4 @@
-// Iceberg tables in `chronik dev`, with real processes: the life of the writer, and what `chronik iceberg verify` finds.
+// Iceberg tables in `chronik dev`, with real processes: the life of the writer, what `chronik iceberg verify` finds, and rewrites.
 
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -117,6 +117,41 @@ async function findsDamage(lake: DevLake): Promise<void> {
   assert.match(await shell.out('chronik iceberg verify paid'), /compared +1\n/)
 }
 
+async function rewrites(lake: DevLake): Promise<void> {
+  const { shell } = lake
+  await shell.out(`set -e
+    chronik topic create people ${TABLE} --config chronik.iceberg.mode=schema
+    printf '{"key":"%s","value":"{\\\\"n\\\\":1}"}\\n' ann bob ann | chronik produce people --json`)
+  await lake.caughtUp()
+  await shell.out(`echo '{"properties":{"n":{"type":"integer"}}}' | chronik schema register people-value - --type json`)
+  assert.match(await shell.out('chronik iceberg rewrite people'), /rewrote 1 of 1 file .*\n.*: 3 before, 0 now/)
+  const erase = 'chronik iceberg rewrite people --erase-key ann --erase-key nobody'
+  await shell.fails(erase, 2, /nothing was erased/)
+  assert.match(
+    await shell.out(`${erase} --yes`),
+    /erased 2 rows .*\n1 key had no row there: "nobody".*\nErased rows are still in 2 older snapshots .* The writer expires them by/,
+  )
+  assert.match(await shell.out(`${erase} --yes --purge`), /no snapshot or file of the table has the erased rows/)
+  lake.dataFileOf('people')
+  await waitFor('the status', WAIT_MS, async () =>
+    (await shell.out('chronik iceberg status people')).includes('have left all'),
+  )
+  await shell.out('chronik iceberg status people --strict')
+  assert.partialDeepStrictEqual(JSON.parse(await shell.out('chronik iceberg verify people --json')), {
+    compared: 1,
+    notCompared: { erased: 2 },
+  })
+  const deleted = /chronik_deleted\.people_\w+/.exec(
+    await shell.out('chronik topic delete people --yes; chronik iceberg status'),
+  )![0]
+  await shell.fails('chronik iceberg rewrite people', 1, /has no Iceberg table/)
+  assert.match(
+    await shell.out(`chronik iceberg rewrite ${deleted} --erase-key bob --yes`),
+    /erased 1 row .*\n.* They stay for ever/,
+  )
+  await shell.out(`chronik iceberg drop ${deleted} --yes`)
+}
+
 async function survivesKills(lake: DevLake): Promise<void> {
   const first = (await lake.status()).icebergWriter.pid!
   process.kill(first, 'SIGKILL')
@@ -153,6 +188,7 @@ export const icebergDevSuite: Suite = {
       'the writer starts when a topic first needs it': startsOnDemand,
       'verify skips aborted records, and says which rows have outlived their records': verifiesWhatIsLeft,
       'verify finds a changed value and a damaged file, and drop repairs the table': findsDamage,
+      'rewrite decodes rows again, erases keys, and says where their rows remain': rewrites,
       'a killed writer is restarted, and none outlives its cluster': survivesKills,
     }).map(([name, run]) => ({ name, timeoutMs: 4 * WAIT_MS, run: () => run(lake) }))
   },

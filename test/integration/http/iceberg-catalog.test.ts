@@ -16,7 +16,7 @@ import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { EMPTY_ICEBERG_REPORT, icebergLocationOf, type IcebergTableState } from '../../../src/base/iceberg-table.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import * as iceberg from '../../../src/client/admin/iceberg.ts'
-import { createTopic, deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import type { UserImage } from '../../../src/controller/metadata/metadata-image.ts'
@@ -183,13 +183,26 @@ test('the catalog passes metadata on unparsed, finds SQL spellings, and refuses 
     )
     assert.ok(text.includes(SNAPSHOT_ID))
   }
+  assert.equal(await statusOf(`${tables}/shop_line_items`, { method: 'HEAD' }), 204)
   await api.call('createTopic', { body: { name: 'shop-line-items' } })
   assert.match((await ask(`${tables}/shop-line-items`)).text, /NoSuchTableException/)
   assert.match((await ask('namespaces/other/tables')).text, /NoSuchNamespaceException/)
-  assert.equal(await statusOf(`${tables}/shop_line_items`, { method: 'HEAD' }), 204)
+  assert.equal(await statusOf(`${tables}/Shop.line-items?snapshots=some`), 400)
   assert.equal(await statusOf(`${tables}/%ff`), 400)
   assert.equal(await statusOf(`${tables}/shop_line_items`, { method: 'DELETE' }), 406)
   assert.equal(await statusOf(tables, { headers: { origin: 'http://localhost:3000' } }), 403)
+})
+
+test("a table's name never means another table, also after its topic was deleted and it was dropped", async () => {
+  const gone = await tableOf('sales_eu')
+  await tableOf('sales-eu')
+  const statuses = () =>
+    Promise.all(['sales_eu', 'SALES_EU', 'sales-eu'].map((name) => statusOf(`namespaces/chronik/tables/${name}`)))
+  assert.deepEqual(await statuses(), [200, 404, 200])
+  await deleteTopic(client, 'sales_eu')
+  assert.deepEqual(await statuses(), [404, 404, 200])
+  await iceberg.dropIcebergTable(client, gone)
+  assert.deepEqual(await statuses(), [404, 404, 200])
 })
 
 test("the catalog serves nothing but a table's own metadata, and explains a file that the node cannot see", async () => {

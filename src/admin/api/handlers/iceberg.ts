@@ -15,7 +15,7 @@ import { Turns } from '../../../env/turns.ts'
 import { AclOperation, AclResource, CLUSTER_RESOURCE_NAME } from '../../../security/acl-operations.ts'
 import { ApiError } from '../../errors.ts'
 import { type IcebergCondition, type IcebergEntry, mayAccessTable } from '../../iceberg/iceberg-tables.ts'
-import { deletedTopicNote, lateStartNote, type StatusText } from '../../iceberg/status-texts.ts'
+import { deletedTopicNote, lateStartNote, reportedWarnings, type StatusText } from '../../iceberg/status-texts.ts'
 import { compareByCodeUnit } from '../../names.ts'
 import { throwIfCommandFailed } from '../../scaling/results.ts'
 import { authorizationError } from '../access.ts'
@@ -47,7 +47,8 @@ export const icebergHandlers: Handlers<typeof icebergOperations> = {
     const tables: Row[] = []
     // List them again, because retention may have followed a commit meanwhile, which would look like a gap.
     for (const entry of listEntries()) {
-      const row = rowOf(entry, iceberg.conditionOf(asShownTo(may, entry)), bounds)
+      const shown = asShownTo(may, entry)
+      const row = rowOf(shown, iceberg.conditionOf(shown), bounds)
       tables.push(query.topic === undefined ? { ...row, partitions: [] } : row)
       await turns.take(1 + row.partitions.length)
     }
@@ -143,7 +144,8 @@ function rowOf(entry: IcebergEntry, condition: IcebergCondition, bounds: ByParti
     missedOffsets: Math.min(missedOffsets, Number.MAX_SAFE_INTEGER),
     gaps: [...report.gaps.filter((gap) => !isLateStart(gap)), ...unrecorded].slice(-ICEBERG_GAPS_MAX),
     gapRemedy: gapCount === 0 ? null : GAP_REMEDY,
-    notes: notesOf(entry, bounds),
+    warnings: reportedWarnings(report, { isNote: false }),
+    notes: [...notesOf(entry, bounds), ...reportedWarnings(report, { isNote: true })],
     partitions,
   }
 }

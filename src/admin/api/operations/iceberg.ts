@@ -46,8 +46,12 @@ const tableRow = namedSchema(
       z.array(z.strictObject({ partition: nodeIdOrPartitionField(), from: integerField(), to: integerField() })),
     ),
     gapRemedy: optionalText('What to do about the gaps, if there are any.'),
+    warnings: withDescription(
+      'Why queries may mislead although the table is written, such as `diverted-columns` or `missed-tombstones`.',
+      z.array(z.strictObject({ kind: z.string(), message: z.string(), remedy: z.string() })),
+    ),
     notes: withDescription(
-      'Records that the table may lack, without a known fault: `late-start` or `topic-deleted`.',
+      'What else to know about the table, without a known fault, such as `late-start` or `topic-deleted`.',
       z.array(z.strictObject({ kind: z.string(), message: z.string(), remedy: z.string() })),
     ),
     partitions: withDescription(

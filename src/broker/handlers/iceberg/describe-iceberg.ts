@@ -59,12 +59,13 @@ export function describeIcebergHandler(
         tables: asked(image.icebergTables)
           .filter(({ topic, topicId }) => (image.topicsById.has(topicId) ? mayDescribe(topic) : seesDeleted))
           .map((table) => {
-            const isShown = table.report.problem === null || mayRead(table.topic)
+            const { problem, warnings } = table.report
+            const isShown = (problem === null && warnings.length === 0) || mayRead(table.topic)
             const report = isShown ? table.report : withoutProblemMessage(table.report)
             return {
               ...table,
               offsets: isDetailed ? icebergOffsetsOf(table) : [],
-              report: isDetailed ? report : { ...report, gaps: [] },
+              report: isDetailed ? report : { ...report, gaps: [], warnings: [] },
             }
           }),
         writers: liveWriterIds(image.icebergWriters, services.env.clock.nowMs()),
@@ -85,5 +86,6 @@ function describeTopic({ controller }: Services, topic: TopicImage): Response['t
     commitMs: config['chronik.iceberg.commit.ms'],
     snapshotRetentionMs: config['chronik.iceberg.snapshot.retention.ms'],
     retentionMs: config['chronik.iceberg.retention.ms'],
+    deleteRetentionMs: Math.min(config['delete.retention.ms'], Number.MAX_SAFE_INTEGER),
   }
 }

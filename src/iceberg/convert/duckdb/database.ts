@@ -14,11 +14,15 @@ export interface Database {
  */
 export const DUCKDB_MEMORY_LIMIT = '2GiB'
 
-/** With `file`, tables are stored there, and a sort may spill beside it. */
-export async function openDatabase(scratchPath: string, file?: string): Promise<Database> {
+/** With `file`, tables are stored there. With `spillPath`, what exceeds the memory limit goes there. */
+export async function openDatabase(
+  scratchPath: string,
+  file?: string,
+  spillPath = file && `${file}.spill`,
+): Promise<Database> {
   const instance = await DuckDBInstance.create(file ?? ':memory:', {
     memory_limit: DUCKDB_MEMORY_LIMIT,
-    temp_directory: file === undefined ? '' : `${file}.spill`,
+    temp_directory: spillPath ?? '',
     autoinstall_known_extensions: 'false',
     autoload_known_extensions: 'false',
     allow_community_extensions: 'false',

@@ -114,7 +114,18 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
 
   test('puts every timestamp in its day, and one that does not fit in the error', async () => {
     const [first, last] = [-62_135_596_800_000n, 253_402_300_799_999n]
-    const timestamps = [-1n, NANOSECOND_TIMESTAMP, -2n, -86_400_000n, 86_399_999n, last, first, last + 1n, first - 1n, -(2n ** 63n)]
+    const timestamps = [
+      -1n,
+      NANOSECOND_TIMESTAMP,
+      -2n,
+      -86_400_000n,
+      86_399_999n,
+      last,
+      first,
+      last + 1n,
+      first - 1n,
+      -(2n ** 63n),
+    ]
     const batch = buildUncheckedBatch({
       records: timestamps.map((timestamp) => ({ timestamp, key: 0, valueBytes: 0 })),
     })
@@ -182,7 +193,12 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
   test('gives every type its logical type, and a decimal the fewest bytes', async () => {
     const registry = new Registry()
     const decimal = (precision: number) => logical('bytes', 'decimal', { precision, scale: 0 })
-    const encode = registry.avro({ a: ['null', decimal(19)], text: 'string', b: map(list(decimal(35))), c: decimal(38) })
+    const encode = registry.avro({
+      a: ['null', decimal(19)],
+      text: 'string',
+      b: map(list(decimal(35))),
+      c: decimal(38),
+    })
     const digits = (n: bigint) => Buffer.from(BigInt.asUintN(128, n).toString(16).padStart(32, '0'), 'hex')
     const [a, b] = [10n ** 19n - 1n, 10n ** 35n - 1n]
     const { file, schema } = await convert(registry, [
@@ -205,7 +221,11 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
 
   test('leaves only the misfit null, and keeps the bytes', async () => {
     const registry = new Registry()
-    const avro = registry.avro({ days: list(logical('int', 'date')), at: logical('long', 'timestamp-millis'), n: 'int' })
+    const avro = registry.avro({
+      days: list(logical('int', 'date')),
+      at: logical('long', 'timestamp-millis'),
+      n: 'int',
+    })
     const proto = registry.protobuf(`import "google/protobuf/timestamp.proto";
       message A { message B { google.protobuf.Timestamp t = 1; int32 k = 2; } B b = 1; repeated int32 l = 2; }`)
     const { file, undecodableRows } = await convert(registry, [
@@ -218,7 +238,10 @@ describe('the DuckDB converter', { skip: await skipWithoutDuckDb() }, () => {
       "NULL | NULL | NULL | {'t': NULL, 'k': 8} | [1] | 2 | false",
       "NULL | NULL | NULL | {'t': '1970-01-01 00:00:00+00', 'k': 0} | [] | 2 | true",
     ])
-    assert.match((await select(file, '_kafka_error')).join('\n'), /^column days: .*; column at: .*\ncolumn b\.t: .*\nNULL$/)
+    assert.match(
+      (await select(file, '_kafka_error')).join('\n'),
+      /^column days: .*; column at: .*\ncolumn b\.t: .*\nNULL$/,
+    )
     assert.equal(undecodableRows, 2)
   })
 

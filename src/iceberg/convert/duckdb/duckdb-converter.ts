@@ -1,8 +1,6 @@
 // The converter that writes Parquet with DuckDB, in this process. Load it with `import()`, because DuckDB is optional.
 
-import { assert } from '../../../base/assert.ts'
 import type { Disk } from '../../../env/disk.ts'
-import type { IcebergField } from '../../table/schema.ts'
 import { writtenFields } from '../columns/written-fields.ts'
 import type {
   Conversion,
@@ -10,18 +8,22 @@ import type {
   ConvertRequest,
   MergeRequest,
   DataFilesRequest,
+  RewriteRequest,
+  Rewritten,
   RowDigest,
   ScratchFile,
+  SplitRequest,
 } from '../converter.ts'
-import { conformParquet } from '../parquet/conform.ts'
-import { type ConversionPlan, planConversion } from '../rows/conversion-plan.ts'
-import { dayOfMicroseconds } from '../rows/days.ts'
+import { type ConversionPlan, planConversion, type RowSet } from '../rows/conversion-plan.ts'
+import { scatteredRowsOf } from '../rows/scattered-rows.ts'
 import { type Database, openDatabase } from './database.ts'
-import { checkMerged } from './merge.ts'
-import { checkFieldIds, describeParquet, parquetSource, writeParquet } from './parquet.ts'
+import { finishDataFile, withFileJob } from './file-job.ts'
+import { mergeFiles } from './merge.ts'
+import { rewriteFile } from './rewrite.ts'
 import { DigestTable } from './row-digests.ts'
-import { RowFeed } from './row-feed.ts'
+import { type RowCounts, RowFeed } from './row-feed.ts'
 import { ScratchFolder } from './scratch-folder.ts'
+import { splitFiles } from './split.ts'
 
 export interface DuckDbConverterOptions {
   readonly disk: Disk
@@ -60,11 +62,19 @@ class DuckDbConverter implements Converter {
   async convert(request: ConvertRequest): Promise<Conversion> {
     // Outside the lane, so that a table that waits for the registry delays no other.
     const plan = await planConversion(request)
-    return this.#run(this.#conversions, () => this.#write(plan))
+    return this.#run(this.#conversions, () => this.#write(plan, request))
   }
 
   merge(request: MergeRequest): Promise<ScratchFile> {
-    return this.#run(this.#merges, () => this.#merge(request))
+    return this.#run(this.#merges, () => withFileJob(this.#scratch, (job) => mergeFiles(job, request)))
+  }
+
+  split(request: SplitRequest): Promise<ScratchFile[]> {
+    return this.#run(this.#merges, () => withFileJob(this.#scratch, (job) => splitFiles(job, request)))
+  }
+
+  rewrite(request: RewriteRequest): Promise<Rewritten> {
+    return this.#run(this.#merges, () => withFileJob(this.#scratch, (job) => rewriteFile(job, request, this)))
   }
 
   async *readRows({ schema, files }: DataFilesRequest): AsyncIterable<readonly RowDigest[]> {
@@ -101,27 +111,37 @@ class DuckDbConverter implements Converter {
     return this.#closing === undefined ? lane.run(task) : Promise.reject(new Error('the converter is closed'))
   }
 
-  async #write({ schema, rest, fields: { kafka, value }, days }: ConversionPlan): Promise<Conversion> {
-    const fields = [...kafka, ...value]
+  async #write(plan: ConversionPlan, request: ConvertRequest): Promise<Conversion> {
+    const { schema, rest, days } = plan
+    const fields = [...plan.fields.kafka, ...plan.fields.value]
+    const scratch = this.#scratch
+    const counts: RowCounts = { undecodableRows: 0, omittedFields: new Set() }
     const paths: string[] = []
-    const files: ScratchFile[] = []
-    let undecodableRows = 0
+    const write = async (sets: readonly RowSet[]): Promise<string> => {
+      const { feed } = (this.#writer ??= await this.#openWriter())
+      paths.push(scratch.newPath())
+      await feed.write(paths.at(-1)!, fields, sets, counts)
+      return paths.at(-1)!
+    }
     try {
-      for (const { day, sets } of days) {
-        const { database, feed } = (this.#writer ??= await this.#openWriter())
-        const path = this.#scratch.newPath()
-        paths.push(path)
-        undecodableRows += await feed.write(path, fields, sets)
-        const recordCount = sets.reduce((sum, { rows }) => sum + rows.length, 0)
-        files.push(await this.#finish(database, path, { fields, day, recordCount }))
+      const rows = scatteredRowsOf(plan, request)
+      if (rows !== undefined) {
+        const file = await scratch.fileAt(await write(days.flatMap(({ sets }) => sets)))
+        return { schema, rest, files: [], scattered: { ...rows, ...file }, ...counts }
       }
+      const files: ScratchFile[] = []
+      for (const { day, sets } of days) {
+        const path = await write(sets)
+        const recordCount = sets.reduce((sum, set) => sum + set.rows.length, 0)
+        files.push(await finishDataFile({ scratch, ...this.#writer!.database }, path, { fields, day, recordCount }))
+      }
+      return { schema, rest, files, ...counts }
     } catch (error) {
       // After some errors, DuckDB refuses all further queries.
       this.#closeWriter()
-      for (const path of paths) await this.#scratch.remove(path)
+      for (const path of paths) await scratch.remove(path)
       throw error
     }
-    return { schema, files, undecodableRows, rest }
   }
 
   async #openWriter(): Promise<{ database: Database; feed: RowFeed }> {
@@ -132,59 +152,5 @@ class DuckDbConverter implements Converter {
   #closeWriter(): void {
     this.#writer?.database.close()
     this.#writer = undefined
-  }
-
-  async #merge({ schema, files, day, recordCount }: MergeRequest): Promise<ScratchFile> {
-    assert(files.length > 0, 'a merge has inputs')
-    const { kafka, value } = writtenFields(schema)
-    const fields = [...kafka, ...value]
-    const scratch = this.#scratch
-    const folder = await scratch.newFolder()
-    const output = scratch.newPath()
-    let database: Database | undefined
-    try {
-      const inputs = files.map((_, i) => `${folder}/${i}`)
-      for (const [i, file] of files.entries()) await scratch.download(file, inputs[i]!)
-      database = await openDatabase(scratch.path)
-      const { connection } = database
-      await checkFieldIds(connection, inputs, { fields, isExhaustive: true })
-      await writeParquet(connection, { from: parquetSource(inputs, fields), fields, path: output })
-      const merged = await this.#finish(database, output, { fields, day, recordCount })
-      await checkMerged(connection, { fields, inputs, output })
-      return merged
-    } catch (error) {
-      await scratch.remove(output)
-      throw error
-    } finally {
-      database?.close()
-      await scratch.remove(folder)
-    }
-  }
-
-  /** Completes the file, and checks it against what its manifest will say, because a wrong count or day would hide rows. */
-  async #finish(
-    { connection }: Database,
-    path: string,
-    {
-      fields,
-      day,
-      recordCount,
-    }: Pick<ScratchFile, 'day' | 'recordCount'> & { readonly fields: readonly IcebergField[] },
-  ): Promise<ScratchFile> {
-    await conformParquet(this.#scratch.disk, path)
-    const found = await describeParquet(connection, path, fields)
-    if (found.recordCount !== recordCount) {
-      throw new Error(`A new data file has ${found.recordCount} rows instead of ${recordCount}.`)
-    }
-    const timestampId = fields.find(({ name }) => name === '_kafka_timestamp')!.id
-    const { nullCount, lower, upper } = found.columns.find(({ fieldId }) => fieldId === timestampId)!
-    const isInDay =
-      day === null
-        ? nullCount === recordCount
-        : nullCount === 0 && [lower!, upper!].every((bound) => dayOfMicroseconds(bound) === day)
-    if (!isInDay) throw new Error(`A new data file has timestamps outside its day, ${day}.`)
-    let removal: Promise<void> | undefined
-    const remove = (): Promise<void> => (removal ??= this.#scratch.remove(path))
-    return { body: await this.#scratch.bodyOf(path), day, recordCount, columns: found.columns, remove }
   }
 }

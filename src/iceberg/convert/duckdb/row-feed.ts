@@ -12,6 +12,11 @@ import { columnAlias, writeParquet } from './parquet.ts'
 
 const FUNCTION_NAME = 'planned_rows'
 
+export interface RowCounts {
+  undecodableRows: number
+  readonly omittedFields: Set<string>
+}
+
 interface Job {
   readonly fields: readonly IcebergField[]
   readonly columns: readonly Column[]
@@ -48,10 +53,14 @@ export class RowFeed {
     )
   }
 
-  /** Writes the rows as a Parquet file, and returns how many have an error. */
-  async write(path: string, fields: readonly IcebergField[], sets: readonly RowSet[]): Promise<number> {
+  /** Writes the rows as a Parquet file, and adds to `counts`. */
+  async write(
+    path: string,
+    fields: readonly IcebergField[],
+    sets: readonly RowSet[],
+    counts: RowCounts,
+  ): Promise<void> {
     assert(this.#job === undefined, 'one file is written at a time')
-    const counts = { errors: 0 }
     const columns = fields.map(({ name, type }) => ({ name, source: name, type: storedTypeOf(type) }))
     const job: Job = (this.#job = { fields, columns, chunks: chunksOf(sets, counts) })
     try {
@@ -61,7 +70,6 @@ export class RowFeed {
     } finally {
       this.#job = undefined
     }
-    return counts.errors
   }
 
   /** An empty chunk ends the scan. */
@@ -73,15 +81,15 @@ export class RowFeed {
   }
 }
 
-function* chunksOf(sets: readonly RowSet[], counts: { errors: number }): Generator<RowChunk, void, void> {
+function* chunksOf(sets: readonly RowSet[], counts: RowCounts): Generator<RowChunk, void, void> {
   for (const set of sets) {
-    const chunk = new RowChunk(set)
+    const chunk = new RowChunk(set, counts.omittedFields)
     for (const row of set.rows) {
       if (chunk.isFull) {
         yield chunk
         chunk.reset()
       }
-      if (chunk.append(row) !== undefined) counts.errors++
+      if (chunk.append(row) !== undefined) counts.undecodableRows++
     }
     yield chunk
   }

@@ -3,6 +3,7 @@
 import { type Disk, DiskError } from '../../../env/disk.ts'
 import { readBodyRange } from '../../../objects/object-body.ts'
 import { BODY_READ_BYTES_MAX, type ObjectBody } from '../../../objects/object-store.ts'
+import type { ScratchFile } from '../converter.ts'
 
 export class ScratchFolder {
   readonly path: string
@@ -53,8 +54,13 @@ export class ScratchFolder {
     }
   }
 
+  async fileAt(path: string): Promise<Pick<ScratchFile, 'body' | 'remove'>> {
+    let removal: Promise<void> | undefined
+    return { body: await this.#bodyOf(path), remove: () => (removal ??= this.remove(path)) }
+  }
+
   /** The body holds no descriptor between reads. */
-  async bodyOf(path: string): Promise<ObjectBody> {
+  async #bodyOf(path: string): Promise<ObjectBody> {
     const stat = await this.disk.stat(path)
     if (stat === undefined) throw new DiskError('ENOENT', 'stat', path)
     return {

@@ -36,7 +36,8 @@ export async function readFooter(file: DiskFile): Promise<Footer> {
   const end = (await file.size()) - TAIL_BYTES
   const tail = await readExactly(file, end, TAIL_BYTES)
   const length = tail.readUInt32LE(0)
-  if (!tail.subarray(4).equals(MAGIC) || length > end) throw new Error('A data file lacks the footer of a Parquet file.')
+  if (!tail.subarray(4).equals(MAGIC) || length > end)
+    throw new Error('A data file lacks the footer of a Parquet file.')
   return { position: end - length, metadata: new ThriftReader(await readExactly(file, end - length, length)).struct() }
 }
 

@@ -1,8 +1,8 @@
 // Copies a file that DuckDB has written, with each decimal of 16 bytes cut to the fewest bytes that hold its precision.
 
-import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { assert } from '../../../base/assert.ts'
 import type { DiskFile } from '../../../env/disk.ts'
+import { compress, decompress } from '../../../records/codecs.ts'
 import { CHUNK, COLUMN, ELEMENT, FILE, type Footer, MAGIC, readExactly, ROW_GROUP, writeFooter } from './footer.ts'
 import { encodeThrift, THRIFT, ThriftReader, type ThriftStruct } from './thrift.ts'
 
@@ -59,7 +59,8 @@ export async function copyWithNarrowDecimals(source: DiskFile, footer: Footer, t
     if (group.has(ROW_GROUP.offset)) group.set(ROW_GROUP.offset, THRIFT.i64, BigInt(position))
     for (const [i, chunk] of group.structs(ROW_GROUP.columns).entries()) {
       const column = chunk.struct(CHUNK.metadata)!
-      const hasIndex = chunk.has(CHUNK.offsetIndex) || chunk.has(CHUNK.columnIndex) || column.has(COLUMN.bloomFilterOffset)
+      const hasIndex =
+        chunk.has(CHUNK.offsetIndex) || chunk.has(CHUNK.columnIndex) || column.has(COLUMN.bloomFilterOffset)
       assert(!hasIndex, 'the file has nothing but pages and its footer')
       const start = column.integer(COLUMN.dictionaryPageOffset) ?? column.integer(COLUMN.dataPageOffset)!
       const pages = await readExactly(source, start, column.integer(COLUMN.compressedBytes)!)
@@ -89,12 +90,14 @@ function narrowChunk(
     const headerBytes = reader.at - start
     assert(header.struct(PAGE.dataHeader)?.integer(DATA_PAGE.encoding) === PLAIN, 'wide decimals are in plain pages')
     const compressed = reader.take(header.integer(PAGE.compressedBytes)!)
-    const wide = zstdDecompressSync(compressed)
+    const page = decompress('zstd', compressed, header.integer(PAGE.bytes)!)
+    assert(page.kind === 'ok', 'a page that was just written can be read')
+    const wide = Buffer.from(page.bytes.buffer, page.bytes.byteOffset, page.bytes.length)
     // Each kind of levels is preceded by its length. Every column is optional, so it has definition levels.
     const skipLevels = (at: number): number => at + 4 + wide.readUInt32LE(at)
     const valuesAt = skipLevels(leaf.isRepeated ? skipLevels(0) : 0)
     const narrow = Buffer.concat([wide.subarray(0, valuesAt), narrowValues(wide.subarray(valuesAt), leaf)])
-    const body = zstdCompressSync(narrow)
+    const body = compress('zstd', narrow, 1)
     header.add(PAGE.bytes, narrow.length - wide.length)
     header.add(PAGE.compressedBytes, body.length - compressed.length)
     const head = encodeThrift(header)

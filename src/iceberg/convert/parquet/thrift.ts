@@ -79,7 +79,8 @@ export class ThriftReader {
     if (type === THRIFT.double) return this.take(DOUBLE_BYTES)
     if (type === THRIFT.binary) return this.take(Number(this.#varint()))
     if (type === THRIFT.struct) return this.struct()
-    if (type !== THRIFT.list) throw new Error(`A Parquet file has the Thrift type ${type}, which the format does not use.`)
+    if (type !== THRIFT.list)
+      throw new Error(`A Parquet file has the Thrift type ${type}, which the format does not use.`)
     const head = this.#byte()
     const length = head >> 4 === NIBBLE_MAX ? Number(this.#varint()) : head >> 4
     return { type: head & 0x0f, items: Array.from({ length }, () => this.#value(head & 0x0f)) }

@@ -18,6 +18,7 @@ const ERROR_CHARACTERS_MAX = 1000
 const MISFIT_CHARACTERS_MAX = 100
 /** More would not fit the error's text. */
 const MISFITS_NAMED_MAX = 20
+const OMITTED_FIELDS_MAX = 10
 
 type KafkaBuffers = Readonly<
   Record<'partition' | 'offset' | 'timestamp' | 'key' | 'value' | 'headers' | 'error' | 'schema_id', ColumnBuffer>
@@ -37,7 +38,9 @@ export class RowChunk {
   readonly #misfits = new Map<string, string>()
   #keepsValue = false
 
-  constructor(set: RowSet) {
+  /** The paths of fields that have no column are added to `omittedFields`. */
+  constructor(set: RowSet, omittedFields: Set<string>) {
+    const omit = (path: string): void => void (omittedFields.size < OMITTED_FIELDS_MAX && omittedFields.add(path))
     const keepValue = (): void => void (this.#keepsValue = true)
     const ignore = (): void => {}
     const onLoss = set.keepsValues ? undefined : keepValue
@@ -45,7 +48,7 @@ export class RowChunk {
     this.#state = {
       bytes: 0,
       bytesBeforeRow: 0,
-      onUnknownField: ignore,
+      onUnknownField: (parent, name) => omit(`${parent.place.path}.${name}`),
       onScalarAsJson: ignore,
       onLoss,
       onMisfit: (buffer, value) => this.#noteMisfit(buffer, value),
@@ -64,7 +67,7 @@ export class RowChunk {
     ) as KafkaBuffers
     this.#fields = fields.map(([, buffer]) => buffer)
     const byName = new Map(set.binding.fields.map(({ source }, i) => [source, this.#fields[i]!]))
-    const root = { byName, onUnknown: ignore, onUndeclaredData: keepValue }
+    const root = { byName, onUnknown: omit, onUndeclaredData: keepValue }
     this.#newReader = () => set.source?.format.reader(withoutSkipped(root, this.#state), keepValue)
     this.#read = this.#newReader()
   }
@@ -140,7 +143,8 @@ export class RowChunk {
 
   #noteMisfit(buffer: ColumnBuffer, value: string): void {
     const { path } = buffer.place
-    if (this.#misfits.size < MISFITS_NAMED_MAX && !this.#misfits.has(path)) this.#misfits.set(path, misfitText(buffer, value))
+    if (this.#misfits.size < MISFITS_NAMED_MAX && !this.#misfits.has(path))
+      this.#misfits.set(path, misfitText(buffer, value))
   }
 }
 

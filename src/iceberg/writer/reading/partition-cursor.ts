@@ -5,7 +5,14 @@ import { FollowedPartition, type FollowedPartitionId } from '../../../backup/fol
 import type { FetchablePartition } from '../../../backup/node-reader.ts'
 import { AbortedBatchFilter } from '../../../client/consumer/aborted-batch-filter.ts'
 import type { SessionFetchPosition, SessionFetchResult } from '../../../client/consumer/fetch-session.ts'
-import { batchBytesAt, batchPositionsIn, isControlAt, recordCountAt } from '../../../records/batch-header.ts'
+import {
+  baseOffsetAt,
+  batchBytesAt,
+  batchPositionsIn,
+  isControlAt,
+  nextOffsetAt,
+  recordCountAt,
+} from '../../../records/batch-header.ts'
 import type { TablePosition } from '../../table/checkpoint.ts'
 
 /** Where a partition that the table does not know begins. */
@@ -21,6 +28,8 @@ export interface FetchedRange {
   readonly end: TablePosition
   /** Runs of whole batches of committed records, in order. */
   readonly batches: readonly Uint8Array[]
+  /** Whether compaction has removed records from the range. */
+  readonly isCompacted: boolean
 }
 
 export class PartitionCursor implements FetchablePartition {
@@ -105,6 +114,7 @@ export class PartitionCursor implements FetchablePartition {
       from: piece.from,
       end: { nextOffset: piece.to, lastEpoch: piece.lastEpoch },
       batches: committedRunsOf(piece.batches, new AbortedBatchFilter(fetched.aborted ?? [])),
+      isCompacted: hasUnusedOffsets(piece.batches, piece.from),
     }
   }
 
@@ -118,6 +128,18 @@ export class PartitionCursor implements FetchablePartition {
       this.divergence = `${this.name} no longer has the records that were read below offset ${offset}`
     this.#wasBeyondLog = true
   }
+}
+
+function hasUnusedOffsets(bytes: Uint8Array, from: number): boolean {
+  let next = from
+  for (const at of batchPositionsIn(bytes)) {
+    const base = baseOffsetAt(bytes, at)
+    if (nextOffsetAt(bytes, at) <= from) continue
+    if (base > next) return true
+    next = nextOffsetAt(bytes, at)
+    if (recordCountAt(bytes, at) < next - base) return true
+  }
+  return false
 }
 
 /** Cuts out markers, aborted batches and batches that compaction has emptied, without copying. */

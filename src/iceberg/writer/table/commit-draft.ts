@@ -1,20 +1,38 @@
 // The next commit of a table while it is being prepared: the uploaded files, and the offsets, schema and ledger that go with them.
-// Invariant: the files hold exactly the committed records between the table's offsets and `positions`, apart from the ledger's new gaps.
+// Invariant: the uploaded and the scattered files hold exactly the committed records between the table's offsets and `positions`,
+// apart from the ledger's new gaps.
 
 import { assert } from '../../../base/assert.ts'
 import type { ObjectStore } from '../../../objects/object-store.ts'
 import { baseOffsetAt, leaderEpochAt } from '../../../records/batch-header.ts'
-import type { CommittedRun, Converter, ConvertRequest, ScratchFile } from '../../convert/converter.ts'
+import type { CommittedRun, Converter, ConvertRequest, ScatteredFile, ScratchFile } from '../../convert/converter.ts'
 import type { TablePosition } from '../../table/checkpoint.ts'
 import type { DataFile } from '../../table/data-file.ts'
 import type { IcebergSchema } from '../../table/schema.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import { type FetchedRange, PARTITION_BEGINNING } from '../reading/partition-cursor.ts'
-import { ledgerOf, type TableLedger, withGap } from '../table-ledger.ts'
+import {
+  CAUGHT_UP_PROPERTY,
+  ledgerOf,
+  ledgerProperties,
+  missedTombstoneProperties,
+  missedTombstonesOf,
+  omittedFieldProperties,
+  omittedFieldsOf,
+  type TableLedger,
+  withGap,
+} from '../table-ledger.ts'
 
-export interface DraftOptions extends Pick<ConvertRequest, 'topic' | 'mode' | 'registry' | 'filesMax'> {
-  readonly converter: Pick<Converter, 'convert'>
+export interface DraftOptions extends Pick<
+  ConvertRequest,
+  'topic' | 'mode' | 'registry' | 'filesMax' | 'scatteredAbove'
+> {
+  readonly converter: Pick<Converter, 'convert' | 'split'>
   readonly store: ObjectStore
+  readonly scatteredBytesMax: number
+  /** The table has lagged since this time, on the wall clock. */
+  readonly caughtUpMs: number
+  readonly deleteRetentionMs: number
 }
 
 /** A run that is not converted yet, with the index of its range. */
@@ -32,40 +50,61 @@ export class CommitDraft {
   ledger: TableLedger
   /** False until an offset has advanced, which it can do without a row. */
   hasChanges = false
+  /** The round replaces it once it has caught up. */
+  caughtUpMs: number
   readonly #options: DraftOptions
+  /** Rows of many days, which wait on the scratch disk for more rows of those days. */
+  #scattered: ScatteredFile[] = []
+  readonly #scatteredDays = new Set<number | null>()
+  readonly #omittedFields = new Set<string>()
+  readonly #missedTombstones = new Set<number>()
 
   constructor(base: IcebergTable, options: DraftOptions) {
     this.base = base
     this.positions = new Map(base.checkpoint.partitions)
     this.schema = base.schema
     this.ledger = ledgerOf(base.properties)
+    this.caughtUpMs = options.caughtUpMs
     this.#options = options
   }
 
   /** A full draft may have taken only a part of its last ranges, so it must be committed before more is read. */
   get isFull(): boolean {
-    return this.files.length >= this.#options.filesMax
+    const scatteredBytes = this.#scattered.reduce((sum, file) => sum + file.rowBytes, 0)
+    return this.#filesLeft <= 0 || scatteredBytes >= this.#options.scatteredBytesMax
+  }
+
+  get isScattered(): boolean {
+    return this.#scattered.length > 0
+  }
+
+  get #filesLeft(): number {
+    return this.#options.filesMax - this.files.length - this.#scatteredDays.size
   }
 
   /** Converts and uploads the ranges, until the draft is full. If it throws, the draft still holds the conversions before. */
   async add(ranges: readonly FetchedRange[]): Promise<void> {
     assert(!this.isFull, 'a full draft takes nothing more')
-    const { converter, topic, mode, registry, filesMax } = this.#options
+    const { converter, topic, mode, registry, scatteredAbove } = this.#options
     let pending = ranges.flatMap(({ partition, from, batches }, range) =>
       batches.map((bytes): PendingRun => ({ run: { partition, from, batches: bytes }, range })),
     )
     let covered = 0
     while (pending.length > 0 && !this.isFull) {
-      const { schema, files, undecodableRows, rest } = await converter.convert({
+      const { schema, files, scattered, undecodableRows, omittedFields, rest } = await converter.convert({
         topic,
         mode,
         registry,
         schema: this.schema,
         runs: pending.map(({ run }) => run),
-        filesMax: filesMax - this.files.length,
+        filesMax: this.#filesLeft,
+        scatteredAbove,
       })
+      if (scattered !== undefined) this.#scattered.push(scattered)
+      for (const day of scattered?.recordCounts.keys() ?? []) this.#scatteredDays.add(day)
       this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
       this.schema = schema
+      for (const path of omittedFields) this.#omittedFields.add(path)
       this.ledger = { ...this.ledger, undecodableRecords: this.ledger.undecodableRecords + undecodableRows }
       if (rest === undefined) break
       const { range } = pending[rest.index]!
@@ -77,8 +116,35 @@ export class CommitDraft {
     for (const range of ranges.slice(covered)) this.cover(range, range.end)
   }
 
+  /** Uploads the scattered rows, as one file for each day. Call it before the commit. If it throws, give the draft up. */
+  async finish(): Promise<void> {
+    if (!this.isScattered) return
+    const files = await this.#options.converter.split({ schema: this.schema, files: this.#scattered })
+    this.files.push(...(await uploadDataFiles(this.base, this.#options.store, files)))
+    await this.removeScattered()
+  }
+
+  async removeScattered(): Promise<void> {
+    const files = this.#scattered
+    this.#scattered = []
+    this.#scatteredDays.clear()
+    await Promise.all(files.map((file) => file.remove()))
+  }
+
+  /** `table` has the base's offsets. A rewrite may have changed its count of undecodable rows. */
+  propertiesOn({ properties }: IcebergTable): Record<string, string> {
+    assert(!this.isScattered, 'a draft is committed with all its rows')
+    const added = this.ledger.undecodableRecords - ledgerOf(this.base.properties).undecodableRecords
+    return {
+      ...ledgerProperties({ ...this.ledger, undecodableRecords: ledgerOf(properties).undecodableRecords + added }),
+      ...missedTombstoneProperties([...missedTombstonesOf(properties), ...this.#missedTombstones]),
+      ...omittedFieldProperties([...omittedFieldsOf(properties), ...this.#omittedFields]),
+      [CAUGHT_UP_PROPERTY]: String(Math.floor(this.caughtUpMs)),
+    }
+  }
+
   /** Advances the range's partition to `end`, which lies in the range. A range is covered in one step or in several. */
-  cover({ partition, missed, from }: FetchedRange, end: TablePosition): void {
+  cover({ partition, missed, from, isCompacted }: FetchedRange, end: TablePosition): void {
     const { nextOffset } = this.positions.get(partition) ?? PARTITION_BEGINNING
     if (nextOffset < from) {
       assert(
@@ -89,6 +155,9 @@ export class CommitDraft {
     }
     assert(end.nextOffset >= Math.max(from, nextOffset), 'an offset never moves back')
     if (end.nextOffset === nextOffset) return
+    // A tombstone stays for `delete.retention.ms` after compaction has removed the value that the table may have.
+    const lagMs = this.base.context.env.clock.nowMs() - this.#options.caughtUpMs
+    if (isCompacted && lagMs >= this.#options.deleteRetentionMs) this.#missedTombstones.add(partition)
     this.positions.set(partition, end)
     this.hasChanges = true
   }

@@ -74,6 +74,11 @@ export class RoundSchedule {
     this.#noteStandstills(result, startedMs)
   }
 
+  /** The next round does not wait for `commit.ms`. */
+  hurry(): void {
+    this.#caughtUpMs = undefined
+  }
+
   failed(nowMs: number): void {
     this.#troubles += 1
     this.#caughtUpMs = undefined

@@ -5,10 +5,11 @@ import type { IcebergTableState } from '../../../base/iceberg-table.ts'
 import { isMissingObject } from '../../table/warehouse.ts'
 import { BASE_SCHEMA } from '../../convert/base-schema.ts'
 import { isSameCheckpoint, type TableCheckpoint, type TablePosition } from '../../table/checkpoint.ts'
+import { unsupportedSettingsText } from '../../table/owner-settings.ts'
 import { isSameIcebergSchema } from '../../table/schema.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { IcebergTable, type TableContext } from '../../table/table.ts'
-import { lateStartProperties, ledgerProperties } from '../table-ledger.ts'
+import { lateStartProperties } from '../table-ledger.ts'
 import type { CommitDraft } from './commit-draft.ts'
 import { TableStopped } from './table-problems.ts'
 
@@ -31,6 +32,8 @@ export class TableCommitter {
   readonly claim: IcebergTableState
   /** The latest version that this writer knows. Undefined if it has to be loaded. */
   table: IcebergTable | undefined
+  /** When the latest round that caught up began, on the wall clock. The table learns it only with a commit. */
+  caughtUpMs = -Infinity
   readonly #clusterId: string
   #hasExisted: boolean
 
@@ -49,6 +52,8 @@ export class TableCommitter {
       throw new TableStopped('table-missing', 'the catalog no longer has the table')
     }
     if (table !== undefined) this.checkOwnership(table.checkpoint)
+    const unsupported = table?.unsupportedSettings.filter(({ isTuning }) => !isTuning) ?? []
+    if (unsupported.length > 0) throw new TableStopped('unsupported-setting', unsupportedSettingsText(unsupported))
     this.#hasExisted ||= table !== undefined
     // If the manifest list is gone, fail before any records are converted.
     await table?.manifests()
@@ -104,13 +109,19 @@ export class TableCommitter {
   /** Resolves to false if the table has moved on without the draft, whose files are then orphans. */
   async commit(draft: CommitDraft): Promise<boolean> {
     const checkpoint = this.#checkpointAt(draft.positions)
-    const change = { files: draft.files, schema: draft.schema, checkpoint, properties: ledgerProperties(draft.ledger) }
+    const change = { files: draft.files, schema: draft.schema, checkpoint }
     let table = draft.base
     if (!(await this.isIntact(table))) return false
+    if (!this.context.catalog.isExclusive) {
+      // A commit conflicts with no change of the table's settings, and would undo one of its branch's retention.
+      this.table = undefined
+      table = (await this.load())!
+      if (!this.canRepeat(draft, table)) return false
+    }
     let reason = ''
     for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
       this.table = undefined
-      const outcome = await table.append(change)
+      const outcome = await table.append({ ...change, properties: draft.propertiesOn(table) })
       if (outcome.kind === 'committed') {
         this.table = outcome.table
         return true

@@ -7,6 +7,7 @@ import { ClientError, KafkaError, RequestError } from '../../../client/client-er
 import { DiskError } from '../../../env/disk.ts'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { UnusableTableError } from '../../convert/converter.ts'
+import { UNSUPPORTED_SETTINGS_REMEDY } from '../../table/owner-settings.ts'
 import { IcebergTableError } from '../../table/table-error.ts'
 import { SchemaLookUpError } from '../cached-schemas.ts'
 import type { PartitionCursor } from '../reading/partition-cursor.ts'
@@ -29,7 +30,7 @@ const PARTITIONS_NAMED_MAX = 5
 /** Ends a round with a problem that needs an operator. */
 export class TableStopped extends Error {
   override readonly name = 'TableStopped'
-  readonly kind: typeof DIVERGED | 'other-cluster' | 'other-topic' | 'table-missing'
+  readonly kind: typeof DIVERGED | 'other-cluster' | 'other-topic' | 'table-missing' | 'unsupported-setting'
   constructor(kind: TableStopped['kind'], message: string) {
     super(message)
     this.kind = kind
@@ -52,7 +53,10 @@ export function problemOfError(error: unknown, table: Table): TableProblem {
     message,
     remedy,
   })
-  if (error instanceof TableStopped) return stopped(error.kind)
+  if (error instanceof TableStopped) {
+    const isSetting = error.kind === 'unsupported-setting'
+    return isSetting ? { ...stopped(error.kind), remedy: UNSUPPORTED_SETTINGS_REMEDY } : stopped(error.kind)
+  }
   if (error instanceof UnusableTableError) return stopped('unusable-schema')
   if (error instanceof IcebergTableError) {
     if (error.code === 'rolled-back' || error.code === 'invalid') return stopped(error.code)

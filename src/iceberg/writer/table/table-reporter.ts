@@ -1,6 +1,6 @@
 // Keeps a table's report in the cluster's metadata current, and logs what changes in it.
 
-import type { IcebergProblem, IcebergReport, IcebergTableState } from '../../../base/iceberg-table.ts'
+import type { IcebergProblem, IcebergReport, IcebergTableState, IcebergWarning } from '../../../base/iceberg-table.ts'
 import type { Clock, Logger } from '../../../env/env.ts'
 import type { TableLedger } from '../table-ledger.ts'
 import type { TableProblem } from './table-problems.ts'
@@ -41,6 +41,16 @@ export class TableReporter {
       this.#options.log.warn(message, { topic: this.#topic, offsets: missed })
     }
     this.#report = { ...this.#report, ...ledger, externalLocation }
+  }
+
+  noteWarnings(warnings: readonly IcebergWarning[]): void {
+    for (const { isNote, kind, message: reason, remedy } of warnings) {
+      if (this.#report.warnings.some((known) => known.kind === kind && known.message === reason)) continue
+      const fields = { topic: this.#topic, reason, remedy }
+      if (isNote) this.#options.log.info('an Iceberg table has a note', fields)
+      else this.#options.log.warn('an Iceberg table has a warning', fields)
+    }
+    this.#report = { ...this.#report, warnings }
   }
 
   /** Takes the outcome of a round that began at `startedMs`. */

@@ -10,7 +10,8 @@ import { SchemaLookUpError } from '../cached-schemas.ts'
 import { PARTITION_BEGINNING, type PartitionCursor } from '../reading/partition-cursor.ts'
 import type { TopicRead } from '../reading/topic-read.ts'
 import type { TopicReader } from '../reading/topic-reader.ts'
-import type { WriterCounts } from '../writer-types.ts'
+import { CAUGHT_UP_PROPERTY } from '../table-ledger.ts'
+import type { WriterCounts, WriterLimits } from '../writer-types.ts'
 import { CommitDraft } from './commit-draft.ts'
 import type { TableCommitter } from './table-committer.ts'
 import { DIVERGED, TableStopped } from './table-problems.ts'
@@ -24,9 +25,9 @@ export interface RoundOptions {
   readonly counts: WriterCounts
   readonly firstPartition: number
   readonly stallMs: number
-  readonly filesMax: number
+  readonly limits: Pick<WriterLimits, 'filesPerCommitMax' | 'scatteredAbove' | 'scatteredBytesMax'>
   /** Asked after each chunk. If true, the round commits what it has. */
-  isTimeUp(): boolean
+  isTimeUp(draft: CommitDraft): boolean
 }
 
 export interface RoundResult {
@@ -67,9 +68,36 @@ async function createTable(read: TopicRead, committer: TableCommitter): Promise<
 }
 
 async function appendToTable(read: TopicRead, table: IcebergTable, options: RoundOptions): Promise<RoundResult> {
-  const { topic, committer, converter, registry, filesMax } = options
-  const { store } = committer.context.warehouse
-  const draft = new CommitDraft(table, { topic: topic.name, mode: topic.mode, converter, registry, store, filesMax })
+  const { topic, committer, converter, registry, limits } = options
+  const startedMs = committer.context.env.clock.nowMs()
+  const storedMs = Number(table.properties[CAUGHT_UP_PROPERTY]) || table.committedAtMs
+  const draft = new CommitDraft(table, {
+    topic: topic.name,
+    mode: topic.mode,
+    converter,
+    registry,
+    store: committer.context.warehouse.store,
+    filesMax: limits.filesPerCommitMax,
+    scatteredAbove: limits.scatteredAbove,
+    scatteredBytesMax: limits.scatteredBytesMax,
+    // An empty table has no value that a missed tombstone would leave behind.
+    caughtUpMs: table.recordCount === 0 ? startedMs : Math.max(storedMs, committer.caughtUpMs),
+    deleteRetentionMs: topic.deleteRetentionMs,
+  })
+  try {
+    const result = await fillAndCommit(read, draft, { ...options, startedMs })
+    if (result.end === 'caught-up') committer.caughtUpMs = startedMs
+    return result
+  } finally {
+    await draft.removeScattered()
+  }
+}
+
+async function fillAndCommit(
+  read: TopicRead,
+  draft: CommitDraft,
+  options: RoundOptions & { readonly startedMs: number },
+): Promise<RoundResult> {
   const result = (end: RoundResult['end'], hasCommitted: boolean): RoundResult => ({
     end,
     hasCommitted,
@@ -81,7 +109,7 @@ async function appendToTable(read: TopicRead, table: IcebergTable, options: Roun
     while (!read.isOver && !isCutShort) {
       const ranges = await read.next()
       if (!hasDiverged(read)) await draft.add(ranges)
-      isCutShort = draft.isFull || (!read.isOver && options.isTimeUp())
+      isCutShort = draft.isFull || (!read.isOver && options.isTimeUp(draft))
     }
   } catch (error) {
     // Keep the chunks before the failure. Otherwise a store that fails now and then would never let a long round through.
@@ -91,6 +119,7 @@ async function appendToTable(read: TopicRead, table: IcebergTable, options: Roun
   }
   read.end()
   if (hasDiverged(read)) return result('more', false)
+  if (!isCutShort && read.unfinished.length === 0) draft.caughtUpMs = options.startedMs
   const hasCommitted = await commit(draft, options)
   read.throwIfFailed()
   if (isCutShort || (draft.hasChanges && !hasCommitted)) return result('more', hasCommitted)
@@ -110,6 +139,7 @@ function hasDiverged({ cursors }: TopicRead): boolean {
 }
 
 async function commit(draft: CommitDraft, { committer, counts }: RoundOptions): Promise<boolean> {
+  await draft.finish()
   if (!draft.hasChanges || !(await committer.commit(draft))) return false
   counts.commits += 1
   for (const { recordCount, bytes } of draft.files) {

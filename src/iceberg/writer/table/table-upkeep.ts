@@ -50,6 +50,8 @@ export class TableUpkeep {
     const { cluster, counts } = this.#services
     const committer = this.#committer
     try {
+      // Notice the settings that the owner of an idle table has changed.
+      if (this.isDue && !committer.context.catalog.isExclusive) committer.table = undefined
       const table = await committer.load()
       // A run that is not due follows a commit, which has made this check.
       if (table === undefined || (this.isDue && !(await committer.isIntact(table)))) return

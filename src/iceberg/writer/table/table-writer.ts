@@ -4,7 +4,9 @@
 import { stackOfError } from '../../../base/error-text.ts'
 import type { IcebergProblem, IcebergTableState } from '../../../base/iceberg-table.ts'
 import { type IcebergTopic, recordIcebergOffsets, reportIcebergTable } from '../../../client/admin/iceberg.ts'
+import { MAINTENANCE_LIMITS } from '../../maintenance/limits.ts'
 import type { WarehouseFence } from '../../maintenance/warehouse-fence.ts'
+import { commitOfMetadataName } from '../../table/layout.ts'
 import type { IcebergTable } from '../../table/table.ts'
 import type { TopicReader } from '../reading/topic-reader.ts'
 import { ClaimLost, offsetsOf } from '../table-contexts.ts'
@@ -21,9 +23,10 @@ import {
   unreadableProblem,
 } from './table-problems.ts'
 import { TableReporter } from './table-reporter.ts'
-import { isOutage, runRound } from './table-round.ts'
+import { isOutage, type RoundOptions, runRound } from './table-round.ts'
 import type { TableServices } from './table-services.ts'
 import { TableUpkeep } from './table-upkeep.ts'
+import { warningsOf } from './table-warnings.ts'
 
 interface OpenTable {
   readonly committer: TableCommitter
@@ -51,6 +54,8 @@ export class TableWriter {
   #maintenanceProblem: TableProblem | undefined
   /** The commit whose offsets the controller has for a table in an external catalog. */
   #recordedCommit: number | undefined
+  /** The latest commit that a turn has seen or is about to load. */
+  #knownCommit = Infinity
   /** The reader of the turn that is running. */
   #reader: TopicReader | undefined
   #hasDiverged: boolean
@@ -102,6 +107,16 @@ export class TableWriter {
   limitCache(snapshotsMax: number): void {
     const committer = this.isBusy ? undefined : this.#open?.committer
     if (committer?.table !== undefined && committer.table.ancestry.length > snapshotsMax) committer.table = undefined
+  }
+
+  /** Takes the name of the table's current metadata. If a rewrite has committed it, the next round reloads the table at once. */
+  noteMetadata(metadata: string | null | undefined): void {
+    const commit = commitOfMetadataName(metadata ?? '')
+    if (this.isBusy || this.#open === undefined || commit <= this.#knownCommit) return
+    this.#knownCommit = commit
+    this.#open.committer.table = undefined
+    this.#open.upkeep.resume()
+    this.#schedule.hurry()
   }
 
   /** Lets a running turn commit what it has read, and starts no other. */
@@ -165,24 +180,16 @@ export class TableWriter {
     const { cluster, converter, registry, counts, limits } = this.#services
     const { clock } = cluster.env
     const { topic } = this
-    const isTimeUp = (): boolean =>
+    // Each commit of scattered rows writes a file for every day, so a backlog of them does not commit every `commit.ms`.
+    const isTimeUp: RoundOptions['isTimeUp'] = ({ isScattered }) =>
       this.#isRetiring ||
       clock.monotonicMs() - startedMs >=
-        Math.min(topic.commitMs, isContended() ? limits.contendedRoundMsMax : limits.roundMsMax)
+        Math.min(
+          isScattered ? Infinity : topic.commitMs,
+          isContended() ? limits.contendedRoundMsMax : limits.roundMsMax,
+        )
     const { firstPartition, stallMs } = this.#schedule
-    const filesMax = limits.filesPerCommitMax
-    const options = {
-      topic,
-      committer,
-      reader,
-      converter,
-      registry,
-      counts,
-      firstPartition,
-      stallMs,
-      filesMax,
-      isTimeUp,
-    }
+    const options = { topic, committer, reader, converter, registry, counts, firstPartition, stallMs, limits, isTimeUp }
     const result = await runRound(options).catch(async (error: unknown) => {
       // A round that fails may have committed a part, which the controller must learn too.
       await this.#noteTable(committer.table)
@@ -193,6 +200,7 @@ export class TableWriter {
     if (this.#hasHadOutage) upkeep.resume()
     this.#hasHadOutage = false
     if (upkeep.isDue || (result.hasCommitted && this.#maintenanceProblem === undefined)) await this.#maintain(upkeep)
+    this.#noteWarnings(committer.table)
     const silent = result.unfinished.filter(({ hasAnswered }) => !hasAnswered)
     if (silent.length > 0) return unreadableProblem(topic.name, silent)
     const standstill = this.#schedule.longStandstill(clock.monotonicMs())
@@ -208,6 +216,13 @@ export class TableWriter {
       throw new ClaimLost('another writer has claimed the table')
     }
     this.#recordedCommit = table.commitCount
+  }
+
+  #noteWarnings(table: IcebergTable | undefined): void {
+    if (table === undefined) return
+    this.#knownCommit = table.commitCount
+    const limits = { ...MAINTENANCE_LIMITS, ...this.#services.maintenanceLimits }
+    this.#reporter.noteWarnings(warningsOf(table, this.topic, limits))
   }
 
   async #maintain(upkeep: TableUpkeep): Promise<void> {

@@ -3,6 +3,7 @@
 import { AbortedBatchFilter } from '../../../../src/client/consumer/aborted-batch-filter.ts'
 import { FetchSession } from '../../../../src/client/consumer/fetch-session.ts'
 import { DeletionQueue } from '../../../../src/iceberg/maintenance/deletion-queue.ts'
+import { TableRewrite } from '../../../../src/iceberg/rewrite/table-rewrite.ts'
 import { IcebergTable } from '../../../../src/iceberg/table/table.ts'
 import { CachedSchemas } from '../../../../src/iceberg/writer/cached-schemas.ts'
 import { PartitionCursor } from '../../../../src/iceberg/writer/reading/partition-cursor.ts'
@@ -108,6 +109,21 @@ export const ICEBERG_BUGS: readonly Bug[] = [
       replaceMethod(DeletionQueue.prototype, 'add', (_self, _add, [names, table]) => {
         void Promise.allSettled([table.context.warehouse.store.delete(names)])
       }),
+  },
+  {
+    name: 'iceberg-drops-scattered',
+    what: 'a commit covers rows of many days that still wait on the scratch disk',
+    plant: () => replaceMethod(CommitDraft.prototype, 'finish', (self) => self.removeScattered()),
+  },
+  {
+    name: 'iceberg-rewrite-misses-merge',
+    what: 'a rewrite ends although the writer has merged a file that it was rewriting',
+    plant: () => replaceMethod(TableRewrite.prototype, 'isComplete', () => true),
+  },
+  {
+    name: 'iceberg-undoes-rewrite-count',
+    what: 'a commit that follows a rewrite stores the count of undecodable rows from before it',
+    plant: () => replaceMethod(CommitDraft.prototype, 'propertiesOn', (self, propertiesOn) => propertiesOn(self.base)),
   },
   {
     name: 'iceberg-merge-keeps-input',

@@ -1,8 +1,9 @@
 // Records which versions of each table were ever current, and checks each of them: every retained snapshot holds each committed record
-// below its offsets exactly once, apart from recorded gaps, and every file that it refers to exists.
+// below its offsets exactly once, apart from recorded gaps and erased rows, and every file that it refers to exists.
 
 import { getOrInsert } from '../../../../src/base/get-or-insert.ts'
 import { BuiltInCatalog } from '../../../../src/iceberg/catalog/built-in-catalog.ts'
+import { erasureOf, REWRITE_ID_PROPERTY } from '../../../../src/iceberg/maintenance/erasure.ts'
 import { isCheckpointSuccessor, type TableCheckpoint } from '../../../../src/iceberg/table/checkpoint.ts'
 import { IcebergTable } from '../../../../src/iceberg/table/table.ts'
 import { Warehouse } from '../../../../src/iceberg/table/warehouse.ts'
@@ -14,6 +15,7 @@ import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
 import { replaceMethod } from '../../world/replace.ts'
 import type { Lakehouse } from './lakehouse.ts'
 import { textOf } from './records.ts'
+import { ERASED_KEY, type FinishedRewrite, type Rewrites } from './rewrites.ts'
 import { WAREHOUSE_ADDRESS } from './warehouse.ts'
 
 /** What a topic is known to hold. */
@@ -50,9 +52,11 @@ export class TableHistory {
   readonly #rows = new Map<string, readonly MemoryRow[]>()
   /** The manifest list, manifests and data files of each snapshot. */
   readonly #objects = new Map<bigint, readonly string[]>()
+  readonly #rewrites: Rewrites | undefined
 
-  constructor(lake: Lakehouse) {
+  constructor(lake: Lakehouse, rewrites?: Rewrites) {
     this.#lake = lake
+    this.#rewrites = rewrites
     const note = (name: string | undefined): void => void (name === undefined || this.#current.add(name))
     lake.world.instrument(
       replaceMethod(ControllerPointer.prototype, 'swap', async (_self, swap, [change]) => {
@@ -80,10 +84,16 @@ export class TableHistory {
       const chain = this.#chainOf(topic, names)
       let previous: Version | undefined
       let first: TableCheckpoint | undefined
+      const erased = new Set<string>()
       for (const [i, name] of chain.entries()) {
         const version = await this.#read(folder, name, this.#attempts.get(chain[i + 1] ?? '')?.atMs ?? Infinity)
         first ??= version.table.checkpoint
-        const fault = successionFault(previous, version) ?? rowFault(version, first, truth)
+        for (const row of erasedRowsOf(previous, version)) erased.add(positionOf(row))
+        const fault =
+          successionFault(previous, version) ??
+          rowFault(version, { first, erased }, truth) ??
+          rewriteFault(version, this.#rewrites?.finished ?? []) ??
+          this.#purgeFault(folder, version, erased)
         if (fault !== undefined) return this.#lake.report('table-differs', topic, `${name}: ${fault}`)
         this.#count(previous, version, truth)
         previous = version
@@ -121,13 +131,28 @@ export class TableHistory {
     if (table.snapshotId !== undefined) this.#objects.set(table.snapshotId, [...read, ...files])
     for (const object of new Set([name, ...table.snapshots.flatMap(({ id }) => this.#objects.get(id) ?? [])])) {
       const deletedAtMs = warehouse.written.has(object) ? (warehouse.deletedAtMs.get(object) ?? Infinity) : -Infinity
-      if (deletedAtMs === Infinity || deletedAtMs >= replacedAtMs + plan.maintenanceLimits.deletionDelayMs) continue
+      const delayMs = this.#rewrites?.purged.has(object) === true ? 0 : plan.maintenanceLimits.deletionDelayMs
+      if (deletedAtMs === Infinity || deletedAtMs >= replacedAtMs + delayMs) continue
       const times = `deleted at ${deletedAtMs} ms, and the version was replaced at ${replacedAtMs} ms`
       this.#lake.report('table-file-missing', folder, `${name} refers to ${object}, which was ${times}`)
     }
     const rowsOf = (file: string): readonly MemoryRow[] =>
       getOrInsert(this.#rows, file, () => memoryRowsOf(warehouse.written.get(file) ?? Buffer.from('[]')))
     return { name, table, rows: files.flatMap(rowsOf) }
+  }
+
+  /** A version that calls its erased rows gone was committed after all their files were deleted. */
+  #purgeFault(folder: string, { name, table }: Version, erased: ReadonlySet<string>): string | undefined {
+    if (erasureOf(table).stage !== 'purged') return undefined
+    const { atMs } = this.#attempts.get(name)!
+    const [left] =
+      [...this.#rows].find(
+        ([file, rows]) =>
+          file.startsWith(`${folder}/`) &&
+          (this.#lake.warehouse.deletedAtMs.get(file) ?? Infinity) > atMs &&
+          rows.some((row) => erased.has(positionOf(row))),
+      ) ?? []
+    return left && `it calls its erased rows gone, but ${left} has one`
   }
 
   #count(previous: Version | undefined, { table, rows }: Version, truth: TopicTruth): void {
@@ -141,6 +166,10 @@ export class TableHistory {
     count('offsets missed', after.missedOffsets - before.missedOffsets)
     count('undecodable rows', after.undecodableRecords - before.undecodableRecords)
     count('snapshots expired', previous.table.snapshots.length + 1 - table.snapshots.length)
+    count(
+      'erasures completed',
+      Number(erasureOf(table).stage === 'purged' && erasureOf(previous.table).stage !== 'purged'),
+    )
     count('columns added', table.schema.lastColumnId - previous.table.schema.lastColumnId)
     count('partitions added', table.checkpoint.partitions.size - previous.table.checkpoint.partitions.size)
     count('takeovers', Number(table.checkpoint.generation > previous.table.checkpoint.generation))
@@ -174,8 +203,37 @@ function successionFault(previous: Version | undefined, { table }: Version): str
     : 'its checkpoint has moved back'
 }
 
+const positionOf = ({ partition, offset }: Pick<MemoryRow, 'partition' | 'offset'>): string => `${partition}@${offset}`
+
+/** Only a rewrite may remove rows, and only those of its key. */
+function erasedRowsOf(previous: Version | undefined, { table, rows }: Version): MemoryRow[] {
+  if (
+    previous === undefined ||
+    previous.table.properties[REWRITE_ID_PROPERTY] === table.properties[REWRITE_ID_PROPERTY]
+  )
+    return []
+  const kept = new Set(rows.map(positionOf))
+  return previous.rows.filter((row) => textOf(row.key) === ERASED_KEY && !kept.has(positionOf(row)))
+}
+
+function rewriteFault({ table, rows }: Version, finished: readonly FinishedRewrite[]): string | undefined {
+  for (const { uuid, kind, commitCount, checkpoint } of finished) {
+    if (uuid !== table.uuid || table.commitCount < commitCount) continue
+    const left = rows
+      .filter(({ partition, offset }) => offset < (checkpoint.partitions.get(partition)?.nextOffset ?? 0))
+      .find(({ key, error }) => (kind === 'erase' ? textOf(key) === ERASED_KEY : error !== null))
+    if (left !== undefined) return `a rewrite that has reported success did not ${kind} the row ${positionOf(left)}`
+  }
+  return undefined
+}
+
 /** `first` is the checkpoint with which the table was created. */
-function rowFault({ table, rows }: Version, first: TableCheckpoint, truth: TopicTruth): string | undefined {
+function rowFault(
+  { table, rows }: Version,
+  { first, erased }: { readonly first: TableCheckpoint; readonly erased: ReadonlySet<string> },
+  truth: TopicTruth,
+): string | undefined {
+  const isRewritten = REWRITE_ID_PROPERTY in table.properties
   const { gaps, undecodableRecords } = ledgerOf(table.properties)
   const errors = rows.filter(({ error }) => error !== null).length
   if (errors !== undecodableRecords) return `it has ${errors} undecodable rows, but counts ${undecodableRecords}`
@@ -197,10 +255,14 @@ function rowFault({ table, rows }: Version, first: TableCheckpoint, truth: Topic
       if (!isCovered(offset)) return `${row} has a row, but lies beyond the checkpoint or in a gap`
       if (!log.mayBeCommitted(offset, text)) return `${row} was not committed`
       if ((log.committed.get(offset) ?? text) !== text) return `${row} has another record's value`
-      if ((error !== null) !== truth.isUndecodable(value)) return `${row} has the error ${error}`
+      if (erased.has(positionOf({ partition, offset }))) return `${row} was erased, and is back`
+      const isRepaired = isRewritten && error === null
+      if ((error !== null) !== truth.isUndecodable(value) && !isRepaired) return `${row} has the error ${error}`
       seen.add(offset)
     }
-    const missing = log.required.find((offset) => isCovered(offset) && !seen.has(offset))
+    const missing = log.required.find(
+      (offset) => isCovered(offset) && !seen.has(offset) && !erased.has(positionOf({ partition, offset })),
+    )
     if (missing !== undefined) return `offset ${missing} of partition ${partition} has no row`
   }
   return undefined

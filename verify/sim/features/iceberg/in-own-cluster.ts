@@ -9,6 +9,7 @@ import { Ending, ENDING_MS_MAX } from './endings.ts'
 import { TableHistory } from './history.ts'
 import { Lakehouse } from './lakehouse.ts'
 import { COMPACTED, planIceberg, TIMELINE_MS, topicsOf, TRIMMED } from './plan.ts'
+import { Rewrites } from './rewrites.ts'
 import { WAREHOUSE_CONFIGS } from './warehouse.ts'
 import { Workload } from './workload.ts'
 
@@ -34,6 +35,10 @@ const COUNTERS = [
   'offsets compacted',
   'offsets expired after their commit',
   'tables stopped',
+  'files rewritten',
+  'rewrites killed',
+  'files purged',
+  'erasures completed',
 ]
 
 export function inOwnCluster(world: World): FeatureHooks {
@@ -41,8 +46,9 @@ export function inOwnCluster(world: World): FeatureHooks {
   const faults = world.keep(plan.faults)
   const cluster = new SecondaryCluster(world, { hostPrefix: 'lake', nodes: plan.nodes, config: CONFIG, bounds: BOUNDS })
   const lake = new Lakehouse(world, plan, cluster)
+  const rewrites = new Rewrites(lake)
   // The history is installed first, so that it sees what really happens to a commit that is disturbed.
-  const history = new TableHistory(lake)
+  const history = new TableHistory(lake, rewrites)
   const workload = new Workload(lake)
   const ending = new Ending(lake, history, (topic, partitionCount) => workload.readTruth(topic, partitionCount))
   world.instrument(lake.disturbCommits())
@@ -72,7 +78,12 @@ export function inOwnCluster(world: World): FeatureHooks {
       workload.start()
       lake.startWriters(2_500)
     },
-    disturb: () => Promise.all([world.sleep(TIMELINE_MS), ...faults.map((fault) => lake.guarded(lake.inject(fault)))]),
+    disturb: () =>
+      Promise.all([
+        world.sleep(TIMELINE_MS),
+        lake.guarded(rewrites.run()),
+        ...faults.map((fault) => lake.guarded(lake.inject(fault))),
+      ]),
     check: () => world.stage(lake.guarded(finish()), 'the ending', ENDING_MS_MAX),
   }
 }

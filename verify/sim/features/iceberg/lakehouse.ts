@@ -167,7 +167,10 @@ export class Lakehouse {
     return replaceMethod(ControllerPointer.prototype, 'swap', async (self, swap, [change]) => {
       const late = abandoned.get(self)
       if (abandoned.delete(self)) await Promise.allSettled([late!()])
-      const author = this.#authors.get(change.metadataName)!
+      const author = this.#authors.get(change.metadataName)
+      // A rewrite's process is not a writer's.
+      if (author === undefined)
+        return swap(change).then((outcome) => (chance.chance(plan.commitFaults) ? 'unknown' : outcome))
       if (!world.isFaulty || !this.writers.has(author) || !chance.chance(plan.commitFaults)) return swap(change)
       const fault = chance.pick(['lost', 'lost', 'delayed', 'abandoned', 'killed', 'paused'] as const)
       world.note(`the commit of ${change.metadataName} is ${fault}`)

@@ -83,6 +83,8 @@ export function planIceberg(chance: Prng, nodes: number | undefined, given: Forc
       roundsMax: chance.pick([1, 2, 4]),
       chunkBytes: chance.pick([1_000, 6_000, 1_000_000]),
       filesPerCommitMax: chance.pick([2, 5, 100]),
+      scatteredAbove: chance.pick([1, 1, 4]),
+      scatteredBytesMax: chance.pick([2_000, 1_000_000]),
       cachedSnapshotsMax: chance.pick([6, 1_000]),
       roundMsMax: 1_000,
       contendedRoundMsMax: 200,

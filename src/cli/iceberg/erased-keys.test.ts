@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ERASED_KEYS_MAX, type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
+
+const hexOf = async (given: ErasedKeyOptions, file = '') => [
+  ...(await erasedKeysOf(given, () => Promise.resolve(file)))!.keys(),
+]
+
+test('keys become exactly their bytes, and a malformed one is refused', async () => {
+  assert.deepEqual(await hexOf({ eraseKey: [''], eraseKeys: 'f' }, '\uFEFFa\r\n\n é \n'), ['', '61', '20c3a920'])
+  assert.deepEqual(await hexOf({ eraseKey: ['00FF'], keyEncoding: 'hex' }), ['00ff'])
+  assert.deepEqual(await hexOf({ eraseKey: ['AP8='], keyEncoding: 'base64' }), ['00ff'])
+  await assert.rejects(hexOf({ eraseKey: ['00f'], keyEncoding: 'hex' }), /not valid hex/)
+  await assert.rejects(hexOf({ eraseKey: ['A P8='], keyEncoding: 'base64' }), /not valid base64/)
+  await assert.rejects(hexOf({ eraseKeys: 'f' }, '\uFFFD'), /--key-encoding hex/)
+  await assert.rejects(hexOf({ eraseKeys: 'f' }, '\n'), /has no keys/)
+})
+
+test('a rewrite takes at most 100,000 keys', async () => {
+  assert.deepEqual(await hexOf({ eraseKeys: 'f' }, 'a\n'.repeat(ERASED_KEYS_MAX)), ['61'])
+  await assert.rejects(hexOf({ eraseKeys: 'f' }, 'a\n'.repeat(ERASED_KEYS_MAX + 1)), /at most 100000 keys/)
+})

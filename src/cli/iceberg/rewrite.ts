@@ -1,0 +1,157 @@
+// `chronik iceberg rewrite`: decodes a table's kept bytes again, or erases the rows of some keys.
+
+import type { Command } from 'commander'
+import { Failure, usageError } from '../../base/failure.ts'
+import { ICEBERG_DELETED_NAMESPACE, ICEBERG_NAMESPACE } from '../../base/iceberg-table.ts'
+import { describeIceberg } from '../../client/admin/iceberg.ts'
+import { DiskError } from '../../env/disk.ts'
+import { hasValueColumns } from '../../iceberg/convert/base-schema.ts'
+import { type RowChange, UnusableTableError } from '../../iceberg/convert/converter.ts'
+import { purgeTable } from '../../iceberg/rewrite/purge.ts'
+import { SharedTable } from '../../iceberg/rewrite/shared-table.ts'
+import { TableRewrite } from '../../iceberg/rewrite/table-rewrite.ts'
+import { deletedTableNameOf } from '../../iceberg/table/deleted-name.ts'
+import { IcebergTableError } from '../../iceberg/table/table-error.ts'
+import { countPendingOffsets } from '../../iceberg/verify/verify-table.ts'
+import { CachedSchemas, SchemaLookUpError } from '../../iceberg/writer/cached-schemas.ts'
+import { ClaimLost, requireCatalogOf } from '../../iceberg/writer/table-contexts.ts'
+import { ledgerOf } from '../../iceberg/writer/table-ledger.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import { plural } from '../terminal/amounts.ts'
+import { confirm } from '../terminal/confirm.ts'
+import type { IcebergCliContext } from './context.ts'
+import { type ErasedKeyOptions, erasedKeysOf } from './erased-keys.ts'
+import { decodingText, erasureText, type RewriteReport, whereErasedRowsRemain } from './rewrite-report.ts'
+import { type TableAccess, type TableAccessOptions, withTableAccess } from './table-access.ts'
+
+export interface IcebergRewriteOptions extends TableAccessOptions, ErasedKeyOptions {
+  readonly purge?: boolean
+  readonly yes?: boolean
+}
+
+type Target = Awaited<ReturnType<typeof findTable>>
+
+interface Job extends Target {
+  readonly access: TableAccess
+  readonly keys: ReadonlyMap<string, string> | undefined
+  readonly purges: boolean
+  readonly signal: AbortSignal
+}
+
+const EXPECTED_ERRORS = [IcebergTableError, ObjectStoreError, SchemaLookUpError, UnusableTableError, DiskError]
+const RESUME = 'The table is intact, and has the files that were rewritten so far. Repeat the command to finish.'
+
+export async function icebergRewriteAction(
+  world: IcebergCliContext,
+  name: string,
+  given: IcebergRewriteOptions,
+  command: Command,
+): Promise<void> {
+  const keys = await erasedKeysOf(given, async (path) => Buffer.from(await world.readFile(path)).toString())
+  const purges = given.purge === true
+  if (purges && keys === undefined) throw usageError('--purge needs --erase-key or --erase-keys')
+  if (purges && given.catalog !== undefined) {
+    throw usageError(
+      '--purge: Chronik deletes no data files in an external catalog; use an engine to expire snapshots there',
+    )
+  }
+  const report = await withTableAccess(world, given, 'alter', async (access) => {
+    const target = await findTable(access, name)
+    if (keys !== undefined && given.yes !== true) {
+      const purge = purges ? ', and delete all its older snapshots, which fails the queries that are reading them' : ''
+      const question = `Erase every row of ${plural(keys.size, 'key')} from ${target.name}${purge}?`
+      await confirm(world, { question, command, nothing: 'nothing was erased' })
+    }
+    const interrupted = new AbortController()
+    const off = world.onStop(() => interrupted.abort(new Failure(`the rewrite was interrupted. ${RESUME}`)))
+    try {
+      return await rewrite(world, { ...target, access, keys, purges, signal: interrupted.signal })
+    } catch (error) {
+      if (error instanceof ClaimLost) {
+        throw new Failure(`${target.name} has been dropped, or the controller's version can't rewrite tables`, {
+          cause: error,
+        })
+      }
+      if (!EXPECTED_ERRORS.some((type) => error instanceof type)) throw error
+      throw new Failure(`cannot rewrite ${target.name}: ${(error as Error).message}\n${RESUME}`, { cause: error })
+    } finally {
+      off()
+      world.progress?.('')
+    }
+  })
+  const text = keys === undefined ? decodingText(report) : erasureText(report)
+  await world.output.write(given.json === true ? `${JSON.stringify(report)}\n` : text)
+}
+
+/** A topic's name means its current table, and never that of a deleted topic. */
+async function findTable({ cluster, externalCatalog }: TableAccess, given: string) {
+  const { clusterId, tables, topics } = await describeIceberg(cluster)
+  const deleted = tables.find((table) => `${ICEBERG_DELETED_NAMESPACE}.${deletedTableNameOf(table)}` === given)
+  const candidates = tables.filter(({ topic }) => topic === given || `${ICEBERG_NAMESPACE}.${topic}` === given)
+  const names = [...new Set([...candidates, ...(deleted ? [deleted] : [])].map(({ topic }) => topic))]
+  const live = names.length === 0 ? [] : (await cluster.refresh(names)).topics
+  const liveOf = (topicId: string) => live.find((one) => one.topicId === topicId)
+  const current = candidates.filter(({ topicId }) => liveOf(topicId) !== undefined)
+  const state = current.find(({ topic }) => topic === given) ?? current[0] ?? deleted
+  if (state === undefined || state.committedAtMs < 0) {
+    throw new Failure(
+      `${given} has no Iceberg table that you may describe; "chronik iceberg status" lists the tables, also those of deleted topics`,
+    )
+  }
+  requireCatalogOf(state, externalCatalog)
+  const partitionCount = liveOf(state.topicId)?.partitions.length
+  return {
+    state,
+    clusterId,
+    name: partitionCount === undefined ? given : `${ICEBERG_NAMESPACE}.${state.topic}`,
+    /** Undefined if the mode is off, or the topic is deleted. */
+    topic: topics.find(({ topicId }) => topicId === state.topicId),
+    /** Undefined if the topic is deleted. */
+    partitionCount,
+  }
+}
+
+async function rewrite(world: IcebergCliContext, job: Job): Promise<RewriteReport> {
+  const { access, state, clusterId, signal, keys } = job
+  const shared = await SharedTable.open({ ...access, state, clusterId, signal })
+  const change: RowChange =
+    keys === undefined ? await decodingOf(shared, job) : { kind: 'erase', keys: new Set(keys.keys()) }
+  const rewriting = new TableRewrite(shared, {
+    converter: access.converter,
+    change,
+    onProgress: ({ readFiles }) => world.progress?.(`${plural(readFiles, 'file')} read`),
+  })
+  const { checkpoint } = await rewriting.run()
+  let hasSaid = false
+  const onWait = (): void => {
+    if (!hasSaid)
+      world.say('waiting for the next renewal of the warehouse lease: a minute beside a writer, and five without one')
+    hasSaid = true
+  }
+  const purge = job.purges ? await purgeTable(shared, onWait) : null
+  const table = await shared.withCurrent((current) => Promise.resolve(current))
+  const partitions = Array.from({ length: job.partitionCount ?? 0 }, (_, partition) => ({
+    topic: state.topic,
+    partition,
+  }))
+  const nextOffsetOf = (partition: number): number => checkpoint.partitions.get(partition)?.nextOffset ?? 0
+  const { erasedKeys, ...counts } = rewriting.counts
+  return {
+    table: job.name,
+    ...counts,
+    isDecoded: change.kind === 'decode' && change.mode === 'schema',
+    undecodableRecords: ledgerOf(table.properties).undecodableRecords,
+    keysWithoutRows: [...(keys ?? [])].filter(([hex]) => !erasedKeys.has(hex)).map(([, text]) => text),
+    pendingOffsets:
+      partitions.length === 0 ? null : await countPendingOffsets(access.cluster, partitions, nextOffsetOf),
+    erasure: whereErasedRowsRemain(table, { topic: job.topic, hasWriter: await shared.hasWriter() }),
+    purge,
+  }
+}
+
+/** The subject of a deleted topic may now describe another topic's records. */
+async function decodingOf(shared: SharedTable, { access, state, topic, partitionCount }: Job): Promise<RowChange> {
+  const hadSchemas = await shared.withCurrent(({ schema }) => Promise.resolve(hasValueColumns(schema)))
+  const mode = topic?.mode ?? (hadSchemas && partitionCount !== undefined ? 'schema' : 'raw')
+  return { kind: 'decode', topic: state.topic, mode, registry: new CachedSchemas(access.registry) }
+}

@@ -1,0 +1,220 @@
+// Rewrites one data file: without the rows of some keys, or with its kept bytes decoded again. Every other row keeps its record.
+
+import type { DuckDBBlobValue, DuckDBListValue, DuckDBStructValue, DuckDBValue } from '@duckdb/node-api'
+import { quoteIdentifier } from '../../../query/sql-text.ts'
+import type { IcebergField, IcebergSchema, IcebergType } from '../../table/schema.ts'
+import { writtenFields } from '../columns/written-fields.ts'
+import { convertAgain, type StoredRecord } from '../convert-again.ts'
+import {
+  CONVERT_BYTES_TARGET,
+  type Converter,
+  type RewriteRequest,
+  type Rewritten,
+  type RowChange,
+} from '../converter.ts'
+import { isConformingParquet } from '../parquet/conform.ts'
+import { isDayOutOfRange } from '../rows/days.ts'
+import type { FileJob } from './file-job.ts'
+import { rowChecksumOf } from './merge.ts'
+import { checkFieldIds, columnAlias, parquetSource } from './parquet.ts'
+
+/** The part of `_kafka_error` that is about the record's timestamp (`row-chunk.ts`). */
+const TIMESTAMP_ERROR = String.raw`^(the timestamp -?\d+ does not fit _kafka_timestamp)(?:; )?`
+/** The errors of rows whose value must not be decoded (`batch-records.ts`). */
+const FAULT = '^(the batch with the offsets|the record has more than) '
+/** What a record takes on the heap apart from its bytes. */
+const RECORD_BYTES = 300
+
+/** A table's columns in queries. */
+function columnsOf(schema: IcebergSchema) {
+  const { kafka, value } = writtenFields(schema)
+  const field = (name: string): IcebergField => kafka.find((one) => one.name === `_kafka_${name}`)!
+  return { fields: [...kafka, ...value], decoded: value, field, alias: (name: string) => columnAlias(field(name)) }
+}
+
+type Input = RewriteRequest & { readonly path: string }
+
+export async function rewriteFile(job: FileJob, request: RewriteRequest, converter: Converter): Promise<Rewritten> {
+  const input = { ...request, path: await job.download(request.file) }
+  await checkFieldIds(job.connection, [input.path], { fields: columnsOf(request.schema).fields, isExhaustive: true })
+  const { change } = request
+  return change.kind === 'erase' ? erase(job, input, change.keys) : decode(job, input, { ...change, converter })
+}
+
+async function erase(
+  job: FileJob,
+  { path, schema, day, recordCount }: Input,
+  keys: ReadonlySet<string>,
+): Promise<Rewritten> {
+  const { connection } = job
+  const { fields, alias } = columnsOf(schema)
+  await connection.run("CREATE TABLE erased AS SELECT unhex(unnest(string_split($1, ','))) AS key", [[...keys].join()])
+  const rows = (join: string): string =>
+    `${parquetSource([path], fields)} ${join} JOIN erased ON ${alias('key')} = erased.key`
+  const found = await connection.runAndReadAll(
+    `SELECT ${alias('partition')}, ${alias('offset')}, lower(hex(${alias('key')})), ${alias('error')} IS NOT NULL FROM ${rows('SEMI')}`,
+  )
+  const cells = found.getRows() as [number, bigint, string, boolean][]
+  const result = {
+    schema,
+    omittedFields: new Set<string>(),
+    erased: cells.map(([partition, offset, key]) => ({ partition, offset: Number(offset), key })),
+    addedErrors: 0 - cells.filter(([, , , hasError]) => hasError).length,
+  }
+  if (cells.length === 0) return { ...result, files: undefined }
+  if (cells.length === recordCount) return { ...result, files: [] }
+  const output = await job.write(rows('ANTI'), { fields, day, recordCount: recordCount - cells.length })
+  await checkSameRows(job, { before: rows('ANTI'), after: parquetSource([output.path], fields), fields })
+  return { ...result, files: [output.file] }
+}
+
+type Decoding = Extract<RowChange, { kind: 'decode' }> & { readonly converter: Converter }
+
+async function decode(job: FileJob, input: Input, decoding: Decoding): Promise<Rewritten> {
+  const { connection } = job
+  const { schema, omittedFields, paths } = await convertRows(job, input, decoding)
+  const columns = columnsOf(schema)
+  const { fields, field, alias } = columns
+  const before = parquetSource([input.path], fields)
+  const fresh = paths.length === 0 ? `(FROM ${before} LIMIT 0)` : parquetSource(paths, fields)
+  const isUndated = isDayOutOfRange(input.day)
+  const on = ['partition', 'offset'].map((name) => `stored.${alias(name)} = fresh.${alias(name)}`).join(' AND ')
+  const output = await job.write(
+    `(SELECT ${combinedColumns(columns, isUndated)} FROM ${before} AS stored LEFT JOIN ${fresh} AS fresh ON ${on})`,
+    { fields, day: isUndated ? null : input.day, recordCount: input.recordCount },
+  )
+  const after = parquetSource([output.path], fields)
+  const record = ['partition', 'offset', 'key', 'value', 'headers', ...(isUndated ? [] : ['timestamp'])].map(field)
+  await checkSameRows(job, { before, after, fields: record })
+  const isSame = (await rowChecksumOf(connection, before, fields)) === (await rowChecksumOf(connection, after, fields))
+  if (isSame && (await isConformingParquet(job.scratch.disk, input.path))) {
+    await output.file.remove()
+    return { schema: input.schema, omittedFields, erased: [], addedErrors: 0, files: undefined }
+  }
+  const errorsIn = (from: string): string => `(SELECT count(${alias('error')}) FROM ${from})`
+  const added = await connection.runAndReadAll(`SELECT ${errorsIn(after)} - ${errorsIn(before)}`)
+  return { schema, omittedFields, erased: [], addedErrors: Number(added.value(0, 0)), files: [output.file] }
+}
+
+/** Converts the file's records, and returns the paths of the new rows. A value that was not kept is converted as null. */
+async function convertRows(job: FileJob, input: Input, { converter, ...request }: Decoding) {
+  const omittedFields = new Set<string>()
+  const paths: string[] = []
+  let { schema } = input
+  for await (const records of request.mode === 'raw' ? [] : recordsIn(job, input)) {
+    for await (const conversion of convertAgain(converter, { ...request, schema }, records)) {
+      const [file] = conversion.files
+      try {
+        paths.push(await job.download(file!.body))
+      } finally {
+        await file!.remove()
+      }
+      schema = conversion.schema
+      for (const path of conversion.omittedFields) omittedFields.add(path)
+    }
+  }
+  return { schema, omittedFields, paths }
+}
+
+async function* recordsIn(
+  { connection }: FileJob,
+  { path, schema, recordCount }: Input,
+): AsyncGenerator<StoredRecord[]> {
+  const { fields, alias } = columnsOf(schema)
+  const hasFault = `regexp_matches(regexp_replace(coalesce(${alias('error')}, ''), '${TIMESTAMP_ERROR}', ''), '${FAULT}')`
+  const selected = [...['partition', 'offset', 'key', 'value', 'headers'].map(alias), hasFault]
+  const bytesOf = (cell: DuckDBValue | undefined): Uint8Array | null => (cell as DuckDBBlobValue | null)?.bytes ?? null
+  let records: StoredRecord[] = []
+  let bytes = 0
+  let left = recordCount
+  for await (const chunk of await connection.stream(
+    `SELECT ${selected.join()} FROM ${parquetSource([path], fields)}`,
+  )) {
+    left -= chunk.rowCount
+    for (const [partition, offset, key, value, list, isSkipped] of chunk.getRows()) {
+      if (isSkipped === true) continue
+      const headers = ((list as DuckDBListValue | null)?.items ?? []).map((item) => {
+        const { entries } = item as DuckDBStructValue
+        return { key: Buffer.from(entries['key'] as string), value: bytesOf(entries['value']) }
+      })
+      const record = {
+        partition: Number(partition),
+        offset: Number(offset),
+        key: bytesOf(key),
+        value: bytesOf(value),
+        headers,
+      }
+      records.push(record)
+      for (const part of [record, ...headers])
+        bytes += RECORD_BYTES + (part.key?.length ?? 0) + (part.value?.length ?? 0)
+    }
+    if (bytes < CONVERT_BYTES_TARGET) continue
+    yield records
+    records = []
+    bytes = 0
+  }
+  // A stream that fails just ends.
+  if (left !== 0) throw new Error(`Reading a data file ended with ${left} of its ${recordCount} rows left.`)
+  yield records
+}
+
+/**
+ * A value that names its schema and can be decoded gets the fields that the writer would give it now. Any other row loses no value,
+ * because plain JSON is decoded with the latest schema, which may lack a field: it only gains or replaces values, and keeps all it has if
+ * it would gain an error.
+ */
+function combinedColumns({ fields, decoded, alias }: ReturnType<typeof columnsOf>, isUndated: boolean): string {
+  const [stored, fresh] = [(name: string) => `stored.${alias(name)}`, (name: string) => `fresh.${alias(name)}`]
+  const isReplaced = `${fresh('schema_id')} IS NOT NULL`
+  const hasFields = [stored('schema_id'), ...decoded.map((field) => `stored.${columnAlias(field)}`)]
+    .map((column) => `${column} IS NOT NULL`)
+    .join(' OR ')
+  const storedError = `nullif(regexp_replace(${stored('error')}, '${TIMESTAMP_ERROR}', ''), '')`
+  const isWorse = `${fresh('error')} IS NOT NULL AND (${stored('schema_id')} IS NOT NULL OR ${storedError} IS NULL AND (${hasFields}))`
+  const isKept = `${fresh('offset')} IS NULL OR ${isWorse}`
+  const choose = (replaced: string, kept: string, combined: string): string =>
+    `CASE WHEN ${isReplaced} THEN ${replaced} WHEN ${isKept} THEN ${kept} ELSE ${combined} END`
+  const timestampError = isUndated
+    ? `'the timestamp ' || (epoch_us(${stored('timestamp')}) // 1000) || ' does not fit _kafka_timestamp'`
+    : `nullif(regexp_extract(${stored('error')}, '${TIMESTAMP_ERROR}', 1), '')`
+  const expressions = new Map([
+    [
+      alias('error'),
+      `nullif(concat_ws('; ', ${timestampError}, ${choose(fresh('error'), storedError, fresh('error'))}), '')`,
+    ],
+    [alias('schema_id'), `coalesce(${fresh('schema_id')}, ${stored('schema_id')})`],
+    [alias('timestamp'), isUndated ? 'NULL::TIMESTAMPTZ' : stored('timestamp')],
+    ...decoded.map((field): [string, string] => {
+      const [before, now] = [`stored.${columnAlias(field)}`, `fresh.${columnAlias(field)}`]
+      return [columnAlias(field), choose(now, before, coalesced(now, before, field.type))]
+    }),
+  ])
+  return fields
+    .map(columnAlias)
+    .map((name) => `${expressions.get(name) ?? `stored.${name}`} AS ${name}`)
+    .join()
+}
+
+function coalesced(now: string, before: string, type: IcebergType): string {
+  if (typeof type === 'string' || type.type !== 'struct') return `coalesce(${now}, ${before})`
+  const members = type.fields.map((field) => {
+    const name = quoteIdentifier(field.name)
+    return `${name} := ${coalesced(`(${now}).${name}`, `(${before}).${name}`, field.type)}`
+  })
+  return `CASE WHEN ${now} IS NULL THEN ${before} ELSE struct_pack(${members.join()}) END`
+}
+
+async function checkSameRows(
+  { connection }: FileJob,
+  {
+    before,
+    after,
+    fields,
+  }: { readonly before: string; readonly after: string; readonly fields: readonly IcebergField[] },
+): Promise<void> {
+  const [expected, found] = [
+    await rowChecksumOf(connection, before, fields),
+    await rowChecksumOf(connection, after, fields),
+  ]
+  if (expected !== found) throw new Error(`The rewritten file has ${found} instead of ${expected}.`)
+}

@@ -1,0 +1,26 @@
+// Splits scattered rows into one data file for each day.
+
+import { writtenFields } from '../columns/written-fields.ts'
+import type { ScratchFile, SplitRequest } from '../converter.ts'
+import { recordCountsOf } from '../rows/scattered-rows.ts'
+import type { FileJob } from './file-job.ts'
+import { columnAlias, parquetSource } from './parquet.ts'
+
+export async function splitFiles(job: FileJob, { schema, files }: SplitRequest): Promise<ScratchFile[]> {
+  const { kafka, value } = writtenFields(schema)
+  const fields = [...kafka, ...value]
+  const timestamp = columnAlias(kafka.find(({ name }) => name === '_kafka_timestamp')!)
+  const inputs: string[] = []
+  for (const { body } of files) inputs.push(await job.download(body))
+  // DuckDB's own partitioned COPY keeps buffers for all days at once. In a sorted table, each day's rows lie together.
+  await job.connection.run(
+    `CREATE TABLE scattered AS SELECT *, ${timestamp}::TIMESTAMP::DATE - DATE '1970-01-01' AS day
+     FROM ${parquetSource(inputs, fields)} ORDER BY day`,
+  )
+  const written: ScratchFile[] = []
+  for (const [day, recordCount] of recordCountsOf(files)) {
+    const from = `scattered WHERE day ${day === null ? 'IS NULL' : `= ${day}`}`
+    written.push((await job.write(from, { fields, day, recordCount })).file)
+  }
+  return written
+}

@@ -1,0 +1,32 @@
+// Whether a conversion has so many days that its rows should wait for more before they are split into files.
+
+import type { ConvertRequest, ScatteredFile } from '../converter.ts'
+import type { ConversionPlan } from './conversion-plan.ts'
+
+/** What a row's columns take apart from its key and value. */
+const ROW_BYTES = 200
+
+export function scatteredRowsOf(
+  { days }: ConversionPlan,
+  { scatteredAbove = Infinity }: ConvertRequest,
+): Pick<ScatteredFile, 'recordCounts' | 'rowBytes'> | undefined {
+  if (days.length <= scatteredAbove) return undefined
+  const recordCounts = new Map<number | null, number>()
+  let rowBytes = 0
+  for (const { day, sets } of days) {
+    const rows = sets.flatMap((set) => set.rows)
+    recordCounts.set(day, rows.length)
+    for (const { record } of rows) {
+      rowBytes += ROW_BYTES + (record.key?.length ?? 0) + (record.value?.length ?? 0)
+      for (const { key, value } of record.headers) rowBytes += key.length + (value?.length ?? 0)
+    }
+  }
+  return { recordCounts, rowBytes }
+}
+
+export function recordCountsOf(files: readonly ScatteredFile[]): Map<number | null, number> {
+  const counts = new Map<number | null, number>()
+  for (const [day, count] of files.flatMap((file) => [...file.recordCounts]))
+    counts.set(day, (counts.get(day) ?? 0) + count)
+  return counts
+}

@@ -1,0 +1,222 @@
+// Applies a change to every data file of a table, some files per commit. Each commit is complete in itself, so a rewrite that is killed
+// leaves a valid table, and is finished by repeating it.
+//
+// A writer may merge a file between its rewrite and the commit. The rewrite of that file is then given up, and a further pass finds the
+// merged one. After a pass that has given up nothing, every row that the table had at its start has been seen.
+
+import { messageOfError } from '../../base/error-text.ts'
+import { Failure } from '../../base/failure.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import type { Converter, ErasedRow, RowChange } from '../convert/converter.ts'
+import { storedBody } from '../convert/stored-body.ts'
+import { ERASED_COMMIT_PROPERTY } from '../maintenance/erasure.ts'
+import { DataFileIndex, type IndexedFile } from '../maintenance/file-index.ts'
+import type { DataFile, DataFileRef } from '../table/data-file.ts'
+import { type IcebergSchema, isSameIcebergSchema } from '../table/schema.ts'
+import type { IcebergTable } from '../table/table.ts'
+import { isMissingObject } from '../table/warehouse.ts'
+import { uploadDataFiles } from '../writer/table/commit-draft.ts'
+import {
+  ledgerOf,
+  ledgerProperties,
+  OMITTED_FIELDS_MAX,
+  omittedFieldProperties,
+  omittedFieldsOf,
+} from '../writer/table-ledger.ts'
+import { storeErasedOffsets } from './erased-offsets.ts'
+import type { PartialChange, SharedTable } from './shared-table.ts'
+
+export interface RewriteOptions {
+  readonly converter: Pick<Converter, 'rewrite'>
+  readonly change: RowChange
+  readonly onProgress: (counts: RewriteCounts) => void
+  /** An override for tests and the simulation. */
+  readonly filesPerCommitMax?: number
+}
+
+export class RewriteCounts {
+  readFiles = 0
+  rewrittenFiles = 0
+  erasedRows = 0
+  /** How many fewer rows have a `_kafka_error`. */
+  repairedRows = 0
+  /** The keys of the erased rows, in hex. */
+  readonly erasedKeys = new Set<string>()
+}
+
+interface Replacement {
+  readonly input: DataFileRef
+  readonly outputs: readonly DataFile[]
+  readonly erased: readonly ErasedRow[]
+  readonly addedErrors: number
+}
+
+/** The replacements of one commit. */
+export interface RewriteBatch {
+  /** The schema of the version on which the batch began, and the one that its files need. */
+  readonly baseSchema: IcebergSchema
+  schema: IcebergSchema
+  readonly replacements: Replacement[]
+}
+
+const FILES_PER_COMMIT_MAX = 200
+const BYTES_PER_COMMIT_MAX = 256 * 1024 * 1024
+const ERASED_ROWS_PER_COMMIT_MAX = 1_000_000
+const PASSES_MAX = 50
+
+export class TableRewrite {
+  readonly counts = new RewriteCounts()
+  readonly #shared: SharedTable
+  readonly #options: RewriteOptions
+  readonly #index = new DataFileIndex(Infinity)
+  /** The files that need no change. */
+  readonly #done = new Set<string>()
+  readonly #omittedFields = new Set<string>()
+
+  constructor(shared: SharedTable, options: RewriteOptions) {
+    this.#shared = shared
+    this.#options = options
+  }
+
+  /** Returns a version whose offsets tell which rows the rewrite has covered. Throws like `SharedTable` and the converter. */
+  async run(): Promise<IcebergTable> {
+    let first: IcebergTable | undefined
+    for (let pass = 0; pass < PASSES_MAX; pass++) {
+      const { table, files } = await this.#current()
+      first ??= table
+      const pending = [...files.keys()].filter((name) => !this.#done.has(name))
+      for (const left = [...pending]; left.length > 0;) await this.#commit(await this.#rewriteSome(left))
+      if (!this.isComplete(pending)) continue
+      await this.#forgetOmittedFields(first)
+      return table
+    }
+    throw new Failure(
+      'the writer keeps merging the files that are being rewritten; stop it until the rewrite has finished',
+    )
+  }
+
+  isComplete(names: readonly string[]): boolean {
+    return names.every((name) => this.#done.has(name))
+  }
+
+  #current(): Promise<{ table: IcebergTable; files: ReadonlyMap<string, IndexedFile> }> {
+    return this.#shared.withCurrent(async (table) => ({ table, files: await this.#liveFilesOf(table) }))
+  }
+
+  async #liveFilesOf(table: IcebergTable): Promise<ReadonlyMap<string, IndexedFile>> {
+    const indexed = await this.#index.update(table)
+    return new Map(indexed.flatMap(({ smallFiles }) => smallFiles.map((file) => [file.name, file])))
+  }
+
+  /** Takes files from the end of `names`. */
+  async #rewriteSome(names: string[]): Promise<RewriteBatch> {
+    const { filesPerCommitMax = FILES_PER_COMMIT_MAX, onProgress } = this.#options
+    const { table, files } = await this.#current()
+    const batch: RewriteBatch = { baseSchema: table.schema, schema: table.schema, replacements: [] }
+    let [count, bytes, erased] = [0, 0, 0]
+    while (
+      names.length > 0 &&
+      count < filesPerCommitMax &&
+      bytes < BYTES_PER_COMMIT_MAX &&
+      erased < ERASED_ROWS_PER_COMMIT_MAX
+    ) {
+      this.#shared.options.signal.throwIfAborted()
+      const input = files.get(names.pop()!)
+      if (input === undefined) continue
+      try {
+        erased += await this.#rewriteFile(table, input, batch)
+      } catch (error) {
+        if (!isMissingObject(error) || (await this.#current()).files.has(input.name)) throw errorOfFile(error, input)
+      }
+      count += 1
+      bytes += input.bytes
+      this.counts.readFiles += 1
+      onProgress(this.counts)
+    }
+    return batch
+  }
+
+  /** Returns the number of erased rows. */
+  async #rewriteFile(table: IcebergTable, input: DataFileRef, batch: RewriteBatch): Promise<number> {
+    const { converter, change } = this.#options
+    const { store } = table.context.warehouse
+    const { name, bytes, day, recordCount } = input
+    const request = { schema: batch.schema, file: storedBody(store, name, bytes), day, recordCount, change }
+    const { schema, files, erased, addedErrors, omittedFields } = await converter.rewrite(request)
+    for (const path of omittedFields) if (this.#omittedFields.size < OMITTED_FIELDS_MAX) this.#omittedFields.add(path)
+    if (files === undefined) this.#done.add(name)
+    else batch.replacements.push({ input, outputs: await uploadDataFiles(table, store, files), erased, addedErrors })
+    batch.schema = schema
+    return erased.length
+  }
+
+  async #commit(batch: RewriteBatch): Promise<void> {
+    if (batch.replacements.length === 0) return
+    const erased = batch.replacements.flatMap((one) => one.erased)
+    if (erased.length > 0) await this.#shared.withCurrent((table) => storeErasedOffsets(table, erased))
+    let applied: readonly Replacement[] = []
+    const committed = await this.#shared.commit(async (table) => {
+      const live = await this.#liveFilesOf(table)
+      applied = this.#applicable(batch, table, live)
+      return applied.length === 0 ? undefined : changeOf(table, batch, applied, live)
+    })
+    if (committed === undefined) return
+    const { counts } = this
+    for (const { input, outputs, erased: rows, addedErrors } of applied) {
+      for (const { name } of [input, ...outputs]) this.#done.add(name)
+      for (const { key } of rows) counts.erasedKeys.add(key)
+      counts.rewrittenFiles += 1
+      counts.erasedRows += rows.length
+      if (rows.length === 0) counts.repairedRows -= addedErrors
+    }
+  }
+
+  /** If both the batch and somebody else have added columns, the same field ids mean different fields. */
+  #applicable(batch: RewriteBatch, table: IcebergTable, live: ReadonlyMap<string, unknown>): readonly Replacement[] {
+    if (batch.schema !== batch.baseSchema && !isSameIcebergSchema(table.schema, batch.baseSchema)) return []
+    return batch.replacements.filter(({ input }) => live.has(input.name))
+  }
+
+  /** Every row with an omitted field has its bytes, so a rewrite that decodes has seen which of those fields still lack a column. */
+  async #forgetOmittedFields(first: IcebergTable): Promise<void> {
+    const { change } = this.#options
+    if (change.kind !== 'decode' || change.mode === 'raw') return
+    const before = omittedFieldsOf(first.properties)
+    await this.#shared.commit(({ properties }) => {
+      const known = omittedFieldsOf(properties)
+      const next = omittedFieldProperties([...known.filter((path) => !before.includes(path)), ...this.#omittedFields])
+      const isSame = omittedFieldsOf(next).toSorted().join() === known.toSorted().join()
+      return Promise.resolve(isSame ? undefined : { properties: next })
+    })
+  }
+}
+
+function changeOf(
+  table: IcebergTable,
+  { schema, baseSchema }: RewriteBatch,
+  applied: readonly Replacement[],
+  live: ReadonlyMap<string, IndexedFile>,
+): PartialChange {
+  const ledger = ledgerOf(table.properties)
+  const undecodableRecords = applied.reduce((sum, { addedErrors }) => sum + addedErrors, ledger.undecodableRecords)
+  const addedFiles = applied.flatMap(({ outputs }) => outputs)
+  return {
+    operation: addedFiles.length === 0 ? 'delete' : 'overwrite',
+    addedFiles,
+    removedFiles: new Set(applied.map(({ input }) => input.name)),
+    rewrittenManifests: new Set(applied.map(({ input }) => live.get(input.name)!.manifestUrl)),
+    schema: schema === baseSchema ? table.schema : schema,
+    properties: {
+      ...ledgerProperties({ ...ledger, undecodableRecords: Math.max(0, undecodableRecords) }),
+      ...(applied.some(({ erased }) => erased.length > 0) && {
+        [ERASED_COMMIT_PROPERTY]: String(table.commitCount + 1),
+      }),
+    },
+  }
+}
+
+/** DuckDB's errors have no class, and name only the file's copy in the scratch directory. */
+function errorOfFile(error: unknown, { name }: DataFileRef): unknown {
+  const isOfFile = error instanceof ObjectStoreError || (error as Error).constructor === Error
+  return isOfFile ? new Failure(`cannot rewrite ${name}: ${messageOfError(error)}`, { cause: error }) : error
+}

@@ -1,0 +1,126 @@
+// What the Iceberg writer reports about a table that keeps running, and when it stops for the settings of the table's owner.
+// `cases.ts` runs this file.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Producer } from '../../../../src/client/producer/producer.ts'
+import { RestCatalogClient } from '../../../../src/iceberg/catalog/rest/rest-client.ts'
+import { FAKE_CATALOG_URL, FakeRestCatalog } from '../../../../src/iceberg/testing/fake-rest-catalog.ts'
+import { TestRegistry } from '../../../../src/iceberg/testing/test-records.ts'
+import { IcebergCluster } from '../../../../src/server/testing/iceberg-writers.ts'
+import { writeBatch } from '../../../../src/server/testing/linked.ts'
+
+const A = { topic: 'a', partition: 0 }
+const SHORT_HISTORY = { 'chronik.iceberg.snapshot.retention.ms': '1000' }
+
+async function warningsOf(lake: IcebergCluster, topic = 'a'): Promise<string[]> {
+  const { warnings } = (await lake.stateOf(topic)).report
+  return warnings.map(({ isNote, kind, message }) => `${isNote ? 'note' : 'warning'} ${kind}: ${message}`)
+}
+
+async function commit({ client, settle, nodes }: IcebergCluster, value: string): Promise<void> {
+  await settle(writeBatch(client, A, [value]))
+  await nodes.pass(1_500)
+}
+
+test('the status names diverted, renamed and omitted fields', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: { ...SHORT_HISTORY, 'chronik.iceberg.mode': 'schema' } })
+  const registry = new TestRegistry()
+  lake.startWriter(() => ({ registry }))
+  for (const type of ['integer', 'number']) {
+    const items = { type: 'array', items: { properties: { amount: { type } } } }
+    registry.add('JSON', { properties: { items, _file: { type: 'string' } } })
+    await commit(lake, '{"items":[{"amount":1,"extra":2}]}')
+  }
+  const expected = [
+    /^warning diverted-columns: .*: items\.amount \(long\) and items\.amount_v2 \(double\)$/,
+    /^note renamed-columns: .*"_file" is in _file_1$/,
+    /^note omitted-fields: .* "items\.extra"$/,
+  ]
+  const warnings = await warningsOf(lake)
+  assert.equal(warnings.length, expected.length)
+  for (const [i, pattern] of expected.entries()) assert.match(warnings[i]!, pattern)
+})
+
+test('the status says when the cap may shorten the snapshot retention, and when it has', async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a')
+  lake.startWriter(() => ({ maintenanceLimits: { snapshotsMax: 5 } }))
+  await commit(lake, 'first')
+  assert.match((await warningsOf(lake)).join(), /^note snapshot-cap: the table keeps at most 5 snapshots/)
+  for (let i = 0; i < 5; i++) await commit(lake, 'more')
+  assert.match((await warningsOf(lake)).join(), /^warning snapshot-cap/)
+})
+
+test('the status names a missed tombstone, but not superseded values, nor a log that was compacted before its table began', async () => {
+  const lake = await IcebergCluster.start({
+    config: { 'log.cleaner.backoff.ms': '500', 'log.retention.check.interval.ms': '500' },
+  })
+  const compacted = {
+    ...SHORT_HISTORY,
+    'cleanup.policy': 'compact',
+    'segment.ms': '1000',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  const create = (topic: string, deleteRetentionMs: number) =>
+    lake.create(topic, {
+      configs: { ...compacted, 'chronik.iceberg.hold.ms': '0', 'delete.retention.ms': `${deleteRetentionMs}` },
+    })
+  const topics = ['missed', 'kept', 'empty']
+  for (const topic of topics) await create(topic, topic === 'kept' ? 600_000 : 2_000)
+  const producer = new Producer(lake.client)
+  const send = async (to: readonly string[], key: string, value: Uint8Array | null): Promise<void> => {
+    for (const topic of to) await lake.settle(producer.send({ topic, key: Buffer.from(key), value }))
+    await lake.nodes.pass(1_500)
+  }
+  const first = lake.startWriter()
+  await send(['missed', 'kept'], 'leaves', Buffer.of(1))
+  await lake.nodes.pass(2_000)
+  await first.stop()
+  await send(topics, 'leaves', null)
+  for (let i = 0; i < 8; i++) await send(topics, 'stays', Buffer.of(i))
+  lake.startWriter()
+  await lake.nodes.pass(4_000)
+  const hasTombstone = async (topic: string) =>
+    (await lake.rowsOf(await lake.tableOf(topic))).some(({ value }) => value === null)
+  assert.deepEqual([await hasTombstone('missed'), await hasTombstone('kept')], [false, true])
+  assert.match((await warningsOf(lake, 'missed')).join(), /^warning missed-tombstones: .* of partition 0,/)
+  assert.deepEqual([await warningsOf(lake, 'kept'), await warningsOf(lake, 'empty')], [[], []])
+})
+
+test("a running writer follows the owner's retention and metrics, warns of tuning, and stops for another partition spec", async () => {
+  const lake = await IcebergCluster.start()
+  await lake.create('a', { configs: SHORT_HISTORY })
+  const catalog = new FakeRestCatalog()
+  const env = { clock: lake.client.env.clock, outgoingHttp: catalog }
+  const externalCatalog = {
+    url: FAKE_CATALOG_URL,
+    client: new RestCatalogClient({ env, url: FAKE_CATALOG_URL, properties: {} }),
+  }
+  lake.startWriter(() => ({ externalCatalog, limits: { retryMsMax: 500 } }))
+  await commit(lake, 'first')
+  const set = (updates: Record<string, string>) => catalog.apply({ action: 'set-properties', updates })
+  const main = { action: 'set-snapshot-ref', 'ref-name': 'main', type: 'branch' } as const
+  catalog.apply({ ...main, 'snapshot-id': catalog.metadata!['current-snapshot-id']!, 'min-snapshots-to-keep': 4 })
+  set({ 'write.parquet.compression-codec': 'gzip', 'write.metadata.metrics.default': 'counts' })
+  for (let i = 0; i < 6; i++) await commit(lake, 'more')
+  assert.equal(catalog.metadata!.snapshots!.length, 5)
+  const table = await lake.tableOf('a', externalCatalog)
+  const added = (await table.manifests()).find((manifest) => manifest.added_files_count > 0)!
+  assert.deepEqual((await table.manifestStore.readEntries(added))[0]!.data_file.lower_bounds, [])
+  assert.match((await warningsOf(lake)).join(), /^warning ignored-settings: .*compression-codec .* uses zstd$/)
+
+  set({ 'history.expire.max-snapshot-age-ms': '3600000' })
+  for (let i = 0; i < 2; i++) await commit(lake, 'kept')
+  assert.equal(catalog.metadata!.snapshots!.length, 7)
+
+  catalog.metadata = { ...catalog.metadata!, 'default-spec-id': 1 }
+  await commit(lake, 'waits')
+  const { report, offsets } = await lake.stateOf('a')
+  assert.deepEqual([report.problem?.kind, report.problem?.isStopped, offsets.get(0)], ['unsupported-setting', true, 9])
+  set({ 'chronik.ignored-settings': 'partition-spec, write.parquet.compression-codec' })
+  await lake.nodes.pass(2_000)
+  const resumed = await lake.stateOf('a')
+  assert.deepEqual([resumed.report.problem, resumed.report.warnings, resumed.offsets.get(0)], [null, [], 10])
+})
