@@ -82,7 +82,6 @@ test('range, enum and list are checked, and the message names them', () => {
 
 test('a value that Kafka accepts but Chronik does not support is rejected with a reason', () => {
   const refused: [string, string, RegExp][] = [
-    ['file.delete.delay.ms', '60001', /removed immediately/],
     ['unclean.leader.election.enable', 'true', /could lose acknowledged records/],
     ['compression.lz4.level', '12', /one lz4 level/],
     ['chronik.acks1', 'leader', /majority/],
@@ -93,7 +92,17 @@ test('a value that Kafka accepts but Chronik does not support is rejected with a
   const unclean: [string, string] = ['unclean.leader.election.enable', 'true']
   assert.equal(validateTopicConfigs([unclean], { honoured: false }), undefined)
   assert.match(validateBrokerConfigs([unclean]) ?? '', /could lose acknowledged records/)
-  assert.match(validateBrokerConfigs([['log.roll.jitter.hours', '1']]) ?? '', /no burst/)
+})
+
+test("configs that only tune Kafka's files are accepted", () => {
+  const ofTopic = {
+    'file.delete.delay.ms': '600000',
+    preallocate: 'true',
+    'segment.index.bytes': '1048576',
+    'segment.jitter.ms': '60000',
+  }
+  assert.equal(validateTopicConfigs(Object.entries(ofTopic)), undefined)
+  assert.equal(validateBrokerConfigs([['log.roll.jitter.hours', '1']]), undefined)
 })
 
 test('the JWKS URL must point to a secure source', () => {

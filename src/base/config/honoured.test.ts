@@ -15,6 +15,14 @@ const SOURCE = join(import.meta.dirname, '..', '..')
 /** These configs limit how much data may stay unflushed. Chronik fsyncs before it acknowledges, so no code needs to read them. */
 const ALWAYS_SATISFIED: ReadonlySet<string> = new Set(['flush.messages', 'flush.ms'])
 
+/** These configs tune how Kafka handles its files, and promise a client nothing. */
+const FILE_TUNING: ReadonlySet<string> = new Set([
+  'file.delete.delay.ms',
+  'preallocate',
+  'segment.index.bytes',
+  'segment.jitter.ms',
+])
+
 /** Returns the source text of the config module (`tables`) or of all other modules (`others`). */
 function sources(which: 'tables' | 'others'): string {
   const files = readdirSync(SOURCE, { recursive: true, encoding: 'utf8' })
@@ -49,7 +57,7 @@ test('every config that can be set is read by the node', () => {
   const isRead = (name: string) => others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through the group configs.
   const unread = (name: string) =>
-    !isRead(name) && !ALWAYS_SATISFIED.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
+    !isRead(name) && !ALWAYS_SATISFIED.has(name) && !FILE_TUNING.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
   const settable = [brokerConfigs, topicConfigs, groupConfigs]
     .flatMap((table) => Object.entries<AnyConfigDefinition>(table))
     .filter(([, definition]) => canBeSet(definition))

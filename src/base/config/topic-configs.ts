@@ -1,5 +1,5 @@
 // The topic configs: Kafka's names and defaults (org.apache.kafka.common.config.TopicConfig and ServerTopicConfigSynonyms), and
-// Chronik's own under `chronik.`. A value that would have no effect is rejected with the reason.
+// Chronik's own under `chronik.`. A value whose guarantee would not hold is rejected with the reason.
 
 import {
   booleanConfig,
@@ -83,7 +83,6 @@ export const topicConfigs = {
     documentation:
       'The maximum time before the file of a deleted segment is removed. Chronik removes the segment file as soon as the ' +
       'deletion is durable.',
-    refuse: (delayMs) => (delayMs <= 60_000 ? undefined : 'files of deleted segments are removed immediately'),
   }),
   // `flush.messages` and `flush.ms` accept any value, because Chronik fsyncs every record before acknowledging it.
   'flush.messages': longConfig({
@@ -188,8 +187,7 @@ export const topicConfigs = {
   preallocate: booleanConfig({
     default: false,
     synonyms: ['log.preallocate'],
-    documentation: 'Whether the file of a new segment is preallocated.',
-    refuse: rejectNonDefault(false, 'only the journal is preallocated, not segments'),
+    documentation: 'Accepted without effect: Chronik preallocates its journal, and no segments.',
   }),
   'remote.copy.lag.bytes': longConfig({
     default: -1,
@@ -249,15 +247,13 @@ export const topicConfigs = {
     default: 10_485_760,
     min: 4,
     synonyms: ['log.index.size.max.bytes'],
-    documentation: "The maximum size of a segment's index.",
-    refuse: rejectNonDefault(10_485_760, 'indexes grow with their segment and have no separate limit'),
+    documentation: 'Accepted without effect: an index grows with its segment, and never causes a roll.',
   }),
   'segment.jitter.ms': longConfig({
     default: 0,
     min: 0,
     synonyms: ['log.roll.jitter.ms', { name: 'log.roll.jitter.hours', scale: HOURS }],
-    documentation: 'The maximum random time subtracted from segment.ms, so that segments do not all roll at once.',
-    refuse: rejectNonDefault(0, 'rolling a segment causes no burst of work, so jitter is not needed'),
+    documentation: 'Accepted without effect: rolling a segment causes no burst of work, so it needs no jitter.',
   }),
   'segment.ms': longConfig({
     default: 7 * DAY_MS,

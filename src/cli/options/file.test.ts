@@ -175,6 +175,10 @@ ssl.protocol=TLSv1.3
 
   test('is recognized under another file name', async () => {
     assert.equal(optionsOf(await read('kafka.conf', KAFKAS)).nodeId, 1)
+    for (const name of ['server.PROPERTIES', 'server.properties.prod', 'server.properties-old']) {
+      assert.equal(optionsOf(await read(name, 'broker.rack=a')).rack, 'a', name)
+    }
+    assert.equal(optionsOf(await read('server.properties.toml', 'broker.rack="a"')).rack, 'a')
   })
 
   test('is read as Latin-1, as Java writes it', async () => {

@@ -19,12 +19,15 @@ export async function readConfigFile(path: string, disk: Disk): Promise<ConfigFi
   const { textOfFile, tryDecodeTextFile } = await import('../text-encoding.ts')
   const bytes = await readConfigFileBytes(path, disk)
   const text = tryDecodeTextFile(bytes)
-  if (name.endsWith('.properties') || isServerProperties(text ?? '')) {
+  if (hasPropertiesName(name) || isServerProperties(text ?? '')) {
     // A file that is not valid UTF-8 is read as Latin-1, as Java reads all properties files.
     return { name, ...propertiesIn(path, name, text ?? new TextDecoder('latin1').decode(bytes)) }
   }
   return { name, content: await parseTomlFile(path, textOfFile(bytes, path)), notes: [] }
 }
+
+/** Also true for `server.PROPERTIES` and `server.properties.prod`. */
+const hasPropertiesName = (name: string): boolean => /\.properties(?![a-z])/i.test(name) && !/\.toml$/i.test(name)
 
 /** Detects a server.properties under any file name: these lines have unquoted values, which are not valid TOML. */
 function isServerProperties(text: string): boolean {
