@@ -1,13 +1,16 @@
 # The image of a node. In a checkout: docker build -f ops/image/Dockerfile -t chronik .
 # "In a container" in docs/operations/production.md says how to run it.
+# With --target development, the image that replaces Kafka in a compose file: docs/getting-started/compose.md.
 
 # It brings npm for the build, and the C library for the image.
 ARG BASE=docker.io/library/node:24-trixie-slim
+# The system of the development image.
+ARG DEBIAN=docker.io/library/debian:trixie-slim
 
 # This stage has the platform that the image is for. Nothing runs in it, so a build for another processor needs no emulator.
 FROM ${BASE} AS system
 
-FROM --platform=${BUILDPLATFORM} ${BASE} AS build
+FROM --platform=${BUILDPLATFORM} ${BASE} AS compiled
 WORKDIR /build
 # The packages are installed before the sources come, so that a change of those keeps them. There is nothing to prepare yet;
 # the second COPY brings that script back.
@@ -15,6 +18,28 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm pkg delete scripts.prepare && npm ci
 COPY . .
 RUN node tools/run.mjs build
+
+FROM compiled AS development-build
+ARG TARGETARCH
+RUN --mount=type=bind,from=system,target=/system node tools/image.mjs ${TARGETARCH} /system /image true && node tools/development-image.mjs /image
+
+FROM ${DEBIAN} AS development
+# What health checks and start scripts call. As in Confluent's image, sh is bash: scripts use /dev/tcp, and variables have hyphens.
+RUN apt-get update && apt-get install --yes --no-install-recommends curl libstdc++6 net-tools netcat-openbsd procps \
+    && rm -rf /var/lib/apt/lists/* && ln -sf bash /usr/bin/sh
+COPY --from=development-build /image/development /
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+    KAFKA_HOME=/opt/kafka \
+    CHRONIK_KAFKA_ENV=true \
+    CHRONIK_HTTP=0.0.0.0:6092 \
+    CHRONIK_SQL_ENABLE=true
+# It runs as root, because the volumes and secrets of compose files belong to the different users of Kafka's images.
+# Its working directory is the root, because health checks call ./opt/kafka/bin/….
+VOLUME /var/lib/chronik
+EXPOSE 9092 6092
+CMD ["/etc/kafka/docker/run"]
+
+FROM compiled AS build
 ARG TARGETARCH
 # With true, the image can run SQL queries and the Iceberg writer: it gets DuckDB (100 MB) and a shell.
 ARG SQL=false

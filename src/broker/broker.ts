@@ -16,6 +16,7 @@ import type { NodeHealthView } from '../health/verdict.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import type { ReplicatedLogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import type { PlainLogin } from '../security/sasl/plain.ts'
 import { protocolUsesSasl, type SecurityProtocol } from '../security/security-protocol.ts'
 import { nodePrincipal } from '../security/principal.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
@@ -56,6 +57,8 @@ export interface ListenerBinding {
   readonly securityProtocol: SecurityProtocol
   /** Absent: the listener has no TLS. */
   readonly encryption?: ListenerEncryption | undefined
+  /** Absent: SASL/PLAIN accepts the users of the cluster. */
+  readonly plainUsers?: readonly PlainLogin[] | undefined
   /** Port 0 picks a free port. */
   readonly bind: NetAddress
 }
@@ -178,9 +181,9 @@ export class Broker {
       passwords: this.passwords,
       tokenSecrets: this.#services.tokenSecrets,
     }
-    this.#listeners = options.listeners.map(({ name, bind, securityProtocol, encryption }) => {
+    this.#listeners = options.listeners.map(({ name, bind, securityProtocol, encryption, plainUsers }) => {
       const asked = protocolUsesSasl(securityProtocol)
-        ? { beginLogin: createLoginFactory({ ...logins, ...this.#logins.add(name) }, dispatcher) }
+        ? { beginLogin: createLoginFactory({ ...logins, ...this.#logins.add(name), plainUsers }, dispatcher) }
         : {}
       const own = { name, bind, encryption, ...this.#throttling.forClients }
       return new ClientListener({ ...shared, ...asked, ...own })

@@ -56,6 +56,7 @@ import { openObjectStorage } from './open-object-storage.ts'
 import { whenIcebergWriterNeeded } from './iceberg-demand.ts'
 import { fitToFileLimit } from './file-limits.ts'
 import { makeFirstUser } from './first-user.ts'
+import { createInitialTopics } from './initial-topics.ts'
 import { withDnsWaitOnListen } from './host-name-wait.ts'
 import { planNodeMemory } from './node-memory.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
@@ -358,7 +359,8 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Cle
     options,
     unlessRemoved: replication.unlessRemoved,
   })
-  await makeFirstUser({ env, controller, closing, listeners: bound }, options.firstUser)
+  await makeFirstUser({ env, controller, closing }, options)
+  await createInitialTopics(env, controller, options.initialTopics)
   dropOrphanedReplicas({ env, store, host, controller })
   const suspects = SuspectReplicaMonitor.watch({ env, store, controller, log, broker, node, nodeId })
   closing.add('suspects', () => suspects.close())
@@ -433,9 +435,10 @@ function newBroker(
 ): Broker {
   return new Broker({
     ...parts,
-    listeners: listeners.map(({ name, host, port, securityProtocol = 'PLAINTEXT' }) => ({
+    listeners: listeners.map(({ name, host, port, securityProtocol = 'PLAINTEXT', plainUsers }) => ({
       name,
       securityProtocol,
+      plainUsers,
       encryption: certificates.find(({ listener }) => listener === name),
       bind: { host, port },
     })),

@@ -14,8 +14,8 @@ import {
 } from '../security/sasl/scram-credential.ts'
 import { protocolUsesSasl } from '../security/security-protocol.ts'
 import type { CleanupStack } from './cleanup-stack.ts'
-import type { ChronikOptions } from './options.ts'
-import { type NodeListener, retryControllerCommand } from './registration.ts'
+import type { ChronikOptions, InitialUser } from './options.ts'
+import { retryControllerCommand } from './registration.ts'
 
 const CONFIGURED: AuditActor = {
   principal: { type: 'Config', name: 'first.user.file' },
@@ -28,25 +28,28 @@ interface Parts {
   readonly env: Env
   readonly controller: MetadataView
   readonly closing: CleanupStack
-  readonly listeners: readonly NodeListener[]
 }
 
 /**
- * Creates the first user unless the cluster has ever had one. If the feature level does not support users yet, returns immediately
- * and creates the user after the upgrade.
+ * Creates the first user and the other initial users, unless the cluster has ever had a user. If the feature level does not support
+ * users yet, returns immediately and creates them after the upgrade.
  */
 export async function makeFirstUser(
-  { env, controller, closing, listeners }: Parts,
-  user: ChronikOptions['firstUser'],
+  { env, controller, closing }: Parts,
+  { firstUser, initialUsers = [], listeners = [] }: ChronikOptions,
 ): Promise<void> {
+  const users = firstUser === undefined ? initialUsers : [firstUser, ...initialUsers]
+  const [user] = users
   if (hasHadUsers(controller.image)) {
-    if (user !== undefined && controller.image.users.size === 0) {
+    if (firstUser !== undefined && controller.image.users.size === 0) {
       env.log.info('first.user.file is ignored: the first user is created only once, and it has since been deleted')
     }
     return
   }
   if (user === undefined) {
-    const closed = listeners.filter(({ securityProtocol }) => protocolUsesSasl(securityProtocol))
+    const closed = listeners.filter(
+      ({ securityProtocol, plainUsers }) => protocolUsesSasl(securityProtocol) && plainUsers === undefined,
+    )
     if (closed.length > 0) {
       env.log.warn(
         'nobody can authenticate with a password: the cluster has no user yet, and first.user.file is not set',
@@ -56,12 +59,17 @@ export async function makeFirstUser(
     return
   }
   const make = async (): Promise<void> => {
-    const changes = changesFor(user, env)
+    // Of two passwords for one user and mechanism, the first is used.
+    const changes = users
+      .flatMap((one) => changesFor(one, env))
+      .filter(
+        (one, i, all) => all.findIndex((other) => other.user === one.user && other.mechanism === one.mechanism) === i,
+      )
     await retryControllerCommand('to create the first user', env, async () => {
       // Check here too, because a 0.2.0 controller checks only that no user exists now, not that none ever did.
       if (hasHadUsers(controller.image)) return COMMAND_OK
-      const [result] = await controller.alterUsers(changes, { firstOnly: true })
-      return result ?? COMMAND_OK
+      const results = await controller.alterUsers(changes, { firstOnly: true })
+      return results.find(({ errorCode }) => errorCode !== COMMAND_OK.errorCode) ?? COMMAND_OK
     })
     // All nodes race to create the user. Only the winner, recognized by its random salt, writes the audit record.
     const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(encodeCredentialText)
@@ -70,7 +78,7 @@ export async function makeFirstUser(
       action: 'user.upsert',
       message: 'first user created',
       outcome: 'done',
-      list: { name: 'users', items: [user.name] },
+      list: { name: 'users', items: [...new Set(users.map(({ name }) => name))] },
     })
   }
   if (activeFeatureLevelOf(controller.image) >= FeatureLevel.USERS) return make()
@@ -86,13 +94,13 @@ export async function makeFirstUser(
   closing.add('first user', stop)
 }
 
-function changesFor(
-  { name, password }: NonNullable<ChronikOptions['firstUser']>,
-  { random }: Env,
-): readonly ScramCredentialChange[] {
-  return saltPasswordForAllMechanisms(password, (bytes) => random.bytes(bytes)).map((salted) => ({
-    user: name,
-    mechanism: SCRAM_MECHANISMS[salted.mechanism].number,
-    credential: encodeCredentialText(deriveScramCredential(salted.mechanism, salted.saltedPassword, salted)),
-  }))
+function changesFor({ name, password, mechanism }: InitialUser, { random }: Env): readonly ScramCredentialChange[] {
+  const all = saltPasswordForAllMechanisms(password, (bytes) => random.bytes(bytes))
+  return all
+    .filter((salted) => salted.mechanism === (mechanism ?? salted.mechanism))
+    .map((salted) => ({
+      user: name,
+      mechanism: SCRAM_MECHANISMS[salted.mechanism].number,
+      credential: encodeCredentialText(deriveScramCredential(salted.mechanism, salted.saltedPassword, salted)),
+    }))
 }

@@ -9,11 +9,13 @@ import type { Env } from '../env/env.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { GroupObserver } from '../replication/observer.ts'
 import type { Authorizer } from '../security/authorizer.ts'
+import type { PlainLogin } from '../security/sasl/plain.ts'
+import type { ScramMechanism } from '../security/sasl/scram-credential.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { StoreOptions } from '../storage/options.ts'
 import type { TieringOverrides } from '../tiering/tier-intervals.ts'
 import { type ClusterOptions, clusterOptionsProblem } from './cluster-options.ts'
-import { securityConfigProblem } from './security-problems.ts'
+import { securityConfigProblems } from './security-problems.ts'
 import type { ShardContext } from './shard.ts'
 
 export interface ListenerOptions {
@@ -27,6 +29,24 @@ export interface ListenerOptions {
   /** The address that is advertised to clients. Defaults to the bound address. */
   readonly advertisedHost?: string
   readonly advertisedPort?: number
+  /** If given, SASL/PLAIN on this listener accepts exactly these users, like the `user_…` options of Kafka's PlainLoginModule. */
+  readonly plainUsers?: readonly PlainLogin[]
+}
+
+export interface InitialUser {
+  readonly name: string
+  readonly password: string
+  /** Defaults to all SCRAM mechanisms. */
+  readonly mechanism?: ScramMechanism
+}
+
+export interface InitialTopic {
+  readonly name: string
+  /** -1 means `num.partitions`. */
+  readonly partitions: number
+  /** -1 means `default.replication.factor`. */
+  readonly replicationFactor: number
+  readonly configs: Readonly<Record<string, string>>
 }
 
 export interface ChronikOptions {
@@ -59,6 +79,10 @@ export interface ChronikOptions {
    * authentication.
    */
   readonly firstUser?: { readonly name: string; readonly password: string }
+  /** Further users that are created together with `firstUser`, and likewise only in a cluster that has never had a user. */
+  readonly initialUsers?: readonly InitialUser[]
+  /** Topics that the node creates before it serves, unless they exist. */
+  readonly initialTopics?: readonly InitialTopic[]
   /** The absolute path of a directory of `chronik chaos` reports, which `/api/v1/chaos` serves. None by default. */
   readonly chaosReportsDir?: string
   /** Broker configs by Kafka's names, as text: `{ 'num.partitions': '4' }`. */
@@ -129,7 +153,9 @@ export function checkOptions({
   }
   const texts = new Map(Object.entries(config))
   const refused =
-    validateBrokerConfigs(texts) ?? securityConfigProblem(listeners, texts) ?? clusterEncryptionProblem(cluster, texts)
+    validateBrokerConfigs(texts) ??
+    securityConfigProblems(listeners, texts)[0] ??
+    clusterEncryptionProblem(cluster, texts)
   if (refused !== undefined) throw new OptionsError(refused)
   return texts
 }

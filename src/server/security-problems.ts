@@ -25,19 +25,23 @@ const PATHS = [...TLS_FILE_CONFIGS, JWKS_ACCESS_CONFIGS.tokenFile, JWKS_ACCESS_C
 /** True if the config's value is a file path. Also matches the per-listener forms of the config name. */
 export const isSecurityFilePathConfig = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
-/** Returns what is wrong and how to fix it, or undefined if the configs are valid. */
-export function securityConfigProblem(listeners: readonly Listener[], texts: RawConfigValues): string | undefined {
+/** Returns each thing that is wrong, and how to fix it. */
+export function securityConfigProblems(listeners: readonly Listener[], texts: RawConfigValues): string[] {
   const open = listeners.find(
     ({ name, securityProtocol }) => securityProtocol === undefined && listenerNameImpliesSecurity(name),
   )
   if (open !== undefined) {
-    return `listener ${open.name}: set its securityProtocol; without one it would accept unauthenticated PLAINTEXT connections`
+    return [
+      `listener ${open.name}: set its securityProtocol; without one it would accept unauthenticated PLAINTEXT connections`,
+    ]
   }
-  for (const [config, text] of texts) {
+  const ofConfigs = [...texts].map(([config, text]) => {
     const problem = perListenerProblem(listeners, config, text.trim()) ?? pathProblem(config, text)
-    if (problem !== undefined) return `config ${config}: ${problem}`
-  }
-  return clientAuthProblem(listeners, texts) ?? authorizerProblem(texts)
+    return problem && `config ${config}: ${problem}`
+  })
+  return [...ofConfigs, clientAuthProblem(listeners, texts), authorizerProblem(texts)].filter(
+    (one) => one !== undefined,
+  )
 }
 
 function pathProblem(config: string, text: string): string | undefined {

@@ -30,8 +30,7 @@ export async function buildBaseImage(): Promise<string> {
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
   const tag = hash.update(process.version).digest('hex').slice(0, 12)
   const name = `localhost/base:${tag}`
-  const images = await buildah('images', '--format', '{{.Name}}:{{.Tag}}')
-  if (images.split('\n').includes(name)) return name
+  if (await hasImage(name)) return name
   const directory = path.join(cacheDirectory, 'base')
   await unpackDebianRoot(directory)
   const local = path.join(directory, 'usr', 'local')
@@ -51,6 +50,25 @@ export async function buildBaseImage(): Promise<string> {
   })
   rmSync(directory, { recursive: true })
   return name
+}
+
+/** Builds the equivalent of Debian's own image if needed, and returns its name for the build argument DEBIAN. */
+export async function buildDebianImage(): Promise<string> {
+  const name = `localhost/debian:${RELEASE}`
+  if (await hasImage(name)) return name
+  const directory = path.join(cacheDirectory, 'debian')
+  rmSync(directory, { recursive: true, force: true })
+  await runOrThrow('mmdebstrap', ['--variant=minbase', RELEASE, directory], { timeoutMs: 600_000 })
+  await inContainer('scratch', async (container) => {
+    await buildah('copy', container, directory, '/')
+    await buildah('commit', container, name)
+  })
+  rmSync(directory, { recursive: true })
+  return name
+}
+
+async function hasImage(name: string): Promise<boolean> {
+  return (await buildah('images', '--format', '{{.Name}}:{{.Tag}}')).split('\n').includes(name)
 }
 
 /** Unpacks a minimal Debian for this or another CPU architecture, without running any of its programs. */

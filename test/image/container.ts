@@ -2,6 +2,7 @@
 // network. It needs the namespaces that run.ts creates.
 
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
 import path from 'node:path'
 import { Program, signalProcess } from '../../harness/program.ts'
 import { run, type FinishedProcess } from '../../src/chaos/processes/process.ts'
@@ -13,8 +14,9 @@ import type { ImageRoot } from './root.ts'
  */
 const PREPARE = `
 set -eu
-directory=$1 image=$2 number=$3 temporary=$4
-shift 4
+directory=$1 image=$2 number=$3 temporary=$4 writable=$5 name=$6
+shift 6
+echo "$name" > /proc/sys/kernel/hostname
 outside=/proc/1/ns/net link=veth$number
 ip link set lo up
 ip link add eth0 type veth peer name "$link" netns "$outside"
@@ -30,18 +32,22 @@ mkdir -p "$root/proc" "$root/dev"
 mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev"
 while [ "$1" != -- ]; do
-  if [ -d "$1" ]; then mkdir -p "$root$2"; else touch "$root$2"; fi
+  if [ -d "$1" ]; then mkdir -p "$root$2"; else mkdir -p "$root\${2%/*}" && touch "$root$2"; fi
   mount --bind "$1" "$root$2"
   shift 2
 done
 shift
-mount -o remount,ro "$root"
+[ -n "$writable" ] || mount -o remount,ro "$root"
 [ -z "$temporary" ] || mount -t tmpfs -o mode=1777 tmpfs "$root/tmp"
 exec env -i "$@"`
 
 export interface ContainerOptions {
   /** The host name by which other containers reach this one. */
   readonly name?: string
+  /** The container's own host name. Default: one that the engine makes up, as Docker does. */
+  readonly hostName?: string
+  /** Whether the root file system is writable, as it is without `--read-only`. */
+  readonly writable?: boolean
   readonly environment?: Readonly<Record<string, string>>
   /** Host directories, keyed by their mount path in the container. */
   readonly volumes?: Readonly<Record<string, string>>
@@ -59,15 +65,21 @@ export interface ContainerOptions {
 export class ContainerEngine {
   readonly #image: ImageRoot
   readonly #directory: string
-  readonly #hosts: string
+  /** The /etc/hosts of all containers. */
+  readonly hostsFile: string
   #last = 1
 
   /** `directory` holds the engine's own state. */
   constructor(image: ImageRoot, directory: string) {
     this.#image = image
     this.#directory = directory
-    this.#hosts = path.join(directory, 'hosts')
-    writeFileSync(this.#hosts, '127.0.0.1 localhost\n')
+    this.hostsFile = path.join(directory, 'hosts')
+    this.forgetNames()
+  }
+
+  /** Frees the names of all containers for new ones. */
+  forgetNames(): void {
+    writeFileSync(this.hostsFile, '127.0.0.1 localhost\n')
   }
 
   /** Starts a container, like `docker run --read-only`. */
@@ -75,12 +87,13 @@ export class ContainerEngine {
     const { directory, config } = options.image ?? this.#image
     const number = ++this.#last
     const address = `10.88.0.${number}`
-    if (options.name !== undefined) appendFileSync(this.#hosts, `${address} ${options.name}\n`)
+    const { name = '', hostName = `container-${number}` } = options
+    appendFileSync(this.hostsFile, `${address} ${hostName} ${name}\n`)
     const own = path.join(this.#directory, `container-${number}`)
     mkdirSync(own)
-    const [uid, gid] = (options.user ?? config.user).split(':')
+    const [uid, gid] = (options.user ?? (config.user || '0:0')).split(':')
     const environment = { ...config.environment, ...options.environment }
-    const mounts = { ...options.volumes, '/etc/hosts': this.#hosts }
+    const mounts = { ...options.volumes, '/etc/hosts': this.hostsFile }
     const namespaces = ['--net', '--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child']
     const program = new Program('unshare', [
       ...namespaces,
@@ -92,6 +105,8 @@ export class ContainerEngine {
       directory,
       `${number}`,
       options.temporary === true ? 'yes' : '',
+      options.writable === true ? 'yes' : '',
+      hostName,
       ...Object.entries(mounts).flatMap(([inside, outside]) => [outside, inside]),
       '--',
       ...Object.entries(environment).map(([name, value]) => `${name}=${value}`),
@@ -147,6 +162,21 @@ export class Container {
     const found = readdirSync('/proc').find((name) => parentOf(name) === this.program.pid)
     return found === undefined ? undefined : Number(found)
   }
+}
+
+/** Forwards a host port to the container, like `docker run -p`. */
+export async function publish(
+  published: number,
+  to: { readonly address: string; readonly port: number },
+): Promise<AsyncDisposable> {
+  const server = createServer((socket) => {
+    const inner = connect(to.port, to.address)
+    socket.pipe(inner).pipe(socket)
+    socket.on('error', () => inner.destroy())
+    inner.on('error', () => socket.destroy())
+  })
+  await new Promise<void>((resolve) => server.listen(published, '127.0.0.1', resolve))
+  return { [Symbol.asyncDispose]: async () => void server.close() }
 }
 
 /** Returns the parent pid of a /proc entry, or undefined if the entry is not a process or has exited. */

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createCacheEntryIfMissing } from '../../harness/install/cache.ts'
 import { runOrThrow } from '../../src/chaos/processes/process.ts'
-import { buildBaseImage } from './base.ts'
+import { buildBaseImage, buildDebianImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 import { repositoryRoot, dockerfile, buildInputHash, pruneCachedRoots } from './source.ts'
 
@@ -25,13 +25,16 @@ export interface ImageRoot {
   readonly config: ImageConfig
 }
 
-/** Builds the image of this checkout, unless it was built from exactly these files. `sql` is the build argument SQL. */
-export async function buildImageRoot({ sql = false } = {}): Promise<ImageRoot> {
+/** Builds the image of this checkout, unless it was built from exactly these files. The options choose a variant. */
+export async function buildImageRoot({ sql = false, development = false } = {}): Promise<ImageRoot> {
   const name = `root-${buildInputHash()}`
-  const directory = path.join(cacheDirectory, sql ? `${name}-sql` : name)
+  const directory = path.join(cacheDirectory, `${name}${sql ? '-sql' : ''}${development ? '-development' : ''}`)
   const description = `${directory}.json`
   if (!existsSync(description)) {
-    const image = await buildImage(sql)
+    const image = await buildImage([
+      ...(sql ? ['--build-arg', 'SQL=true'] : []),
+      ...(development ? ['--target', 'development', '--build-arg', `DEBIAN=${await buildDebianImage()}`] : []),
+    ])
     const config = configOf(await buildah('inspect', '--type', 'image', image))
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
@@ -45,7 +48,7 @@ export async function buildImageRoot({ sql = false } = {}): Promise<ImageRoot> {
   return { directory, config: JSON.parse(readFileSync(description, 'utf8')) as ImageConfig }
 }
 
-async function buildImage(sql: boolean): Promise<string> {
+async function buildImage(variant: readonly string[]): Promise<string> {
   const base = await buildBaseImage()
   const image = 'localhost/chronik'
   await buildah(
@@ -54,7 +57,7 @@ async function buildImage(sql: boolean): Promise<string> {
     'chroot',
     '--build-arg',
     `BASE=${base}`,
-    ...(sql ? ['--build-arg', 'SQL=true'] : []),
+    ...variant,
     '--file',
     path.join(repositoryRoot, dockerfile),
     '--tag',

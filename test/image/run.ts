@@ -1,5 +1,6 @@
 // `npm run image`: builds the container image from its Dockerfile and tests it, without a container engine. Needs Linux, root and
-// Debian's packages; otherwise it prints the reason and exits with 77.
+// Debian's packages; otherwise it prints the reason and exits with 77. With `--development [PATTERN]`, it tests the development
+// image instead, or those of its tests whose names match.
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
@@ -21,17 +22,29 @@ ip link set containers up
 "$@"
 exit $?`
 
+const [option, pattern] = process.argv.slice(2)
+const isDevelopment = option === '--development'
+if (option !== undefined && !isDevelopment) {
+  console.error('usage: npm run image [-- --development [PATTERN]]')
+  process.exit(option === '--help' ? 0 : 2)
+}
 const why =
   whyNoNamespaces() ??
   (await tryInstall('networks')) ??
   (await installImageTools()) ??
-  (await installQemu()) ??
-  (await installDockerCompose())
+  (isDevelopment ? await tryInstall('java') : ((await installQemu()) ?? (await installDockerCompose())))
 if (why !== undefined) process.exit(reportNotRunnable(why))
-await buildImageRoot()
-await buildImageRoot({ sql: true })
-await buildEmulatedRoot()
-const tests = [process.execPath, path.join(import.meta.dirname, 'tests.ts')]
+if (isDevelopment) await buildImageRoot({ development: true })
+else {
+  await buildImageRoot()
+  await buildImageRoot({ sql: true })
+  await buildEmulatedRoot()
+}
+const tests = [
+  process.execPath,
+  ...(pattern === undefined ? [] : [`--test-name-pattern=${pattern}`]),
+  path.join(import.meta.dirname, isDevelopment ? 'development/tests.ts' : 'tests.ts'),
+]
 const world = spawn('unshare', [...WORLD, '/bin/sh', '-c', FIRST, 'world', ...tests], { stdio: 'inherit' })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => world.kill('SIGKILL'))
 world.on('exit', (code) => (process.exitCode = code ?? 1))

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, describe, test } from 'node:test'
@@ -11,7 +10,7 @@ import { Program, killAll } from '../../harness/program.ts'
 import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { callHttp } from '../../src/env/node/http/http-client.ts'
-import { type Container, ContainerEngine } from './container.ts'
+import { type Container, ContainerEngine, publish } from './container.ts'
 import { composeServices, type Service } from './compose.ts'
 import { buildEmulatedRoot } from './emulated.ts'
 import { buildImageRoot } from './root.ts'
@@ -47,21 +46,6 @@ function sizeOf(file: string): number {
   const stat = lstatSync(file)
   if (!stat.isDirectory()) return stat.size
   return readdirSync(file).reduce((sum, name) => sum + sizeOf(path.join(file, name)), 0)
-}
-
-/** Forwards a host port to the container, like `docker run -p`. */
-async function publish(
-  published: number,
-  to: { readonly address: string; readonly port: number },
-): Promise<AsyncDisposable> {
-  const server = createServer((socket) => {
-    const inner = connect(to.port, to.address)
-    socket.pipe(inner).pipe(socket)
-    socket.on('error', () => inner.destroy())
-    inner.on('error', () => socket.destroy())
-  })
-  await new Promise<void>((resolve) => server.listen(published, '127.0.0.1', resolve))
-  return { [Symbol.asyncDispose]: async () => void server.close() }
 }
 
 function client(...brokers: string[]): kafkajs.Kafka {

@@ -35,6 +35,7 @@ export async function bundle(outDir) {
   const options = {
     entryPoints: [
       { in: LAUNCHER, out: 'cli/main' },
+      { in: 'src/cli/kafka-tools/main.ts', out: 'cli/kafka-tools' },
       { in: SERVER, out: 'server/chronik' },
       { in: `${CLIENTS}/chronik.ts`, out: 'load/chronik' },
       { in: `${CLIENTS}/kcat.ts`, out: 'load/kcat' },

@@ -31,8 +31,9 @@ export const shippingParts = (): Part[] => [
   },
   {
     name: 'image',
-    what: 'the container image builds and runs (Debian, root)',
-    ...whole(60, task('image')),
+    what: 'the container image builds and runs; in the soak, the development image runs public compose files (Debian, root)',
+    gate: [slot(60, task('image'))],
+    soak: [task('image'), task('image', '--development')],
     sample: [],
   },
   {

@@ -38,7 +38,7 @@ import { sharePartitionConfigs } from './share-partition-configs.ts'
 import { sqlConfigs } from './sql-configs.ts'
 
 const MIB = 1024 * 1024
-const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
+export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 const AUTO_OR_POSITIVE = (value: number): string | undefined =>
   value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined
 

@@ -1,4 +1,4 @@
-// Parses `sasl.jaas.config`: one login module with its options, `class required username="…" password="…";`.
+// Parses JAAS files and `sasl.jaas.config`, which is one login module with its options: `class required username="…" password="…";`.
 
 export interface JaasEntry {
   readonly module: string
@@ -17,4 +17,28 @@ export function parseJaas(text: string): JaasEntry | undefined {
     options.set(name, (double ?? single)?.replaceAll(/\\([^])/g, '$1') ?? word)
   }
   return list.slice(at).trim() === '' ? { module, options } : undefined
+}
+
+/** A quoted string, a comment, a delimiter, or other text of a JAAS file. */
+const JAAS_TOKEN = /"(?:[^"\\]|\\[^])*"|'(?:[^'\\]|\\[^])*'|\/\/.*|\/\*[^]*?\*\/|[{};]|[^"'{};/]+|[^]/g
+
+/** Splits a JAAS file into its sections, each with the texts of its login modules. Returns undefined if the file is malformed. */
+export function parseJaasFile(text: string): ReadonlyMap<string, readonly string[]> | undefined {
+  const sections = new Map<string, string[]>()
+  let entries: string[] | undefined
+  let pending = ''
+  for (const token of text.match(JAAS_TOKEN) ?? []) {
+    if (/^\/[/*]/.test(token)) continue
+    if (!/^[{};]$/.test(token)) {
+      pending += token
+      continue
+    }
+    const before = pending.trim()
+    pending = ''
+    if (token === '{' && entries === undefined) sections.set(before, (entries = []))
+    else if (token === '}' && entries !== undefined && before === '') entries = undefined
+    else if (token === ';' && entries !== undefined) entries.push(`${before};`)
+    else if (token !== ';' || before !== '') return undefined
+  }
+  return entries === undefined && pending.trim() === '' ? sections : undefined
 }

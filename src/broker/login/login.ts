@@ -13,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { FailedLoginLog } from '../../security/audit.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { Principal } from '../../security/principal.ts'
-import { readPlainToken } from '../../security/sasl/plain.ts'
+import { isListedPlainLogin, type PlainLogin, readPlainToken } from '../../security/sasl/plain.ts'
 import {
   isScramCredentialCurrent,
   type ScramCredential,
@@ -35,6 +35,8 @@ export interface SaslLoginServices {
   readonly configs: (mechanism?: Mechanism) => BrokerConfigs
   readonly users: () => KnownUsers & Pick<MetadataImage, 'delegationTokens'>
   readonly passwords: PasswordVerifier
+  /** If given, PLAIN accepts these users instead of the cluster's. */
+  readonly plainUsers?: readonly PlainLogin[] | undefined
   readonly tokenKeys: JwksCache
   readonly tokenSecrets: TokenSecrets
   readonly quietLog: QuietLog
@@ -74,6 +76,7 @@ type State =
 type VerifiedIdentity = Omit<SaslSuccess, 'kind' | 'token'>
 
 const TOKEN_IS_GONE = { kind: 'refused', why: 'the delegation token has expired' } as const
+const WRONG_PASSWORD = { kind: 'refused', why: 'there is no such user, or the password is wrong' } as const
 /** The syntax of mechanism names in RFC 4422. */
 const MECHANISM_NAME = /^[A-Z0-9_-]{1,20}$/
 const NONCE_BYTES = 24
@@ -218,14 +221,18 @@ export class SaslLogin {
     }
     const login = readPlainToken(token)
     if (login === undefined) return { kind: 'refused', why: 'the PLAIN message is malformed' }
+    const { plainUsers } = this.#options
+    if (plainUsers !== undefined) {
+      this.#claimed = plainUsers.find(({ user }) => user === login.user)?.user
+      const isListed = isListedPlainLogin(plainUsers, login)
+      return isListed ? { kind: 'proven', token: EMPTY_SASL_TOKEN, user: login.user } : WRONG_PASSWORD
+    }
     this.#claim(login.user)
     const verdict = await this.#options.passwords.check(login, this.#options.clientHost)
     if (verdict === 'unchecked') {
       return { kind: 'refused', why: 'too many password checks are queued', isUnchecked: true }
     }
-    if (verdict === 'wrong') {
-      return { kind: 'refused', why: 'there is no such user, or the password is wrong' }
-    }
+    if (verdict === 'wrong') return WRONG_PASSWORD
     return { kind: 'proven', token: EMPTY_SASL_TOKEN, ...this.#byPassword(login.user, verdict) }
   }
 

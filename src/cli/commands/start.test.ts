@@ -48,6 +48,8 @@ class FakeWorld implements StartCliContext {
     timers: this.time,
   })
   readonly readSecret = readSecretFile
+  readonly readText = async (): Promise<undefined> => undefined
+  readonly hostName = 'box'
   readonly print = (text: string): void => void this.printed.push(text)
   readonly say = (text: string): void => void this.said.push(text)
   readonly signals = {

@@ -3,17 +3,17 @@
 import { Command, Option } from 'commander'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
 import type { Env } from '../../env/env.ts'
-import { formatStartupBanner, ICEBERG_WRITER_NEEDED, type BannerInfo } from '../start/banner.ts'
+import { formatStartupBanner, ICEBERG_WRITER_NEEDED, kafkaReadyLine, type BannerInfo } from '../start/banner.ts'
 import { usageError } from '../../base/failure.ts'
 import { loadClusterOptionsWithSecret } from '../options/cluster-secret.ts'
 import { HTTP_TOKEN_SECRET_KIND, readSecret, readInitialUserCredentials, type SecretReader } from '../options/secret.ts'
 import { securityWarnings } from '../options/security-warnings.ts'
-import { type ConfigFile, readConfigFile } from '../options/file.ts'
+import { type ParsedConfigFile, parseConfigFile } from '../options/file.ts'
 import { absolutePath } from '../paths.ts'
-import { mergeSettings } from '../options/merge-settings.ts'
+import { gatherStartSettings, type StartSettingsContext } from '../options/start-settings.ts'
 import type { Address } from '../../base/parse-options.ts'
 import { type NodeOptions, type StartOptions, startOptionsFromSettings } from '../options/start.ts'
-import { CONFIG_FILE_ENV_VAR, settings } from '../options/options.ts'
+import { CONFIG_FILE_ENV_VAR, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
 import { realStartCliContext } from '../start/real-start-context.ts'
 import { isUnauthenticatedListener } from '../../server/unauthenticated-listeners.ts'
 import { isSecurityFilePathConfig } from '../../server/security-problems.ts'
@@ -45,7 +45,7 @@ export interface RunningNode extends Pick<BannerInfo, 'shards' | 'registryAddres
 }
 
 /** The command's I/O dependencies, which tests replace. */
-export interface StartCliContext {
+export interface StartCliContext extends Pick<StartSettingsContext, 'hostName' | 'readText'> {
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly workingDirectory: string
   /** The container that this process runs in. Undefined outside a container. */
@@ -68,6 +68,7 @@ export interface StartCliContext {
 
 const helpEnd = `
 Flags override environment variables, which override the config file.
+With ${KAFKA_ENV_SWITCH}=true, the node also reads the KAFKA_ variables of Kafka's container images.
 A listener named SSL uses TLS, with the certificate and key in ssl.keystore.location. One named SASL_SSL or SASL_PLAINTEXT
 requires authentication; --first-user-file creates the first user. Without authorizer.class.name there are no ACLs, and
 every client can do anything. Read docs/operations/security.md before you bind an address other than 127.0.0.1.
@@ -130,7 +131,7 @@ function collect(value: string, before: readonly string[] | undefined): readonly
 async function start(given: Given, world: StartCliContext): Promise<void> {
   if (given.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(world.signals)
   if (given.yes === true && given.reset !== true) throw usageError('--yes needs --reset')
-  const options = await readOptions(given, world)
+  const { options, readsKafkaEnv } = await readOptions(given, world)
   const env = await world.makeEnv(options.log)
   const kept = await prepare(given, options, env, world).catch((error: unknown) => {
     throw explainStartFailure(error, options, world.container)
@@ -152,6 +153,7 @@ async function start(given: Given, world: StartCliContext): Promise<void> {
     const httpsOnly = options.httpEncryption === 'required'
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(formatStartupBanner({ ...facts, hints: given.hints === true }))
+    if (readsKafkaEnv) world.print(kafkaReadyLine(node.nodeId))
     // Keep running after removal. If the process exited, a supervisor would restart it, and --join would add the node to the cluster again.
     void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
     if (isPart) void node.whenIcebergWriterNeeded?.().then(() => world.print(ICEBERG_WRITER_NEEDED))
@@ -191,32 +193,40 @@ async function prepare(
   return directoryHoldsNodeData(dataDir, disk)
 }
 
-async function readFile(path: string, world: StartCliContext): Promise<ConfigFile> {
+async function readFile(path: string, world: StartCliContext): Promise<ParsedConfigFile> {
   const { disk } = await world.makeEnv({ level: 'warn', json: false })
-  return readConfigFile(path, disk)
+  return parseConfigFile(path, disk)
 }
 
-async function readOptions(given: Given, world: StartCliContext): Promise<NodeOptions> {
+async function readOptions(
+  given: Given,
+  world: StartCliContext,
+): Promise<{ readonly options: NodeOptions; readonly readsKafkaEnv: boolean }> {
   const flags = settings.flatMap(({ flag }) => {
     const values = flag === undefined ? undefined : given[camelCase(flag.name)]
     return flag === undefined || values === undefined ? [] : [[flag.name, values] as const]
   })
   const path = given.config ?? world.environment[CONFIG_FILE_ENV_VAR]
   const file = path === undefined ? undefined : await readFile(absolutePath(path, world), world)
-  for (const note of file?.notes ?? []) world.say(`${file?.name}: ignored ${note}`)
-  const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(
-    mergeSettings({
-      flags: Object.fromEntries(flags) as Record<string, readonly string[]>,
-      sets: given.set ?? [],
-      environment: world.environment,
-      file,
-    }),
-    world.container !== undefined,
-  )
-  const { nodeId, cluster, dataDir, chaosReportsDir } = options
+  const sources = {
+    flags: Object.fromEntries(flags) as Record<string, readonly string[]>,
+    sets: given.set ?? [],
+    environment: world.environment,
+    file,
+  }
+  const inContainer = world.container !== undefined
+  const { merged, kafka } = await gatherStartSettings(sources, { ...world, inContainer })
+  const { httpTokenFile, firstUserFile, ...options } = startOptionsFromSettings(merged, inContainer)
+  const { nodeId, dataDir, chaosReportsDir } = options
+  const cluster = options.cluster && { ...options.cluster, ...(kafka?.secret && { secret: kafka.secret }) }
   const secrets = { ...world, absolute: (given: string) => absolutePath(given, world) }
-  return {
+  const read: NodeOptions = {
     ...options,
+    ...(kafka && { initialUsers: kafka.scramUsers, initialTopics: kafka.topics }),
+    listeners: options.listeners.map((listener) => {
+      const plainUsers = kafka?.plainUsers.get(listener.name)
+      return plainUsers === undefined ? listener : { ...listener, plainUsers }
+    }),
     dataDir: absolutePath(dataDir, world),
     config: withAbsolutePaths(options.config, world),
     chaosReportsDir: chaosReportsDir === undefined ? undefined : absolutePath(chaosReportsDir, world),
@@ -228,6 +238,7 @@ async function readOptions(given: Given, world: StartCliContext): Promise<NodeOp
         ? undefined
         : await loadClusterOptionsWithSecret(nodeId, cluster, secrets, isSecured(options)),
   }
+  return { options: read, readsKafkaEnv: kafka !== undefined }
 }
 
 function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'config'>): boolean {

@@ -4,7 +4,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import { usageError } from '../../base/failure.ts'
 import type { Address } from '../../base/parse-options.ts'
-import { envVarNameOfSetting, settings } from '../options/options.ts'
+import { envVarNameOfSetting, KAFKA_ENV_SWITCH, settings } from '../options/options.ts'
 
 export interface LayoutOptions {
   readonly nodes: number
@@ -141,7 +141,7 @@ export function nodeEnvironment(
   ours: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
   const left = new Set(settings.filter(({ key }) => decided.includes(key)).map(({ environment }) => environment))
-  return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name)))
+  return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name) && name !== KAFKA_ENV_SWITCH))
 }
 
 /** The bootstrap servers for clients: every node's `host:port`, comma-separated. */

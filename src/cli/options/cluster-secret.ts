@@ -8,7 +8,7 @@ import { CLUSTER_SECRET_KIND, readSecret, type SecretFileContext } from './secre
 /** Throws `Failure` for invalid options, and prints warnings for questionable ones. */
 export async function loadClusterOptionsWithSecret(
   nodeId: number | undefined,
-  { secretFile, lostDirectory, ...addresses }: ClusterOptionsWithSecretPath,
+  { secretFile, lostDirectory, ...addresses }: ClusterOptionsWithSecretPath & Pick<ClusterOptions, 'secret'>,
   world: SecretFileContext,
   isSecured: boolean,
 ): Promise<ClusterOptions> {

@@ -4,15 +4,31 @@ import type { Disk } from '../../env/disk.ts'
 import { usageError } from '../../base/failure.ts'
 import { translateServerProperties } from './kafka-file.ts'
 import type { SettingSources } from './merge-settings.ts'
-import { parseProperties } from './properties.ts'
+import { parseProperties, type Property } from './properties.ts'
+import type { ProblemSink } from './setting-problems.ts'
 
 export type ConfigFile = NonNullable<SettingSources['file']> & {
   /** Notes for the user about settings in the file that were ignored. */
   readonly notes: readonly string[]
 }
 
-/** Reads and parses the file at the absolute `path`. Errors name the problem and its location. */
+/** A config file as it is written: the content of a TOML file, or the lines of a server.properties. */
+export type ParsedConfigFile =
+  | NonNullable<SettingSources['file']>
+  | { readonly name: string; readonly properties: readonly Property[] }
+
+/** Reads the settings in the file at the absolute `path`. Errors name the problem and its location. */
 export async function readConfigFile(path: string, disk: Disk): Promise<ConfigFile> {
+  return translateConfigFile(await parseConfigFile(path, disk))
+}
+
+export function translateConfigFile(file: ParsedConfigFile, problems?: ProblemSink): ConfigFile {
+  const { name } = file
+  if ('content' in file) return { ...file, notes: [] }
+  return { name, ...translateServerProperties(file.properties, name, problems) }
+}
+
+export async function parseConfigFile(path: string, disk: Disk): Promise<ParsedConfigFile> {
   const name = path.slice(path.lastIndexOf('/') + 1)
   // Imported lazily because they are needed only if there is a config file.
   const { readConfigFileBytes, parseTomlFile } = await import('./toml-file.ts')
@@ -21,9 +37,9 @@ export async function readConfigFile(path: string, disk: Disk): Promise<ConfigFi
   const text = tryDecodeTextFile(bytes)
   if (hasPropertiesName(name) || isServerProperties(text ?? '')) {
     // A file that is not valid UTF-8 is read as Latin-1, as Java reads all properties files.
-    return { name, ...propertiesIn(path, name, text ?? new TextDecoder('latin1').decode(bytes)) }
+    return { name, properties: propertiesIn(path, text ?? new TextDecoder('latin1').decode(bytes)) }
   }
-  return { name, content: await parseTomlFile(path, textOfFile(bytes, path)), notes: [] }
+  return { name, content: await parseTomlFile(path, textOfFile(bytes, path)) }
 }
 
 /** Also true for `server.PROPERTIES` and `server.properties.prod`. */
@@ -34,9 +50,9 @@ function isServerProperties(text: string): boolean {
   return /^\s*(process\.roles|zookeeper\.connect)\s*=\s*\w/m.test(text)
 }
 
-function propertiesIn(path: string, name: string, text: string): Omit<ConfigFile, 'name'> {
+function propertiesIn(path: string, text: string): Property[] {
   try {
-    return translateServerProperties(parseProperties(text), name)
+    return parseProperties(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw usageError(`${path}: ${error.message}`)

@@ -4,12 +4,12 @@
 import { findKafkaOnlyConfig } from '../../base/config/kafka-configs.ts'
 import { looksLikeSecurityConfig } from '../../base/config/kafka-security-configs.ts'
 import { parseListenerConfigName } from '../../base/config/listener-configs.ts'
-import { usageError } from '../../base/failure.ts'
 import { editDistance } from '../../base/nearest.ts'
 import { looksLikeConfigName } from '../../base/redaction.ts'
 import { toleratesInvalidValue, dropInvalidOptionalSettings } from './lenient-settings.ts'
 import { findSetting, settingByKey } from './options.ts'
 import type { Property } from './properties.ts'
+import { type ProblemSink, THROW_FIRST_PROBLEM } from './setting-problems.ts'
 
 export interface TranslatedServerProperties {
   /** The accepted values, keyed by setting name. */
@@ -18,37 +18,50 @@ export interface TranslatedServerProperties {
   readonly notes: readonly string[]
 }
 
+/** A line of a properties file, or a property from an environment variable. */
+export interface KafkaProperty extends Property {
+  /** The variable that set the property. Messages name it instead of the file and the key. */
+  readonly variable?: string
+}
+
 /** The maximum edit distance at which an unknown name counts as a misspelling of a known one. */
 const TYPOS_MAX = 2
+/** Settings that decide where data is kept, for how long, and who can reach it. */
+const PROTECTS_DATA = /retention|cleanup|log\.dirs|listeners/
 const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
 
-/** Throws a usage error (exit code 2) for a line that must not be ignored. `name` is the file's name. */
-export function translateServerProperties(properties: readonly Property[], name: string): TranslatedServerProperties {
+/** Reports each line that must not be ignored to `problems`. `name` is the file's name. */
+export function translateServerProperties(
+  properties: readonly KafkaProperty[],
+  name: string,
+  problems: ProblemSink = THROW_FIRST_PROBLEM,
+): TranslatedServerProperties {
   const given = new Map(properties.map((one) => [one.name, one.text.trim()]))
-  const notes = new Notes()
+  const notes = new IgnoredSettings()
+  const labelOf = (key: string): string => properties.findLast((one) => one.name === key)?.variable ?? key
   const content = new Map<string, string>()
-  const controllers = listOf(given.get('controller.listener.names')?.toLowerCase())
+  const controllers = commaSeparated(given.get('controller.listener.names')?.toLowerCase())
   for (const one of properties) {
     const { name: key, line } = one
     const text = one.text.trim()
     const other = otherMeaning[key]
     if (!looksLikeConfigName(key)) {
       // Report only the line number, because the line may be a fragment of a multi-line password or key.
-      notes.add(`line ${line}`, 'it is not name=value; a value continues only after a backslash')
+      notes.add(one.variable ?? `line ${line}`, 'it is not name=value; a value continues only after a backslash')
     } else if (properties.findLast((later) => later.name === key) !== one) {
       notes.add(`${key} (line ${line})`, 'it is set again below, and the last value is used')
     } else if (controllers.some((listener) => key.startsWith(`listener.name.${listener}.`))) {
-      notes.add(key, 'there is no controller listener; nodes authenticate with the cluster secret')
+      notes.add(labelOf(key), 'there is no controller listener; nodes authenticate with the cluster secret')
     } else if (text === '') {
       if (meansNone(key)) content.set(key, text)
-    } else if (Object.hasOwn(otherMeaning, key) && other !== undefined) notes.add(key, other)
+    } else if (Object.hasOwn(otherMeaning, key) && other !== undefined) notes.add(labelOf(key), other)
     else if (findSetting(key) !== undefined) content.set(key, text)
-    else leaveOut(key, text, name, notes)
+    else leaveOut(one, name, notes, problems)
   }
-  for (const [key, why] of dropInvalidOptionalSettings(content)) notes.add(key, why)
+  for (const [key, why] of dropInvalidOptionalSettings(content)) notes.add(labelOf(key), why)
   translateNames(given, content)
   translateListeners(given, content)
-  translateQuorum(given, content, name)
+  translateQuorum(given, content, name, problems)
   translateEncryption(given, content)
   return { content: Object.fromEntries(content), notes: notes.texts() }
 }
@@ -63,7 +76,7 @@ const otherMeaning: Readonly<Record<string, string>> = {
 }
 
 /** Collects the ignored settings, grouped by reason. */
-class Notes {
+export class IgnoredSettings {
   readonly #names = new Map<string, string[]>()
 
   add(name: string, why: string): void {
@@ -86,30 +99,35 @@ const handledElsewhere: ReadonlySet<string> = new Set([
   'inter.broker.listener.name',
 ])
 
-function leaveOut(key: string, text: string, file: string, notes: Notes): void {
+function leaveOut(property: KafkaProperty, file: string, notes: IgnoredSettings, problems: ProblemSink): void {
+  const { name: key, variable } = property
   if (handledElsewhere.has(key)) return
+  const text = property.text.trim()
+  const [place, kind] = variable === undefined ? [`${file}: ${key}`, 'line'] : [variable, 'variable']
+  const ignore = (why: string): void => notes.add(variable ?? key, why)
   const absent = findKafkaOnlyConfig(key)
   if (absent !== undefined) {
     const { only, harmless, why } = absent
     if (only === undefined ? harmless?.test(text) === false : text !== only) {
       // Do not quote the value, which may contain passwords.
-      throw usageError(`${file}: ${key} can not be enforced: ${why}. Remove that line to start the node`)
+      return problems.add(`${place} can not be enforced: ${why}. Remove that ${kind} to start the node`)
     }
-    if (only === undefined) notes.add(key, why)
+    if (only === undefined) ignore(why)
     return
   }
-  if (toleratesInvalidValue(key)) return notes.add(key, NO_SUCH_SETTING)
+  if (toleratesInvalidValue(key)) return ignore(NO_SUCH_SETTING)
   const meant = [...settingByKey.keys()].find((one) => editDistance(one, key) <= TYPOS_MAX)
   if (meant !== undefined) {
-    throw usageError(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)
+    const hint = `there is no such setting; did you mean ${meant}?`
+    // Many compose files have misspelled variables, which Kafka ignores.
+    const isHarmless = variable !== undefined && !looksLikeSecurityConfig(meant) && !PROTECTS_DATA.test(meant)
+    return isHarmless ? ignore(hint) : problems.add(`${place}: ${hint}`)
   }
-  if (looksLikeSecurityConfig(key)) {
-    throw usageError(
-      `${file}: ${key} looks like a security setting, and this node does not know it, so it would not be enforced; ` +
-        'correct the name (docs/reference/configuration.md lists all), or remove the line',
-    )
-  }
-  notes.add(key, NO_SUCH_SETTING)
+  if (!looksLikeSecurityConfig(key)) return ignore(NO_SUCH_SETTING)
+  problems.add(
+    `${place} looks like a security setting, and this node does not know it, so it would not be enforced; ` +
+      `correct the name (docs/reference/configuration.md lists all), or remove the ${kind}`,
+  )
 }
 
 type Given = ReadonlyMap<string, string>
@@ -122,7 +140,7 @@ function translateNames(given: Given, content: Map<string, string>): void {
   }
 }
 
-const listOf = (text: string | undefined): string[] =>
+export const commaSeparated = (text: string | undefined): string[] =>
   (text ?? '')
     .split(',')
     .map((item) => item.trim())
@@ -130,9 +148,9 @@ const listOf = (text: string | undefined): string[] =>
 
 /** Drops the controller listeners, which Chronik does not have, and binds a listener without a host to all addresses. */
 function translateListeners(given: Given, content: Map<string, string>): void {
-  const controllers = new Set(listOf(given.get('controller.listener.names')))
+  const controllers = new Set(commaSeparated(given.get('controller.listener.names')))
   for (const key of ['listeners', 'advertised.listeners']) {
-    const clients = listOf(content.get(key)).filter((one) => !controllers.has(nameOf(one)))
+    const clients = commaSeparated(content.get(key)).filter((one) => !controllers.has(nameOf(one)))
     if (clients.length === 0) content.delete(key)
     else content.set(key, clients.map((one) => one.replace('://:', '://0.0.0.0:')).join(','))
   }
@@ -143,15 +161,15 @@ const nameOf = (listener: string): string => listener.split('://')[0] ?? ''
 /** Requires TLS between nodes if the file configures it between Kafka's brokers or controllers. */
 function translateEncryption(given: Given, content: Map<string, string>): void {
   const protocols = new Map(
-    listOf(given.get('listener.security.protocol.map')?.toUpperCase()).map((pair) => {
+    commaSeparated(given.get('listener.security.protocol.map')?.toUpperCase()).map((pair) => {
       const [listener = '', protocol = ''] = pair.split(':')
       return [listener.trim(), protocol.trim()]
     }),
   )
   const usesTls = [
-    ...listOf(given.get('security.inter.broker.protocol')?.toUpperCase()),
+    ...commaSeparated(given.get('security.inter.broker.protocol')?.toUpperCase()),
     ...['inter.broker.listener.name', 'controller.listener.names']
-      .flatMap((key) => listOf(given.get(key)?.toUpperCase()))
+      .flatMap((key) => commaSeparated(given.get(key)?.toUpperCase()))
       .map((listener) => protocols.get(listener) ?? listener),
   ].some((protocol) => protocol === 'SSL' || protocol === 'SASL_SSL')
   const key = 'chronik.cluster.encryption'
@@ -159,14 +177,14 @@ function translateEncryption(given: Given, content: Map<string, string>): void {
 }
 
 /** Translates Kafka's controller quorum into `peers`. A single controller needs no peer list. */
-function translateQuorum(given: Given, content: Map<string, string>, file: string): void {
+function translateQuorum(given: Given, content: Map<string, string>, file: string, problems: ProblemSink): void {
   if (content.has('peers')) return
-  const voters = listOf(given.get('controller.quorum.voters'))
+  const voters = commaSeparated(given.get('controller.quorum.voters'))
   if (voters.length > 1) content.set('peers', voters.join(','))
-  const servers = listOf(given.get('controller.quorum.bootstrap.servers'))
+  const servers = commaSeparated(given.get('controller.quorum.bootstrap.servers'))
   if (voters.length > 0 || servers.length < 2) return
   const example = servers.map((server, i) => `${i + 1}@${server}`).join(',')
-  throw usageError(
+  problems.add(
     `${file}: controller.quorum.bootstrap.servers has no node ids; ` +
       `add this line, with the id of each node, to the config file of every node: peers=${example}`,
   )

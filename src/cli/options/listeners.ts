@@ -3,6 +3,7 @@
 import { isWildcardAddress } from '../../base/hosts.ts'
 import { usageError } from '../../base/failure.ts'
 import { type Address, splitAddress } from '../../base/parse-options.ts'
+import type { PlainLogin } from '../../security/sasl/plain.ts'
 import {
   SECURITY_PROTOCOLS,
   type SecurityProtocol,
@@ -19,6 +20,7 @@ export interface Listener extends Address {
   readonly advertisedHost?: string
   /** Defaults to the port that the listener bound. */
   readonly advertisedPort?: number
+  readonly plainUsers?: readonly PlainLogin[]
 }
 
 /** The name of a listener that was given without one. */

@@ -11,12 +11,14 @@ import {
   ENV_VAR_PREFIX,
   envVarNameOfSetting,
   findSetting,
+  KAFKA_ENV_SWITCH,
   findSettingByEnvVar,
   type Setting,
   settingByEnvVar,
   settingByKey,
   settings,
 } from './options.ts'
+import { type ProblemSink, reportingTo, THROW_FIRST_PROBLEM } from './setting-problems.ts'
 
 export interface SettingValue {
   readonly text: string
@@ -39,37 +41,44 @@ export interface SettingSources {
 
 /** Merges and validates the settings. Throws a usage error (exit code 2) for the first invalid one. */
 export function mergeSettings(sources: SettingSources): MergedSettings {
-  const fromFlags = gatherFlags(sources)
-  const layers = [
-    sources.file === undefined ? new Map<string, SettingValue>() : gatherFile(sources.file),
-    gatherEnvironment(sources.environment),
-    fromFlags,
-  ]
-  const merged = new Map(layers.flatMap((layer) => [...layer]))
-  for (const layer of layers) for (const [key, given] of layer) validate(key, given)
-  return merged
+  const { file, overrides } = gatherSettings(sources, THROW_FIRST_PROBLEM)
+  return new Map([...file, ...overrides])
 }
 
-function gatherFlags({ flags, sets }: SettingSources): Map<string, SettingValue> {
+export interface SettingLayers {
+  readonly file: MergedSettings
+  /** The settings of CHRONIK_ variables and flags. */
+  readonly overrides: MergedSettings
+}
+
+/** Reports unknown names and invalid values to `problems`. Invalid values are kept, so that later checks see what the user meant. */
+export function gatherSettings(sources: SettingSources, problems: ProblemSink): SettingLayers {
+  const fromFlags = gatherFlags(sources, problems)
+  const file = sources.file === undefined ? new Map<string, SettingValue>() : gatherFile(sources.file, problems)
+  const fromEnvironment = gatherEnvironment(sources.environment, problems)
+  for (const layer of [file, fromEnvironment, fromFlags]) validateSettings(layer, problems)
+  return { file, overrides: new Map([...fromEnvironment, ...fromFlags]) }
+}
+
+function gatherFlags({ flags, sets }: SettingSources, problems: ProblemSink): Map<string, SettingValue> {
   const found = new Map<string, SettingValue>()
   for (const { key, flag } of settings) {
     const values = flag === undefined ? undefined : flags[flag.name]
     if (flag === undefined || values === undefined || values.length === 0) continue
-    if (values.length > 1 && !flag.repeatable) throw usageError(`${flag.name} is given twice`)
-    found.set(key, { text: values.join(','), place: flag.name })
+    if (values.length > 1 && !flag.repeatable) problems.add(`${flag.name} is given twice`)
+    else found.set(key, { text: values.join(','), place: flag.name })
   }
   for (const pair of sets) {
     const at = pair.indexOf('=')
     const key = pair.slice(0, Math.max(0, at))
+    const before = found.get(key)
     if (!looksLikeConfigName(key)) {
       // Quote only the name, because the rest may be a password.
       const [name = ''] = /^[\w.-]*/.exec(pair) ?? []
-      throw usageError(`--set${findSetting(name) ? ` ${name}` : ''}: give it as name=value`)
-    }
-    if (findSetting(key) === undefined) throw unknown(`--set ${key}`, key, [...settingByKey.keys()])
-    const before = found.get(key)
-    if (before !== undefined) throw usageError(`${key} is given twice, by ${before.place} and --set`)
-    found.set(key, { text: pair.slice(at + 1), place: `--set ${key}` })
+      problems.add(`--set${findSetting(name) ? ` ${name}` : ''}: give it as name=value`)
+    } else if (findSetting(key) === undefined) problems.add(unknown(`--set ${key}`, key, [...settingByKey.keys()]))
+    else if (before !== undefined) problems.add(`${key} is given twice, by ${before.place} and --set`)
+    else found.set(key, { text: pair.slice(at + 1), place: `--set ${key}` })
   }
   return found
 }
@@ -77,9 +86,10 @@ function gatherFlags({ flags, sets }: SettingSources): Map<string, SettingValue>
 /** Matches the variables that Kubernetes injects into every pod for a service named chronik or chronik-…. */
 const KUBERNETES_SERVICE_VARIABLE = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
 
-/** CHRONIK_ variables that are not node settings: the config file's path, and those with which other commands find a cluster. */
+/** CHRONIK_ variables that are not node settings: those that name sources of them, and those with which other commands find a cluster. */
 const notSettings = [
   CONFIG_FILE_ENV_VAR,
+  KAFKA_ENV_SWITCH,
   'CHRONIK_BOOTSTRAP',
   'CHRONIK_CLUSTER_HTTP',
   'CHRONIK_COMMAND_CONFIG',
@@ -87,7 +97,10 @@ const notSettings = [
   'CHRONIK_PROFILES',
 ]
 
-function gatherEnvironment(environment: SettingSources['environment']): Map<string, SettingValue> {
+function gatherEnvironment(
+  environment: SettingSources['environment'],
+  problems: ProblemSink,
+): Map<string, SettingValue> {
   const found = new Map<string, SettingValue>()
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith(ENV_VAR_PREFIX) || text === undefined) continue
@@ -99,21 +112,25 @@ function gatherEnvironment(environment: SettingSources['environment']): Map<stri
     }
     if (KUBERNETES_SERVICE_VARIABLE.test(name)) continue
     const meant = settings.find(({ key }) => envVarNameOfSetting(key) === name)
-    if (meant !== undefined) {
-      throw usageError(`unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`)
-    }
-    throw unknown(`environment variable ${name}`, name, [...settingByEnvVar.keys(), CONFIG_FILE_ENV_VAR])
+    problems.add(
+      meant === undefined
+        ? unknown(`environment variable ${name}`, name, [
+            ...settingByEnvVar.keys(),
+            CONFIG_FILE_ENV_VAR,
+            KAFKA_ENV_SWITCH,
+          ])
+        : `unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`,
+    )
   }
   return found
 }
 
-function gatherFile(file: { readonly name: string; readonly content: unknown }): Map<string, SettingValue> {
+function gatherFile(file: NonNullable<SettingSources['file']>, problems: ProblemSink): Map<string, SettingValue> {
   const found = new Map<string, SettingValue>()
   for (const [key, value] of flatten(file.name, file.content)) {
-    if (findSetting(key) === undefined) {
-      throw unknown(`${file.name}: ${key}`, key, [...settingByKey.keys()])
-    }
-    found.set(key, { text: textOf(value, `${file.name}: ${key}`), place: `${file.name}: ${key}` })
+    const place = `${file.name}: ${key}`
+    if (findSetting(key) === undefined) problems.add(unknown(place, key, [...settingByKey.keys()]))
+    else reportingTo(problems, () => found.set(key, { text: textOf(value, place), place }))
   }
   return found
 }
@@ -138,12 +155,14 @@ function textOf(value: unknown, place: string): string {
   throw usageError(`${place}: give it as text, a number, true or false, or a list`)
 }
 
-function validate(key: string, { text, place }: SettingValue): void {
-  const parsed = parseConfig(key, definitionOf(key), text)
-  if (parsed.ok) return
-  // Avoid naming the key twice: remove it from the message if `place` already ends with it.
-  const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
-  throw usageError(`${place}: ${named}`)
+export function validateSettings(layer: MergedSettings, problems: ProblemSink): void {
+  for (const [key, { text, place }] of layer) {
+    const parsed = parseConfig(key, definitionOf(key), text)
+    if (parsed.ok) continue
+    // Avoid naming the key twice: remove it from the message if `place` already ends with it.
+    const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
+    problems.add(`${place}: ${named}`)
+  }
 }
 
 function definitionOf(key: string): Setting['definition'] {
@@ -152,10 +171,10 @@ function definitionOf(key: string): Setting['definition'] {
   return setting.definition
 }
 
-function unknown(place: string, name: string, known: readonly string[]): Error {
+function unknown(place: string, name: string, known: readonly string[]): string {
   const absent = findKafkaOnlyConfig(name)
-  if (absent !== undefined) return usageError(`${place}: this setting is not supported: ${absent.why}`)
+  if (absent !== undefined) return `${place}: this setting is not supported: ${absent.why}`
   const near = nearestName(name, known)
   const hint = near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
-  return usageError(`${place}: there is no such setting; ${hint}`)
+  return `${place}: there is no such setting; ${hint}`
 }

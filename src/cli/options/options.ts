@@ -241,6 +241,8 @@ export const ENV_VAR_PREFIX = 'CHRONIK_'
 const LISTENER_ENVIRONMENT = 'CHRONIK_LISTENER_NAME_'
 /** The environment variable that holds the config file's path. */
 export const CONFIG_FILE_ENV_VAR = 'CHRONIK_CONFIG'
+/** The environment variable that makes a node read the KAFKA_ variables of Kafka's container images. */
+export const KAFKA_ENV_SWITCH = 'CHRONIK_KAFKA_ENV'
 
 /** Maps `log.retention.ms` to CHRONIK_LOG_RETENTION_MS, and `chronik.tail.cache.bytes` to CHRONIK_TAIL_CACHE_BYTES. */
 export function envVarNameOfSetting(key: string): string {

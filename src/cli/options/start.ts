@@ -11,6 +11,7 @@ import { type Address, parseAddress } from '../../base/parse-options.ts'
 import { type Listener, parseListeners } from './listeners.ts'
 import { parseClusterOptions } from './cluster.ts'
 import { HTTP_DISABLED_VALUE, settingByKey } from './options.ts'
+import { type ProblemSink, reportingTo } from './setting-problems.ts'
 
 export interface StartOptions {
   /** If undefined, the node takes its id from its data directory or its options, or the cluster assigns one. */
@@ -46,12 +47,13 @@ export interface ClusterOptionsWithSecretPath extends Omit<ClusterOptions, 'secr
 }
 
 /** The options that a node starts with, after the secret files have been read. */
-export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firstUserFile'> & {
-  readonly httpToken: string | undefined
-  readonly firstUser: ChronikOptions['firstUser']
-  readonly cluster: ClusterOptions | undefined
-  readonly machine?: string
-}
+export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firstUserFile'> &
+  Pick<ChronikOptions, 'initialUsers' | 'initialTopics'> & {
+    readonly httpToken: string | undefined
+    readonly firstUser: ChronikOptions['firstUser']
+    readonly cluster: ClusterOptions | undefined
+    readonly machine?: string
+  }
 
 export function toChronikOptions({ log: _log, shards: _shards, ...options }: NodeOptions): ChronikOptions {
   const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } = options
@@ -76,25 +78,55 @@ const heldElsewhere = [
   'broker.rack',
 ]
 
-/** Builds the start options from the merged settings. If `inContainer` is true, listener errors suggest container options. */
-export function startOptionsFromSettings(gathered: MergedSettings, inContainer = false): StartOptions {
-  const of = (key: string): SettingValue => gathered.get(key) ?? defaultOf(key)
-  const portBase = Number(of('port.base').text)
-  const based = (key: string, port: number): SettingValue =>
-    gathered.has(key) || portBase === 0 ? of(key) : { text: `127.0.0.1:${port}`, place: of('port.base').place }
-  const http = based('http', portBase + 1)
-  const dataDir = of('log.dirs')
-  if (dataDir.text === '') throw usageError(`${dataDir.place}: the path is empty`)
-  const configs = [...gathered]
-    .filter(([key]) => staticConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
-    .map(([key, { text }]) => [key, text])
-  const listeners = parseListeners(
-    based('listeners', portBase),
+function settingOrDefault(gathered: MergedSettings, key: string): SettingValue {
+  return gathered.get(key) ?? defaultOf(key)
+}
+
+/** Returns the address in the setting `key`, or the one that is `offset` ports above port.base. */
+function basedAddress(gathered: MergedSettings, key: string, offset: number): SettingValue {
+  const { text, place } = settingOrDefault(gathered, 'port.base')
+  if (gathered.has(key) || !(Number(text) > 0)) return settingOrDefault(gathered, key)
+  return { text: `127.0.0.1:${Number(text) + offset}`, place }
+}
+
+function listenersOf(gathered: MergedSettings, inContainer: boolean): Listener[] {
+  return parseListeners(
+    basedAddress(gathered, 'listeners', 0),
     gathered.get('advertised.listeners'),
     gathered.get('listener.security.protocol.map'),
     inContainer,
     [...gathered.keys()].some(isListenerSecurity),
   )
+}
+
+function httpOf(gathered: MergedSettings): Address | undefined {
+  const { text, place } = basedAddress(gathered, 'http', 1)
+  return text === HTTP_DISABLED_VALUE ? undefined : parseAddress(text, place)
+}
+
+/** Reports each part of the settings that `startOptionsFromSettings` would refuse. Returns the listeners if they are valid. */
+export function checkStartSettings(
+  gathered: MergedSettings,
+  inContainer: boolean,
+  problems: ProblemSink,
+): Listener[] | undefined {
+  const listeners = reportingTo(problems, () => listenersOf(gathered, inContainer))
+  reportingTo(problems, () => httpOf(gathered))
+  reportingTo(problems, () => parseShards(settingOrDefault(gathered, 'shards')))
+  const nodeId = gathered.has('node.id') ? Number(gathered.get('node.id')?.text) : undefined
+  if (!Number.isNaN(nodeId)) reportingTo(problems, () => parseClusterOptions({ nodeId, kafkaHost: '' }, gathered))
+  return listeners
+}
+
+/** Builds the start options from the merged settings. If `inContainer` is true, listener errors suggest container options. */
+export function startOptionsFromSettings(gathered: MergedSettings, inContainer = false): StartOptions {
+  const of = (key: string): SettingValue => settingOrDefault(gathered, key)
+  const dataDir = of('log.dirs')
+  if (dataDir.text === '') throw usageError(`${dataDir.place}: the path is empty`)
+  const configs = [...gathered]
+    .filter(([key]) => staticConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
+    .map(([key, { text }]) => [key, text])
+  const listeners = listenersOf(gathered, inContainer)
   const givenId = gathered.has('node.id') ? Number(of('node.id').text) : undefined
   const kafkaHost = listeners[0]?.advertisedHost ?? listeners[0]?.host ?? '127.0.0.1'
   const cluster = parseClusterOptions({ nodeId: givenId, kafkaHost }, gathered)
@@ -102,7 +134,7 @@ export function startOptionsFromSettings(gathered: MergedSettings, inContainer =
     nodeId: cluster === undefined ? Number(of('node.id').text) : givenId,
     dataDir: dataDir.text,
     listeners,
-    http: http.text === HTTP_DISABLED_VALUE ? undefined : parseAddress(http.text, http.place),
+    http: httpOf(gathered),
     httpApi: of('http.api').text === 'all' ? 'all' : 'loopback',
     httpEncryption: of('http.encryption').text === 'required' ? 'required' : 'offered',
     httpMetrics: of('http.metrics').text === 'rights' ? 'rights' : 'all',

@@ -97,6 +97,7 @@ export function shardOptions(
     config,
     http: undefined,
     firstUser: undefined,
+    initialTopics: [],
     dataDir: shardDirectory(first.dataDir, index),
     listeners: first.listeners.map((listener) => ({
       ...shifted(listener),

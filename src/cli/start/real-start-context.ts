@@ -4,6 +4,8 @@ import type { RunningNode, StartCliContext } from '../commands/start.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/host/runtime.ts'
 import { afterAccepting, tuneGarbageCollector } from '../../env/node/host/garbage-collector.ts'
+import { hostName } from '../../env/node/host/host-name.ts'
+import { readPrivateFile } from '../../env/node/files/private-file.ts'
 import { readSecretFile } from '../../env/node/files/secret-file.ts'
 import { onInputEnd, onSignal } from '../../env/node/processes/signals.ts'
 import { createYesNoPrompt } from '../terminal/ask.ts'
@@ -45,6 +47,8 @@ export function realStartCliContext(): StartCliContext {
       return nodeEnv({ log })
     },
     readSecret: readSecretFile,
+    readText: readPrivateFile,
+    hostName: hostName(),
     lifeSigns:
       process.env['NOTIFY_SOCKET'] === undefined
         ? undefined

@@ -29,7 +29,7 @@ export async function directoryHoldsNodeData(directory: string, disk: Disk): Pro
   const names = await directoryEntryNames(directory, disk)
   if (names.includes(KAFKA_META_FILE) && !names.some(isNodeDataEntry)) {
     throw new Failure(
-      `${directory} holds Apache Kafka data, which Chronik cannot open; give another directory with --data-dir. ` +
+      `${directory} holds Apache Kafka data, which Chronik cannot open; give another directory with --data-dir, or a new volume. ` +
         'docs/getting-started/coming-from-kafka.md explains how to migrate topics',
     )
   }

@@ -36,11 +36,16 @@ export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
   })
 }
 
-/** Creates or updates the user's credentials for every SCRAM mechanism. The password is not sent. Throws KafkaError, RequestError. */
-export async function setPassword(cluster: Cluster, name: string, password: string): Promise<void> {
-  const upsertions = saltPasswordForAllMechanisms(password, (bytes) => cluster.env.random.bytes(bytes)).map(
-    ({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }),
-  )
+/** Creates or updates the user's credentials for every SCRAM mechanism, or `only` one. The password is not sent. */
+export async function setPassword(
+  cluster: Cluster,
+  name: string,
+  password: string,
+  only?: ScramMechanism,
+): Promise<void> {
+  const upsertions = saltPasswordForAllMechanisms(password, (bytes) => cluster.env.random.bytes(bytes))
+    .filter(({ mechanism }) => mechanism === (only ?? mechanism))
+    .map(({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }))
   await alter(cluster, name, { upsertions, deletions: [] })
 }
 

@@ -1,0 +1,84 @@
+// Tells the KAFKA_ variables apart: broker properties, variables that an image's scripts read, and those that configure no broker.
+
+import { findKafkaOnlyConfig } from '../../../base/config/kafka-configs.ts'
+import { looksLikeSecurityConfig } from '../../../base/config/kafka-security-configs.ts'
+import { staticConfigDefinition } from '../../../base/config/listener-configs.ts'
+import type { SettingSources } from '../merge-settings.ts'
+
+export type ProcessEnvironment = SettingSources['environment']
+
+/** Kubernetes injects these for each service named kafka or kafka-…, and Docker does for links. */
+const INJECTED_NAME = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$/
+const INJECTED_VALUE = /^(tcp|udp|sctp):\/\//
+
+/** Variables that the images' scripts turn into something else than the property of the same name. */
+const SCRIPT_VARIABLE = new RegExp(
+  `^KAFKA_(${[
+    'CREATE_TOPICS(_SEPARATOR)?',
+    '(CFG_)?(ADVERTISED_)?(HOST_NAME|PORT)|PORT_NUMBER',
+    'SSL_(KEYSTORE|TRUSTSTORE)_FILENAME|SSL_(KEY|KEYSTORE|TRUSTSTORE)_CREDENTIALS',
+    'TLS_(TYPE|TRUSTSTORE_FILE|(\\w+_)?CLIENT_AUTH)|CERTIFICATE_PASSWORD(_FILE)?',
+    '(CLIENT_(USERS?|PASSWORDS?)|(INTER_BROKER|BROKER|CONTROLLER)_(USER|PASSWORD))(_FILE)?',
+    '(NODE_ID|BROKER_ID|CONTROLLER_QUORUM_VOTERS)_COMMAND',
+    '(KRAFT_)?CLUSTER_ID',
+  ].join('|')})$`,
+)
+
+/** Variables without effect, with the reason. An empty reason marks one that is not worth a message. */
+const WITHOUT_EFFECT: readonly (readonly [names: RegExp, why: string])[] = [
+  [/^KAFKA_(HOME|VERSION|OPTS|ENABLE_KRAFT|KRAFT_MODE|CLIENT_LISTENER_NAME|KRAFT_BOOTSTRAP_SCRAM_USERS)$/, ''],
+  [/^KAFKA_(JMX_\w+|(HEAP|JVM_PERFORMANCE|GC_LOG)_OPTS|DEBUG)$/, 'there is no JVM; metrics are served at /metrics'],
+  [/^KAFKA_CONFLUENT_(METRICS_REPORTER|TELEMETRY|SUPPORT|LICENSE|BALANCER)/, "Confluent's components are not included"],
+  [/^KAFKA_(TOOLS_)?LOG4J_/, 'the log level is CHRONIK_LOG_LEVEL'],
+  [/^KAFKA_(CFG_)?ZOOKEEPER_(?!CONNECT$)/, 'Chronik does not use ZooKeeper'],
+]
+
+/** Old names of Bitnami's image. */
+const RENAMED: Readonly<Record<string, string>> = {
+  KAFKA_LOGS_DIRS: 'log.dirs',
+  KAFKA_MAX_MESSAGE_BYTES: 'message.max.bytes',
+  KAFKA_SEGMENT_BYTES: 'log.segment.bytes',
+}
+
+export type KafkaVariable = { readonly name: string; readonly text: string } & (
+  | { readonly kind: 'property'; readonly key: string }
+  | { readonly kind: 'script' }
+  | { readonly kind: 'ignored'; readonly why: string }
+)
+
+/** Returns the KAFKA_ variables sorted by name, and those that begin with KAFKA_CFG_ last, because they win. */
+export function kafkaVariablesIn(environment: ProcessEnvironment): KafkaVariable[] {
+  const names = Object.keys(environment).filter((name) => name.startsWith('KAFKA_'))
+  const rank = (name: string): number => Number(name.startsWith('KAFKA_CFG_'))
+  return names
+    .toSorted((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
+    .flatMap((name): KafkaVariable[] => {
+      const text = environment[name]
+      if (text === undefined || INJECTED_NAME.test(name) || INJECTED_VALUE.test(text)) return []
+      if (SCRIPT_VARIABLE.test(name)) return [{ kind: 'script', name, text }]
+      const why = WITHOUT_EFFECT.find(([pattern]) => pattern.test(name))?.[1]
+      if (why !== undefined) return [{ kind: 'ignored', name, text, why }]
+      return [{ kind: 'property', name, text, key: RENAMED[name] ?? propertyNameOf(name) }]
+    })
+}
+
+/** Three underscores stand for a hyphen, two for an underscore, and one for a dot. */
+function propertyNameOf(variable: string): string {
+  const words = variable.replace(/^KAFKA_(CFG_)?/, '').toLowerCase()
+  return words.replaceAll(/_{1,3}/g, (found) => '._-'.charAt(found.length - 1))
+}
+
+export const isKafkaBrokerConfig = (key: string): boolean =>
+  staticConfigDefinition(key) !== undefined || findKafkaOnlyConfig(key) !== undefined
+
+/** Returns the names of the variables that would configure a Kafka broker. Applications have KAFKA_ variables too. */
+export function brokerVariablesIn(environment: ProcessEnvironment): string[] {
+  const configuresBroker = (one: KafkaVariable): boolean => {
+    if (one.kind === 'ignored') return one.text.includes('java.security.auth.login.config')
+    if (one.kind === 'script') return one.name !== 'KAFKA_PORT'
+    return one.name.startsWith('KAFKA_CFG_') || isKafkaBrokerConfig(one.key) || looksLikeSecurityConfig(one.key)
+  }
+  return kafkaVariablesIn(environment)
+    .filter(configuresBroker)
+    .map(({ name }) => name)
+}

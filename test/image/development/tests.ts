@@ -1,0 +1,197 @@
+// Tests of the development image. ../run.ts runs this file in its own namespaces, where all ports are free.
+
+import './compose-files.ts'
+import './testcontainers.ts'
+import assert from 'node:assert/strict'
+import { describe, test } from 'node:test'
+import { kafkaClassPath } from '../../../harness/install/provide.ts'
+import { run } from '../../../src/chaos/processes/process.ts'
+import { variables } from './compose-file.ts'
+import { clientOf, mounted, newDirectory, outputOf, roundTrip, startContainer, WAIT_MS, withAdmin } from './world.ts'
+
+const SERVER = '--bootstrap-server kafka:9092'
+const ADVERTISED = 'ADVERTISED_LISTENERS=PLAINTEXT://kafka:9092'
+
+async function startNode(...given: Parameters<typeof startContainer>) {
+  const container = await startContainer({ name: 'kafka', ...given[0] }, given[1])
+  await container.program.says(/is ready/, WAIT_MS)
+  return container
+}
+
+describe('the development image', () => {
+  test('serves localhost:9092 with an empty environment, and stops on SIGTERM', async () => {
+    const container = await startNode({}, [9092])
+    await roundTrip(clientOf('localhost:9092'), 'events')
+    const checks = [
+      'nc -z localhost 9092',
+      'echo > /dev/tcp/127.0.0.1/9092',
+      'netstat -ltn | grep 9092',
+      'curl -f localhost:6092/readyz',
+    ]
+    checks.push('./opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server localhost:9092')
+    const { code, stderr } = await container.execute('/bin/sh', '-c', checks.join(' && '))
+    assert.equal(code, 0, stderr)
+    assert.match(container.program.output, /Data +\/var\/lib\/chronik\//)
+    assert.equal(await container.signal('SIGTERM'), 0)
+  })
+
+  test('serves the console, the registry and SQL through a published port, as the manual says', async () => {
+    const environment = { CHRONIK_HTTP_API: 'all', CHRONIK_SCHEMA_REGISTRY_ADDRESS: '0.0.0.0:8081' }
+    const container = await startNode({ environment }, [6092, 8081])
+    for (const url of ['6092/', '6092/schema-registry/subjects', '8081/subjects']) {
+      assert.equal((await fetch(`http://localhost:${url}`)).status, 200, url)
+    }
+    await outputOf(container, `echo '{"amount":7}' | chronik produce events`)
+    const body = JSON.stringify({ query: 'SELECT amount FROM events' })
+    const response = await fetch('http://localhost:6092/api/v1/sql', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    })
+    assert.match(await response.text(), /"rows":\[\["7"\]\]/)
+  })
+
+  test('keeps its data on the volume, also as another user than root', async () => {
+    const volumes = { '/bitnami/kafka': newDirectory() }
+    await run('chown', ['1001', volumes['/bitnami/kafka']])
+    for (const round of [1, 2]) {
+      const container = await startNode({
+        volumes,
+        user: '1001:0',
+        environment: variables('CREATE_TOPICS=kept:1:1:compact'),
+      })
+      await outputOf(container, `echo ${round}:v | chronik produce kept -k :`)
+      assert.equal(await outputOf(container, 'chronik consume kept --until-end'), 'v\n'.repeat(round))
+      assert.equal(await container.signal('SIGTERM'), 0)
+    }
+  })
+
+  test('runs the commands in variables, and reads a mounted server.properties', async () => {
+    const container = await startNode({
+      hostName: 'box-7',
+      environment:
+        variables(`!HOSTNAME_COMMAND=hostname !BROKER_ID_COMMAND=hostname | cut -d- -f2 !PORT_COMMAND=echo 9094
+        LISTENERS=PLAINTEXT://:_{PORT_COMMAND} ADVERTISED_LISTENERS=PLAINTEXT://_{HOSTNAME_COMMAND}:_{PORT_COMMAND}`),
+      volumes: mounted({ '/mnt/shared/config/server.properties': 'broker.rack=r\nlisteners=PLAINTEXT://:1' }),
+    })
+    assert.match(
+      await outputOf(container, 'kafka-broker-api-versions --bootstrap-server kafka:9094'),
+      /^box-7:9094 \(id: 7 rack: r /,
+    )
+    const failing = await startContainer({ environment: { PORT_COMMAND: 'docker port x' } })
+    assert.equal(await failing.ended, 2)
+    assert.match(failing.program.output, /PORT_COMMAND failed/)
+  })
+
+  test('starts from kafka-server-start with overrides', async () => {
+    const override = ['--override', 'advertised.listeners=MY_NET://kafka:9095']
+    await startNode({
+      args: ['/opt/kafka/bin/kafka-server-start.sh', '/opt/kafka/config/server.properties', ...override],
+    })
+    await roundTrip(clientOf('kafka:9095'), 'events')
+  })
+
+  test("forms a cluster behind SASL with Bitnami's users, which a further broker joins, and creates replicated topics", async () => {
+    const nodes = await Promise.all(
+      [0, 1, 2].map((id) =>
+        startNode({
+          name: `kafka-${id}`,
+          environment: variables(`CFG_NODE_ID=${id} CFG_PROCESS_ROLES=${id < 2 ? 'broker,controller' : 'broker'}
+            CFG_CONTROLLER_QUORUM_VOTERS=0@kafka-0:9093,1@kafka-1:9093 CFG_ADVERTISED_LISTENERS=SASL_PLAINTEXT://kafka-${id}:9092
+            CLIENT_USERS=ann,bob CLIENT_PASSWORDS=a,b INTER_BROKER_PASSWORD=between CREATE_TOPICS=first:2:2`),
+        }),
+      ),
+    )
+    await roundTrip(
+      clientOf('kafka-2:9092', { sasl: { mechanism: 'scram-sha-256', username: 'bob', password: 'b' } }),
+      'events',
+    )
+    const ann = clientOf('kafka-0:9092', { sasl: { mechanism: 'plain', username: 'ann', password: 'a' } })
+    assert.equal((await withAdmin(ann, (admin) => admin.describeCluster())).brokers.length, 3)
+    const jaas = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="ann" password="a";'
+    const config = `<(printf '%s\\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN 'sasl.jaas.config=${jaas}')`
+    const described = await outputOf(
+      nodes[0]!,
+      `kafka-topics.sh --bootstrap-server kafka-0:9092 --command-config ${config} --describe --topic first`,
+    )
+    assert.match(described, /PartitionCount: 2\tReplicationFactor: 2/)
+  })
+})
+
+describe("Kafka's tools", () => {
+  const CLASSES: Readonly<Record<string, string>> = {
+    'kafka-topics': 'TopicCommand',
+    'kafka-cluster': 'ClusterTool',
+    'kafka-console-consumer': 'consumer.ConsoleConsumer',
+    'kafka-consumer-groups': 'consumer.group.ConsumerGroupCommand',
+  }
+
+  test("print what Kafka's own print", async () => {
+    const container = await startNode({ environment: variables(`${ADVERTISED} GROUP_INITIAL_REBALANCE_DELAY_MS=0`) })
+    const tool = (line: string) => outputOf(container, `${line} ${SERVER}`)
+    assert.equal(
+      await tool('kafka-topics --create --topic a --partitions 1 --config retention.ms=60000000'),
+      'Created topic a.\n',
+    )
+    await tool(
+      `printf 'k:v\\nl:w\\n' | kafka-console-producer --topic a --property parse.key=true --property key.separator=:`,
+    )
+    const consume = 'kafka-console-consumer --topic a --from-beginning'
+    assert.equal(await tool(`${consume} --group g --max-messages 1`), 'v\n')
+    assert.equal(await tool(`${consume} --group g --max-messages 1`), 'w\n')
+    assert.equal(await tool('kafka-console-consumer --topic a --partition 0 --timeout-ms 500'), '')
+    const printed = ['timestamp', 'partition', 'offset', 'headers', 'key'].map(
+      (name) => `--formatter-property print.${name}=true`,
+    )
+    for (const line of [
+      'kafka-topics --list',
+      'kafka-topics --describe --topic a',
+      'kafka-topics --create --topic a',
+      'kafka-topics --create --topic a --if-not-exists',
+      'kafka-topics --describe --topic missing',
+      'kafka-cluster cluster-id',
+      'kafka-consumer-groups --list',
+      `${consume} --max-messages 2 ${printed.join(' ')}`,
+    ]) {
+      const [name = '', ...args] = `${line} ${SERVER}`.split(' ')
+      const java = ['-XX:TieredStopAtLevel=1', '-cp', kafkaClassPath, `org.apache.kafka.tools.${CLASSES[name]}`]
+      const [ours, theirs] = [await container.execute(name, ...args), await run('java', [...java, ...args])]
+      // Without its log configuration, Kafka also logs errors to standard output.
+      const expected = theirs.stdout.toString().replace(/^\[?\d{4}-\d\d-\d\d[^]*/m, '')
+      assert.deepEqual(
+        [ours.code, ours.stdout.toString()],
+        [theirs.code, expected],
+        `${line}\n${ours.stderr}${theirs.stderr}`,
+      )
+    }
+  })
+
+  test('alter and delete, answer health checks, and fail with exit code 1', async () => {
+    const container = await startNode({ environment: variables(`${ADVERTISED} CREATE_TOPICS=a:1:1,b:1:1`) })
+    const tool = (line: string) => outputOf(container, `${line} ${SERVER}`)
+    await tool('kafka-topics --alter --topic a --partitions 2')
+    await tool(
+      'kafka-configs --alter --entity-type topics --entity-name a --add-config cleanup.policy=[compact,delete],segment.ms=9000',
+    )
+    assert.match(
+      await tool('kafka-configs --describe --topic a'),
+      /^ {2}cleanup\.policy=compact,delete .*\n {2}segment\.ms=9000 /m,
+    )
+    await tool('kafka-topics --delete --topic b')
+    assert.equal(await outputOf(container, 'kafka-topics.sh --zookeeper zookeeper:2181 --list'), 'a\n')
+    assert.match(await tool('kafka-topics --describe'), /PartitionCount: 2/)
+    assert.match(await outputOf(container, `kafka-metadata-quorum ${SERVER} describe --status`), /^LeaderId: +1$/m)
+    assert.match(
+      await tool('kafka-broker-api-versions'),
+      /^kafka:9092 \(id: 1 rack: null isFenced: false\) -> \(\n\tProduce\(0\): \d/,
+    )
+    for (const line of [
+      'cub kafka-ready -b kafka:9092 2 1',
+      'cub kafka-ready -b kafka:1 1 1',
+      'kafka-topics --no-such',
+      'kafka-acls',
+    ]) {
+      assert.equal((await container.execute(...line.split(' '))).code, 1, line)
+    }
+  })
+})

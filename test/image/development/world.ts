@@ -1,0 +1,121 @@
+// The development image in the suite's container engine, and KafkaJS as the client on the host.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { after, afterEach } from 'node:test'
+import kafkajs from 'kafkajs'
+import { runOrThrow } from '../../../src/chaos/processes/process.ts'
+import { CertificateAuthority } from '../../../src/env/node/tls/certificate-authority.ts'
+import { type Container, ContainerEngine, type ContainerOptions, publish } from '../container.ts'
+import { buildImageRoot } from '../root.ts'
+
+// kafkajs occasionally sets a negative timeout, which makes Node warn.
+process.removeAllListeners('warning')
+process.env['KAFKAJS_NO_PARTITIONER_WARNING'] = '1'
+
+export const WAIT_MS = 90_000
+export const STORE_PASSWORD = 'of-the-stores'
+
+const directory = mkdtempSync(path.join(tmpdir(), 'chronik-development-'))
+const engine = new ContainerEngine(await buildImageRoot({ development: true }), directory)
+// The suite has its own mount namespace. A client here resolves the names of containers, as one in their network would.
+await runOrThrow('mount', ['--bind', engine.hostsFile, '/etc/hosts'])
+
+const running = { stack: new AsyncDisposableStack() }
+afterEach(async () => {
+  await running.stack.disposeAsync()
+  running.stack = new AsyncDisposableStack()
+  engine.forgetNames()
+})
+after(() => rmSync(directory, { recursive: true }))
+
+export const newDirectory = (): string => mkdtempSync(path.join(directory, 'volume-'))
+
+/** Writes the files to the host, and returns them as volumes. */
+export function mounted(files: Readonly<Record<string, string>> = {}): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(files).map(([inside, text]) => {
+      const file = path.join(newDirectory(), 'file')
+      writeFileSync(file, text, { mode: 0o755 })
+      return [inside, file]
+    }),
+  )
+}
+
+/** Starts a container that lasts until the end of the test. `ports` are `published:target`, or one number for both. */
+export async function startContainer(
+  options: ContainerOptions,
+  ports: readonly (number | string)[] = [],
+): Promise<Container> {
+  const volumes = { '/var/lib/chronik': newDirectory(), ...options.volumes }
+  const container = engine.start({ ...options, volumes, writable: true })
+  running.stack.defer(async () => void (await container.program.kill()))
+  for (const port of ports) {
+    const [published = 0, target = published] = String(port).split(':').map(Number)
+    running.stack.use(await publish(published, { address: container.address, port: target }))
+  }
+  return container
+}
+
+/** Runs a line with bash in the container, asserts that it succeeds, and returns its standard output. */
+export async function outputOf(container: Container, line: string): Promise<string> {
+  const { code, stdout, stderr } = await container.execute('bash', '-c', line)
+  assert.equal(code, 0, `${line}\n${stdout.toString()}${stderr}`)
+  return stdout.toString()
+}
+
+export type ClientSecurity = Pick<kafkajs.KafkaConfig, 'ssl' | 'sasl'>
+
+export const clientOf = (broker: string, security: ClientSecurity = {}, retries = 8): kafkajs.Kafka =>
+  new kafkajs.Kafka({ brokers: [broker], logLevel: kafkajs.logLevel.NOTHING, retry: { retries }, ...security })
+
+export async function withAdmin<T>(client: kafkajs.Kafka, use: (admin: kafkajs.Admin) => Promise<T>): Promise<T> {
+  const admin = client.admin()
+  try {
+    await admin.connect()
+    return await use(admin)
+  } finally {
+    await admin.disconnect()
+  }
+}
+
+/** Creates a topic, produces a record to it, and consumes that in a group. */
+export async function roundTrip(client: kafkajs.Kafka, topic: string): Promise<void> {
+  await withAdmin(client, (admin) => admin.createTopics({ topics: [{ topic }] }))
+  const [producer, consumer] = [client.producer(), client.consumer({ groupId: topic, maxWaitTimeInMs: 200 })]
+  try {
+    await producer.connect()
+    await producer.send({ topic, messages: [{ value: `in ${topic}` }] })
+    await consumer.connect()
+    await consumer.subscribe({ topic, fromBeginning: true })
+    const value = await new Promise((resolve, reject) => {
+      AbortSignal.timeout(WAIT_MS).addEventListener('abort', () => reject(new Error(`no record arrived in ${topic}`)))
+      consumer.run({ eachMessage: async ({ message }) => resolve(String(message.value)) }).catch(reject)
+    })
+    assert.equal(value, `in ${topic}`)
+  } finally {
+    await Promise.all([producer.disconnect(), consumer.disconnect()])
+  }
+}
+
+/** Writes a PKCS#12 keystore for `hosts` and a JKS truststore, and returns the TLS options of a client with a certificate. */
+export async function writeStores(
+  files: { readonly keystore: string; readonly truststore: string },
+  hosts: readonly string[],
+) {
+  const authority = CertificateAuthority.make('suite', 1)
+  const [node, client] = ['node', 'client'].map((name) => authority.issue(name, { hosts, days: 1 }))
+  const cwd = newDirectory()
+  writeFileSync(path.join(cwd, 'node.pem'), `${node!.key}${node!.certificate}`)
+  writeFileSync(path.join(cwd, 'ca.pem'), authority.certificate)
+  await runOrThrow(
+    'openssl',
+    ['pkcs12', '-export', '-in', 'node.pem', '-out', files.keystore, '-passout', `pass:${STORE_PASSWORD}`],
+    { cwd },
+  )
+  const store = ['-keystore', files.truststore, '-storetype', 'JKS', '-storepass', STORE_PASSWORD]
+  await runOrThrow('keytool', ['-importcert', '-noprompt', '-file', 'ca.pem', ...store], { cwd })
+  return { ca: authority.certificate, cert: client!.certificate, key: client!.key }
+}
