@@ -22,6 +22,15 @@ export function ChooseFieldsDialog(props: {
   const listed = own === undefined || matching.includes(own) ? matching : [...matching, own]
   const toggle = (field: string): void =>
     setChosen(chosen.includes(field) ? chosen.filter((one) => one !== field) : [...chosen, field])
+  /** Enter would otherwise submit the dialog without the field that was just typed. */
+  const addOnEnter = (event: KeyboardEvent): void => {
+    if (event.key !== 'Enter' || typed.trim() === '') return
+    event.preventDefault()
+    const field = matching.length === 1 ? matching[0] : own
+    if (field === undefined || chosen.length >= FIELDS_MAX) return
+    if (!chosen.includes(field)) toggle(field)
+    setTyped('')
+  }
   const act = (): Promise<void> => Promise.resolve(props.onChoose(chosen))
   return (
     <FormDialog title="Choose fields" action="Show" ready={chosen.length > 0} act={act} onClose={props.onClose}>
@@ -32,6 +41,7 @@ export function ChooseFieldsDialog(props: {
           spellcheck={false}
           value={typed}
           onInput={(event) => setTyped(event.currentTarget.value)}
+          onKeyDown={addOnEnter}
         />
       </Field>
       <div class="field-choices" role="group" aria-label="Fields">

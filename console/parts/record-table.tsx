@@ -7,6 +7,7 @@ import { count, formatDateTime } from '../words/format.ts'
 import { DEFAULT_FIELDS, type FieldCell, fieldCells } from '../words/record-fields.ts'
 import { escapeInvisibleCharacters } from '../words/visible.ts'
 import { Icon } from './icons.tsx'
+import { ClientSuppliedName } from './name.tsx'
 import { RecordDetail } from './record-detail.tsx'
 
 const NO_TIMESTAMP = -1
@@ -38,8 +39,8 @@ export function RecordTable(props: {
             <th class="number">Partition</th>
             <th class="number">Offset</th>
             {fields.map((field) => (
-              <th key={field} class={DEFAULT_FIELDS.includes(field) ? field : 'path'} title={titleOf(field)}>
-                {titleOf(field)}
+              <th key={field} class={DEFAULT_FIELDS.includes(field) ? field : 'path'}>
+                <ClientSuppliedName text={titleOf(field)} />
               </th>
             ))}
           </tr>

@@ -135,7 +135,7 @@ async function checkSchema(api: Api, draft: SchemaDraft): Promise<Verdict> {
 
 function CheckResult({ verdict }: { readonly verdict: Verdict | undefined }) {
   return (
-    <div class={`verdict ${verdict === undefined ? '' : verdict.isGood ? 'good' : 'bad'}`} role="status">
+    <div class={`check-result ${verdict === undefined ? '' : verdict.isGood ? 'good' : 'bad'}`} role="status">
       <p>{verdict?.summary ?? 'Checking…'}</p>
       {verdict?.details && (
         <ul tabIndex={0}>

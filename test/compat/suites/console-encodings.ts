@@ -70,7 +70,7 @@ async function chosenFields(console: ConsolePage): Promise<void> {
     await page.getByRole('checkbox', { name, exact: true }).click()
   }
   await console.fill('Find or add a field', 'later.field')
-  await page.getByRole('checkbox', { name: 'value.later.field' }).check()
+  await page.keyboard.press('Enter')
   await console.submit('Show')
   await page.reload()
   const cells = async (): Promise<unknown> => (await console.rows('Messages')).map((row) => row.slice(KEY))
