@@ -21,6 +21,7 @@ import type { ChronikOptions } from '../../server/options.ts'
 import { commands } from '../commands.ts'
 import { realAdminCliContext } from '../real-admin-context.ts'
 import { createCommandRunner } from '../testing/run-command.ts'
+import type { HttpTarget } from './http-route.ts'
 import { resolveHttpTarget } from './http-target.ts'
 
 const LOCAL = { host: '127.0.0.1', port: 0 }
@@ -212,4 +213,21 @@ test('a node with stale metadata still leads to the status, and older nodes and 
   t.mock.getter(BrokerConnection.prototype, 'isChronik', () => false)
   assert.match(await run('schema list'), /^1 .*is a Kafka broker, but not a Chronik node/)
   assert.deepEqual(calls, [])
+})
+
+test('the default addresses stand in for default bootstrap servers that are down, but never for nodes that were found', async (t) => {
+  const node = await start(t)
+  const real = realAdminCliContext()
+  let isUp = false
+  // The default bootstrap address leads to this test's node, or nowhere.
+  const connect: typeof real.env.network.connect = (_, how) =>
+    isUp ? real.env.network.connect(node.listeners[0]!, how) : Promise.reject(new NetError('ECONNREFUSED', 'refused'))
+  const env = { ...real.env, network: { ...real.env.network, connect } }
+  const world = { ...real, env, environment: { CHRONIK_BOOTSTRAP: 'localhost:9092' } }
+  const portOf = async ({ locate }: HttpTarget) => (await locate()).addresses[0]?.port
+  assert.equal(await portOf(await resolveHttpTarget(world, {})), 6092)
+  const typed = await resolveHttpTarget(world, { bootstrap: 'localhost:9092', prefersBootstrap: true })
+  await assert.rejects(portOf(typed), /--http host:port/)
+  const found = await resolveHttpTarget(world, {})
+  for (isUp of [true, false]) assert.equal(await portOf(found), node.http?.port)
 })

@@ -72,7 +72,9 @@ export class HttpDiscovery {
   }
 
   async #discover(): Promise<HttpRoute> {
-    const { fallback, configured } = this.#options
+    const { configured } = this.#options
+    // The fallback is unverified, so it must not replace a route that was found.
+    const fallback = this.#last === undefined ? this.#options.fallback : undefined
     let endpoints: HttpEndpoints
     try {
       endpoints = await this.#askBootstrapServers()
