@@ -2,7 +2,7 @@
 
 import { useMemo, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import type { ResultSeries } from '../../words/query/series.ts'
+import type { ResultLine, ResultSeries } from '../../words/query/series.ts'
 import { ClientSuppliedName } from '../name.tsx'
 import { axisStyle, colourOf, usePlot } from '../plot.ts'
 
@@ -55,9 +55,11 @@ function optionsOf(
     scales: { y: { range: (_, least, most) => valueRange(least, most) } },
     series: [
       {},
-      ...lines.map((_, i) => {
+      ...lines.map(({ gaps }, i): uPlot.Series => {
         const stroke = colourOf(element, `line-${i + 1}`)
-        return { stroke, width: 1.5, points: { size: 4, fill: stroke } }
+        // A row between two gaps is only a point, which uPlot would hide in a dense chart.
+        const points = { size: 4, fill: stroke, ...(gaps.length > 0 && { show: true }) }
+        return { stroke, width: 1.5, points, gaps: (plot, _, __, ___, atNulls) => withGaps(plot, gaps, atNulls) }
       }),
     ],
     axes: [
@@ -72,6 +74,19 @@ function optionsOf(
     ],
     hooks: { setCursor: [({ cursor }) => onCursor(cursor.idx ?? null)] },
   }
+}
+
+/** uPlot takes gaps in canvas pixels, in ascending order and without overlaps. */
+function withGaps(plot: uPlot, gaps: ResultLine['gaps'], atNulls: uPlot.Series.Gaps): uPlot.Series.Gaps {
+  const pixel = (seconds: number): number => Math.round(plot.valToPos(seconds, 'x', true))
+  const all = [...atNulls, ...gaps.map(([from, to]): uPlot.Series.Gap => [pixel(from), pixel(to)])]
+  const merged: uPlot.Series.Gaps = []
+  for (const [from, to] of all.sort((a, b) => a[0] - b[0])) {
+    const last = merged.at(-1)
+    if (last !== undefined && from <= last[1]) last[1] = Math.max(last[1], to)
+    else merged.push([from, to])
+  }
+  return merged
 }
 
 /** The y-axis always includes zero. uPlot passes null if all values are NULL. */

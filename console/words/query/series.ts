@@ -9,6 +9,8 @@ export interface ResultLine {
   readonly name: string
   /** The exact value at each time: null for NULL, and undefined if the line has no row there. */
   readonly cells: readonly (string | null | undefined)[]
+  /** The periods without rows, across which the line is not drawn: the times of the rows before and after each. */
+  readonly gaps: readonly (readonly [from: number, to: number])[]
 }
 
 export interface ResultSeries {
@@ -38,13 +40,44 @@ export function timeSeriesOf({ columns, rows }: SqlTable): ResultSeries | undefi
   const times = [...new Set([...groups.values()].flatMap((group) => [...group.keys()]))].sort((a, b) => a - b)
   // If each row is a line of its own, as with `SELECT *`, there is nothing to connect.
   if (groups.size === rows.length) return undefined
+  const bucket = bucketSeconds(times)
   const lines = [...groups].flatMap(([label, group]) =>
     values.map((i) => ({
       name: [label, label === '' || values.length > 1 ? columns[i]?.name : ''].filter(Boolean).join(': '),
       cells: times.map((seconds) => group.get(seconds)?.[i]),
+      gaps: gapsIn(
+        [...group.keys()].sort((a, b) => a - b),
+        bucket,
+      ),
     })),
   )
   return { times, lines }
+}
+
+const DAY_SECONDS = 86_400
+/** Rows at arbitrary times are connected unless their distance is this many times the usual one. */
+const USUAL_DISTANCES_MAX = 10
+
+const distancesOf = (times: readonly number[]): number[] => times.slice(1).map((time, i) => time - times[i]!)
+const commonDivisor = (a: number, b: number): number => (b === 0 ? Math.abs(a) : commonDivisor(b, a % b))
+
+/** Returns the width of the buckets by which the query has grouped the times, or undefined if they are arbitrary. */
+function bucketSeconds(times: readonly number[]): number | undefined {
+  const distances = distancesOf(times)
+  const least = distances.reduce((a, b) => Math.min(a, b), Infinity)
+  // Months and the days of a time zone vary a little in length.
+  const isMultiple = (distance: number): boolean =>
+    least >= DAY_SECONDS - 3600 || Math.round(distance * 1000) % Math.round(least * 1000) === 0
+  if (least >= 1 && distances.length > 1 && distances.every(isMultiple)) return least
+  const divisor = times.map((time) => Math.round(time * 1000)).reduce(commonDivisor, 0) / 1000
+  return divisor >= 60 ? divisor : undefined
+}
+
+function gapsIn(times: readonly number[], bucket: number | undefined): [number, number][] {
+  const distances = distancesOf(times)
+  const usual = distances.toSorted((a, b) => a - b)[(distances.length - 1) >> 1] ?? 0
+  const distanceMax = bucket === undefined ? USUAL_DISTANCES_MAX * usual : 1.5 * bucket
+  return distances.flatMap((distance, i) => (distance > distanceMax ? [[times[i]!, times[i + 1]!]] : []))
 }
 
 type Role = 'time' | 'value' | 'label'
