@@ -9,6 +9,7 @@ import { useApiQuery } from '../live/use-api-query.ts'
 import { useObservable } from '../live/use-observable.ts'
 import { useSqlSession } from '../live/use-sql-session.ts'
 import { Page } from '../parts/page.tsx'
+import { type RecordFormats, recordFormatsOf, RecordFormatSelects } from '../parts/query/record-formats.tsx'
 import { type Presentation, RunOutcome } from '../parts/query/run-outcome.tsx'
 import { SqlEditor } from '../parts/query/sql-editor.tsx'
 import { SqlGate } from '../parts/query/sql-gate.tsx'
@@ -42,7 +43,7 @@ export function Query({ query }: ViewProps) {
   return (
     <Page title="Query">
       <SqlGate command="chronik sql">
-        <Workbench sql={query['sql'] ?? ''} types={query['types'] ?? ''} />
+        <Workbench sql={query['sql'] ?? ''} types={query['types'] ?? ''} formats={recordFormatsOf(query)} />
       </SqlGate>
     </Page>
   )
@@ -53,7 +54,7 @@ interface Draft {
   readonly types: string
 }
 
-function Workbench(inUrl: Draft) {
+function Workbench({ formats, ...inUrl }: Draft & { readonly formats: RecordFormats }) {
   const session = useSqlSession()
   const run = useObservable(session.run)
   const topics = useApiQuery<TopicList>('topics', (api, signal, meanwhile) => loadAllTopics(api, {}, signal, meanwhile))
@@ -64,7 +65,7 @@ function Workbench(inUrl: Draft) {
     const columns = parseColumnTypes(types)
     if (sql.trim() === '')
       session.refuse(invalidInputError('Write a query first, such as: SELECT count(*) FROM orders'))
-    else if (columns !== undefined) session.start({ query: sql, columns })
+    else if (columns !== undefined) session.start({ query: sql, columns, ...formats })
     else session.refuse(invalidInputError('Write column types as NAME=TYPE, such as: amount=DOUBLE, id=VARCHAR'))
   }
   return (
@@ -102,6 +103,7 @@ function Workbench(inUrl: Draft) {
               value={draft.current.types}
               onInput={(event) => edit({ types: event.currentTarget.value })}
             />
+            <RecordFormatSelects formats={formats} onChange={(changed) => changeQuery(['query'], changed)} />
           </form>
         </div>
         <TopicColumnList topics={topics} session={session} insert={(name) => editor.current?.insertName(name)} />

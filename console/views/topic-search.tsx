@@ -8,6 +8,7 @@ import { useObservable } from '../live/use-observable.ts'
 import { useSqlSession } from '../live/use-sql-session.ts'
 import { Page } from '../parts/page.tsx'
 import { PartitionSelect } from '../parts/partition-select.tsx'
+import { type RecordFormats, recordFormatsOf, RecordFormatSelects } from '../parts/query/record-formats.tsx'
 import { messageHref } from '../parts/query/result-notes.tsx'
 import { type Presentation, RunOutcome } from '../parts/query/run-outcome.tsx'
 import { SqlGate } from '../parts/query/sql-gate.tsx'
@@ -30,11 +31,18 @@ interface SearchProps {
   readonly words: string
   readonly since: string
   readonly partition: string
+  readonly formats: RecordFormats
 }
 
 export function TopicSearch({ topic, query }: { readonly topic: string; readonly query: ViewProps['query'] }) {
   const { words = '', since = '', partition = '' } = query
-  const search = { topic, words, since, partition: /^\d{1,9}$/.test(partition) ? partition : '' }
+  const search = {
+    topic,
+    words,
+    since,
+    partition: /^\d{1,9}$/.test(partition) ? partition : '',
+    formats: recordFormatsOf(query),
+  }
   return (
     <Page
       title={`Search ${topic}`}
@@ -44,7 +52,7 @@ export function TopicSearch({ topic, query }: { readonly topic: string; readonly
           <a class="button" href={href(['messages', topic])}>
             Messages
           </a>
-          <a class="button" href={href(['query'], { sql: sqlOf(search) })}>
+          <a class="button" href={href(['query'], { sql: sqlOf(search), ...search.formats })}>
             Edit as SQL
           </a>
         </>
@@ -69,7 +77,7 @@ function sqlOf({ topic, words, since, partition }: SearchProps): string {
 
 /** Searches for what the URL holds. Typing changes the URL only on Enter, because each search scans the topic. */
 function Searcher(search: SearchProps) {
-  const { topic, words, since, partition } = search
+  const { topic, words, since, partition, formats } = search
   const session = useSqlSession()
   const run = useObservable(session.run)
   const [typed, setTyped] = useState(words)
@@ -77,11 +85,11 @@ function Searcher(search: SearchProps) {
     const problem = searchTermsProblem(searchTermsOf(words))
     if (words === '') session.reset()
     else if (problem !== undefined) session.refuse(invalidInputError(problem))
-    else session.start({ query: sqlOf(search), limit: HITS_MAX })
+    else session.start({ query: sqlOf(search), limit: HITS_MAX, ...formats })
   }
   useLayoutEffect(() => setTyped(words), [words])
-  useLayoutEffect(start, [words, since, partition])
-  const find = (changed: Partial<SearchProps>): void =>
+  useLayoutEffect(start, [words, since, partition, JSON.stringify(formats)])
+  const find = (changed: Readonly<Record<string, string>>): void =>
     changeQuery(['messages', topic, 'search'], { words: typed, ...changed })
   return (
     <>
@@ -107,6 +115,7 @@ function Searcher(search: SearchProps) {
           value={partition}
           onChange={(to) => find({ partition: to })}
         />
+        <RecordFormatSelects formats={formats} onChange={find} />
         <button type="submit" class="primary">
           Search
         </button>

@@ -45,6 +45,15 @@ export function csvResultCell(column: { readonly kind: string; readonly type: st
   return kind === 'json' || /^(?:DATE|TIME)/.test(type) ? csvValueCell(cell) : csvTextCell(cell)
 }
 
+/** Like `csvResultCell`, but for a program: the text is never marked. */
+export function csvVerbatimCell({ kind }: { readonly kind: string }, cell: string | null): string {
+  if (cell === null) return ''
+  return kind === 'number' || kind === 'boolean' ? cell : quoted(cell, false)
+}
+
+/** Whether a cell from any function but `csvVerbatimCell` was marked as text. */
+export const isMarkedCsvCell = (cell: string): boolean => cell.startsWith(`"'`)
+
 /**
  * Writes a SQL number, whose `type` is DuckDB's name. It stays a number, unless a spreadsheet would round an exact type to 15 digits or
  * take `-Infinity` for a formula.

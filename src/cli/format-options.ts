@@ -1,4 +1,4 @@
-// The key and value format options that `produce` and `consume` share.
+// The key and value format options that `produce`, `consume`, `sql` and `search` share.
 
 import { Option } from 'commander'
 import { PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
@@ -8,8 +8,8 @@ export interface FormatOptions {
   readonly valueFormat?: PrimitiveFormat
 }
 
-export function createKeyValueFormatOption(part: 'key' | 'value'): Option {
-  const description = `the ${part}s are in the format of one of Kafka's standard serializers`
+export function createKeyValueFormatOption(part: 'key' | 'value' | 'header'): Option {
+  const description = `the ${part === 'header' ? 'binary header' : part}s are in the format of one of Kafka's standard serializers`
   return new Option(`--${part}-format <format>`, description).choices(PRIMITIVE_FORMATS)
 }
 

@@ -3,12 +3,25 @@
 
 import type { FramedSchemaId } from '../schemas/records/framing.ts'
 import type { SchemaWithReferences } from '../schemas/schema.ts'
-import type { ColumnOverride, QueryErrorCode, ResultColumn, Row, UndecodableRecord } from './query.ts'
+import type {
+  ColumnOverride,
+  QueryErrorCode,
+  RecordFormats,
+  ResultColumn,
+  Row,
+  RowDelivery,
+  UndecodableRecord,
+} from './query.ts'
 
 export interface EngineJob {
   readonly sql: string
   readonly overrides: readonly ColumnOverride[]
   readonly fields: boolean
+  readonly formats: RecordFormats
+  readonly delivery: RowDelivery
+  /** The runner's limits on the result. Rows beyond them are not held back. */
+  readonly rowsMax: number | undefined
+  readonly resultBytes: number | undefined
   readonly explain: boolean
   readonly memoryBytes: number
   readonly threads: number | undefined
@@ -57,6 +70,8 @@ export interface EngineCalls {
   }
   /** Begins a scan of the topic's ranges or of its sample, and returns the scan's number. */
   open: { args: { readonly topic: string; readonly sample: boolean }; reply: number }
+  /** Abandons all scans, because the query is planned again. The ranges stay. */
+  restart: { args: object; reply: null }
   /** The runs' batches follow the reply in the same order. No runs: the scan is complete. */
   next: { args: { readonly scan: number; readonly counts: EngineCounts }; reply: readonly BatchRun[] }
 }
@@ -68,6 +83,7 @@ export type EngineCall = {
 export interface EngineCounts {
   scannedRecords: number
   undecodableRecords: number
+  binaryRecords: number
   readonly undecodable: UndecodableRecord[]
 }
 

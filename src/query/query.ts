@@ -1,5 +1,6 @@
 // The types that callers of `runQuery` use: what a query needs, its limits, and what it returns.
 
+import type { PrimitiveFormat } from '../base/primitive-formats.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { ConfinedProcesses } from '../env/confined-process.ts'
 import type { FramedSchemaId } from '../schemas/records/framing.ts'
@@ -56,11 +57,31 @@ export interface ColumnOverride {
   readonly topic?: string | undefined
 }
 
+/** How keys, values and headers without a schema are read, as by `chronik consume --key-format`. They apply to every topic of the query. */
+export interface RecordFormats {
+  readonly key?: PrimitiveFormat | undefined
+  readonly value?: PrimitiveFormat | undefined
+  /** Only for the headers that are not text. */
+  readonly header?: PrimitiveFormat | undefined
+}
+
+/**
+ * How long rows are held back. A query can be planned again, for a field or type that the sample lacked, until its first row is passed on.
+ * - `immediate`: not at all.
+ * - `delayed`: for the first part of the scan.
+ * - `export`: likewise, but a result that shows all fields waits until they are known, or fails.
+ * - `whole`: like `export`, but until the end, for a caller that limits the result and collects it.
+ */
+export type RowDelivery = 'immediate' | 'delayed' | 'export' | 'whole'
+
 export interface QueryRequest {
   readonly sql: string
   readonly columns?: readonly ColumnOverride[] | undefined
   /** Set it to false if the query needs only the `_kafka_` columns. No sample is then read, and values need not be JSON. */
   readonly fields?: boolean | undefined
+  readonly formats?: RecordFormats | undefined
+  /** Default: `immediate`. */
+  readonly delivery?: RowDelivery | undefined
   /** Resolves the columns and the offset ranges, but does not run the query. */
   readonly explain?: boolean | undefined
   /** Writes the result to this Parquet file instead of calling `onRows`, whatever its size. The file appears only when it is complete. */
@@ -134,6 +155,8 @@ export interface QuerySummary {
   readonly undecodableRecords: number
   /** The first few undecodable records. */
   readonly undecodable: readonly UndecodableRecord[]
+  /** The records with a binary key, value or header that the query searched or compared as text. A warning describes them. */
+  readonly binaryRecords: number
   /** Messages for the user about the columns, such as a field that the sample lacked. */
   readonly warnings: readonly string[]
   readonly elapsedMs: number

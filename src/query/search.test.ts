@@ -12,6 +12,8 @@ const RECORDS: readonly (readonly [key: string | null, value: string | null, hea
   ['login', 'ok', ['Trace', 'abc123']],
   [null, 'a\0b 500', ['empty', null]],
   ['ΟΔΟΣ', 'νομος'],
+  [null, '{\n  "total": 12,\n  "city": "Mu\u0308nchen",\n  "road": "Hauptstraße\u00a05"\n}'],
+  [null, String.raw`{"doc":"{\"name\":\"J\\u00d6rg\",\"url\":\"a\\/b\"}","note":"reset\nby  peer in İzmir"}`],
 ]
 
 let instance: DuckDBInstance
@@ -48,6 +50,21 @@ test('each word or phrase must occur in the key, the value or a header, ignoring
     empty: [5],
     'οδος ΝΟΜΟΣ': [6],
     value: [],
+  })) {
+    assert.deepEqual(await hits(text), expected, text)
+  }
+})
+
+test('a term matches every spelling that reads the same', async () => {
+  for (const [text, expected] of Object.entries({
+    '"total":12,"city"': [7],
+    MÜNCHEN: [7],
+    '"hauptstrasse 5"': [7],
+    '{"name":"jörg" a/b': [8],
+    '"reset by peer" izmir': [8],
+    '"total":2': [],
+    '"resetby peer"': [],
+    jürg: [],
   })) {
     assert.deepEqual(await hits(text), expected, text)
   }

@@ -57,15 +57,48 @@ export function searchSql({ topic, terms, sinceMs, untilMs, partitions, limit }:
 const timestampAt = (unixMs: number): string => `epoch_ms(${Math.round(unixMs)})::TIMESTAMPTZ`
 
 function occurrenceOf(term: string): string {
-  // JSON escapes quotes, backslashes and control characters, so a term that has any is looked for in both spellings.
-  const spellings = [...new Set([term, JSON.stringify(term).slice(1, -1)])]
-  // `lower` turns Σ into σ even at the end of a word, where Greek writes ς. Only a term with a sigma pays for the replacement.
-  const folded = (text: string): string => (/[Σσς]/.test(term) ? `replace(lower(${text}), 'ς', 'σ')` : `lower(${text})`)
+  const word = term.toLowerCase()
+  // A word with only one spelling needs no pattern, which keeps the query easy to read and to change.
+  const isPlain = /^[\w.@=+-]+$/.test(term) && !word.includes('ss')
   const isIn = (text: string): string =>
-    spellings.map((spelling) => `contains(${folded(text)}, ${folded(textLiteral(spelling))})`).join(' OR ')
+    isPlain
+      ? `contains(lower(${text}), ${quoteString(word)})`
+      : `regexp_matches(${text}, ${quoteString(patternOf(term))}, 'i')`
   const inHeaders = `len(list_filter(_kafka_headers, lambda h: ${isIn("concat(h.key, '=', h.value)")})) > 0`
   return `(${isIn('_kafka_value')} OR ${isIn('_kafka_key')} OR ${inHeaders})`
 }
 
-/** A NUL character would end the statement's text. */
-const textLiteral = (text: string): string => text.split('\0').map(quoteString).join(' || chr(0) || ')
+/** The punctuation of JSON that writers may surround with spaces, a run of spaces, or a character with its accents. */
+const TERM_PART = /(?<=")[:,]|[:,{[](?=")|[ \p{Zs}]+|ss|[^]\p{M}*/giu
+
+/** Returns an RE2 pattern for the term in every spelling that reads the same. */
+function patternOf(term: string): string {
+  return term.replace(TERM_PART, (part, at: number) => {
+    if (/^\p{Zs}+$/u.test(part)) return String.raw`(?:[\s\p{Zs}]|\\+[nrt])+`
+    if (/^(ss|ß)$/iu.test(part)) return String.raw`(?:ss|ß|\\+u00df)`
+    const isPunctuation = /^[:,{}[\]]$/.test(part) && (term[at - 1] === '"' || term[at + 1] === '"')
+    if (isPunctuation) return String.raw`\s*${literal(part)}${at === term.length - 1 ? '' : String.raw`\s*`}`
+    const spellings = spellingsOf(part)
+    return spellings.length === 1 ? spellings[0]! : `(?:${spellings.join('|')})`
+  })
+}
+
+/** JSON escapes some characters, and JSON inside a JSON string escapes them again. An accent may be a character of its own. */
+function spellingsOf(character: string): string[] {
+  if (character === '\\') return [String.raw`\\+`]
+  if (character === '"' || character === '/') return [String.raw`\\*${character}`]
+  if (/^[iIİ]$/.test(character)) return ['[iİ]']
+  if (/^[ -~]$/.test(character)) return [literal(character)]
+  const forms = [character, character.normalize('NFC'), character.normalize('NFD')]
+  const units = (text: string): string =>
+    text.replace(/[^]/g, (unit) => String.raw`\\+u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const letter = /^"\\([bfnrt])"$/.exec(JSON.stringify(character))?.[1]
+  const escaped =
+    letter === undefined ? [forms[1]!.toLowerCase(), forms[1]!.toUpperCase()].map(units) : [String.raw`\\+${letter}`]
+  return [...new Set([...forms.map(literal), ...escaped])]
+}
+
+const literal = (text: string): string =>
+  text
+    .replace(/[\\^$.*+?()[\]{}|]/g, String.raw`\$&`)
+    .replace(/\p{Cc}/gu, (control) => String.raw`\x{${control.charCodeAt(0).toString(16)}}`)

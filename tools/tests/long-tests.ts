@@ -13,6 +13,8 @@ export const LONG_TESTS: readonly string[] = [
   'src/cli/commands/restore.test.ts',
   'src/cli/connect/http-discovery.test.ts',
   'src/iceberg/convert/duckdb/rewrite.test.ts',
+  'src/query/engine/execute.test.ts',
+  'src/query/typing/queries.test.ts',
   'src/server/initial-sync-watch.test.ts',
   'test/integration/backup/backup.test.ts',
   'test/integration/backup/restore-failures.test.ts',

@@ -11,6 +11,7 @@ const queryTests = (file: string): Command => node(`--test verify/query/${file}.
 function queryPart(seed: number): Part {
   const tests = ['answers', 'http', 'runaway'].map(queryTests)
   const random = (seeds: number): Command => query(`random.ts --from ${seed} --seeds ${seeds}`)
+  const mixed = (seeds: number): Command => query(`mixed.ts --from ${seed} --seeds ${seeds}`)
   const faults = (seeds: number): Command => query(`faults.ts --from ${seed} --seeds ${seeds}`)
   const always = [
     slot(75, queryTests('confinement')),
@@ -19,9 +20,16 @@ function queryPart(seed: number): Part {
   ]
   return {
     name: 'query',
-    what: 'SQL over topics against DuckDB, under faults, within its confinement, and beside a producer; the planted bugs',
-    gate: [slot(80, ...tests), slot(50, random(50)), slot(45, faults(8)), ...always],
-    soak: [...tests, random(1000), faults(100), ...always.flatMap(({ choices }) => choices)],
+    what: 'SQL over topics against DuckDB and computed answers, under faults, confined, and beside a producer; the planted bugs',
+    gate: [slot(80, ...tests), slot(50, random(50), mixed(150)), slot(45, faults(8)), ...always],
+    soak: [
+      ...tests,
+      random(1000),
+      mixed(2000),
+      query('mixed.ts --bugs'),
+      faults(100),
+      ...always.flatMap(({ choices }) => choices),
+    ],
     sample: [query('random.ts --seeds 12')],
   }
 }

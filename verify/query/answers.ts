@@ -1,7 +1,7 @@
 // Whole queries in real engine processes: streaming, limits, errors and Parquet output. Run it with `node --test`.
 
 import assert from 'node:assert/strict'
-import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
 import { DuckDBInstance } from '@duckdb/node-api'
@@ -84,7 +84,11 @@ test('an error after the first rows fails the query', async () => {
   await assert.rejects(ask(late), { code: 'query-failed', message: /late/ })
   const values = Array.from({ length: 5000 }, (_, i) => `{"n":${i === 2500 ? 1.5 : i}}`)
   await writeTopic(cluster, 'mixed', 1, values)
-  await assert.rejects(ask('SELECT n FROM mixed'), { code: 'query-failed', message: /2500[^]*--column/ })
+  await assert.rejects(ask({ sql: 'SELECT n FROM mixed', columns: [{ name: 'n', type: 'BIGINT' }] }), {
+    code: 'query-failed',
+    message: /2500[^]*--column/,
+  })
+  assert.equal((await ask({ sql: 'SELECT n FROM mixed', delivery: 'delayed' })).rows[2500]![0], '1.5')
   const fixed = await ask({ sql: 'SELECT n FROM mixed WHERE n = 1.5', columns: [{ name: 'n', type: 'DOUBLE' }] })
   assert.deepEqual(fixed.rows, [['1.5']])
 })
@@ -140,7 +144,7 @@ test('an error names its cause, if that is known', async () => {
     ['FROM nestde', /Did you mean "nested"/],
     ['SELECT n.m.b FROM nested n', /no field "m\.b".*--column m\.b=VARCHAR/],
     ['FROM orders WHERE id = "Lyon"', /^There is no column "Lyon"\. Text needs single quotes: 'Lyon'/],
-    ["FROM nested WHERE st = 'OK'", /"st" ->> '\$'.*--column st=VARCHAR/],
+    ['SELECT max(st) FROM nested', /"st" of nested is used as a number, but has the value "OK"/],
   ] as const) {
     await assert.rejects(ask(sql), { message }, sql)
   }
@@ -171,6 +175,21 @@ test("an error of the caller's functions is passed on", async () => {
   const error = new Error('the registry is down')
   const schemas = { byId: () => Promise.reject(error), versions: () => Promise.reject(error) }
   await assert.rejects(queryAnswer({ cluster, schemas }, 'FROM orders'), (thrown) => thrown === error)
+})
+
+test('a Parquet file has the fields that the sample lacked', async () => {
+  await writeTopic(
+    cluster,
+    'late',
+    1,
+    Array.from({ length: 9000 }, (_, i) => `{"${i === 5000 ? 'b' : 'a'}":1}`),
+  )
+  const parquetFile = path.join(directory, 'late.parquet')
+  assert.deepEqual((await ask({ sql: 'FROM late', parquetFile })).warnings, [])
+  const connection = await (await DuckDBInstance.create()).connect()
+  const stored = await connection.runAndReadAll('SELECT count(a), count(b) FROM read_parquet($1)', [parquetFile])
+  assert.deepEqual(stored.getRows(), [[8999n, 1n]])
+  rmSync(parquetFile)
 })
 
 test('a Parquet file is exact, and appears only when it is complete', async () => {

@@ -5,7 +5,7 @@ import { registerHooks } from 'node:module'
 
 export interface PlantedBug {
   /** The program that must find it. */
-  readonly check: 'random' | 'faults'
+  readonly check: 'random' | 'mixed' | 'faults'
   /** Relative to `src/query`. */
   readonly file: string
   readonly from: string
@@ -38,6 +38,19 @@ export const PLANTED_BUGS: Readonly<Record<string, PlantedBug>> = {
     file: 'engine/runner-link.ts',
     from: 'runs.length === 0',
     to: 'bytes.length === 0',
+  },
+  'ignores-overturned-types': {
+    check: 'mixed',
+    file: 'engine/topic-views.ts',
+    from: 'if (stale === undefined) return',
+    to: 'return',
+  },
+  'compares-times-as-text': { check: 'mixed', file: 'typing/seen-values.ts', from: 'TIME_TEXT.exec(text)', to: 'null' },
+  'takes-a-missing-field-for-the-outer-one': {
+    check: 'mixed',
+    file: 'typing/scope.ts',
+    from: 'this.#parent?.resolve(names)',
+    to: 'this.#parent?.resolve(names)\n    if (outer) { for (const topic of topics) topic.missingNames.clear(); return outer }',
   },
   'skips-deleted-records': {
     check: 'faults',

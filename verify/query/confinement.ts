@@ -52,7 +52,7 @@ test('the runner refuses an engine that asks for more than its topics', async ()
     byId: (_: unknown, subject: string) => Promise.resolve(String(asked.push(subject))),
     versions: (subject: string) => Promise.resolve((asked.push(subject), [])),
   }
-  const counts = { scannedRecords: 0, undecodableRecords: 0, undecodable: [] }
+  const counts = { scannedRecords: 0, undecodableRecords: 0, binaryRecords: 0, undecodable: [] }
   for (const call of [
     { kind: 'topics', names: ['salaries'] },
     { kind: 'plan', topic: 'salaries', bounds: {} },

@@ -28,14 +28,21 @@ export async function writeTopic(
   cluster: Cluster,
   name: string,
   partitions: number,
-  values: Iterable<string>,
+  values: Iterable<string | Uint8Array | null>,
 ): Promise<void> {
   await createTopic(cluster, { name, partitions })
   const producer = new Producer(cluster)
   const sent: Promise<unknown>[] = []
   for (const value of values) {
     await producer.whenRoom()
-    sent.push(producer.send({ topic: name, partition: sent.length % partitions, key: null, value: Buffer.from(value) }))
+    sent.push(
+      producer.send({
+        topic: name,
+        partition: sent.length % partitions,
+        key: null,
+        value: typeof value === 'string' ? Buffer.from(value) : value,
+      }),
+    )
   }
   await Promise.all(sent)
   await producer.close()

@@ -82,6 +82,7 @@ function Result({ result, as }: { readonly result: SqlResult; readonly as: Prese
         <span role="status">
           {shown}; scanned {pluralize(result.scannedRecords, 'record')} ({bytes(result.fetchedBytes)}) in{' '}
           {milliseconds(result.elapsedMs)}
+          {result.binaryRecords > 0 && `; ${pluralize(result.binaryRecords, 'record')} could not be read as text`}
         </span>
         {rows.length > 0 && (
           <span class="export">

@@ -60,9 +60,18 @@ export class CallerQuery {
   }
 
   /** Rejects with ApiError, unless there is a bug. The query's process has ended when the promise settles. */
-  async run({ query: sql, columns, explain, limit }: SqlRequest): Promise<SqlResult> {
+  async run({ query: sql, columns, explain, limit, ...given }: SqlRequest): Promise<SqlResult> {
     const { config, openClient, runQuery } = this.#parts
-    const request = { sql, columns, explain, limits: limitsOf(config, limit), signal: this.#ended.signal }
+    const formats = { key: given.keyFormat, value: given.valueFormat, header: given.headerFormat }
+    const request: QueryRequest = {
+      sql,
+      columns,
+      formats,
+      explain,
+      delivery: 'whole',
+      limits: limitsOf(config, limit),
+      signal: this.#ended.signal,
+    }
     const rows: Row[] = []
     const onRows = (found: readonly Row[]): void => {
       for (const row of found) rows.push(row)

@@ -31,12 +31,16 @@ const SCHEMA_DENIED =
 /** The option as `columnOption` writes it: bare, or quoted for a shell. */
 const COLUMN_OPTION = /--column (?:'((?:[^']|'\\'')*)'(?!\\)|([\w.]+=\w+))/g
 
-/** The engine's messages advise the command line's `--column`, which has other names here. */
+const FORMAT_OPTION = /--(key|value|header)-format ([\w-]+(?: or [\w-]+)*)$/
+
+/** The engine's messages advise the command line's options, which have other names here. */
 export function withHttpAdvice(message: string): string {
-  return message.replaceAll(COLUMN_OPTION, (_, quoted: string | undefined, bare: string) => {
-    const setting = quoted?.replaceAll("'\\''", "'") ?? bare
-    return `${setting} in "Column types" (the API's "columns")`
-  })
+  return message
+    .replace(FORMAT_OPTION, `$2 (the API's "$1Format")`)
+    .replaceAll(COLUMN_OPTION, (_, quoted: string | undefined, bare: string) => {
+      const setting = quoted?.replaceAll("'\\''", "'") ?? bare
+      return `${setting} in "Column types" (the API's "columns")`
+    })
 }
 
 export function apiErrorOfQueryError(error: QueryError, { wasSchemaDenied }: { wasSchemaDenied: boolean }): ApiError {

@@ -25,6 +25,7 @@ const SUMMARY: QuerySummary = {
   scannedRecords: 0,
   fetchedBytes: 0,
   undecodableRecords: 0,
+  binaryRecords: 0,
   undecodable: [],
   warnings: [],
   elapsedMs: 0,

@@ -10,7 +10,7 @@ import { searchSql, searchTermsOf, searchTermsProblem, type TextSearch } from '.
 import { collectRepeatedOption, parseTimeOptionMs, withCluster } from '../connect/cluster-access.ts'
 import { executeQuery } from '../sql/execute.ts'
 import { realSqlCliContext } from '../sql/real-sql-context.ts'
-import { csvFormat, jsonLinesFormat, type ResultFormat } from '../sql/result-formats.ts'
+import { formatOfOptions, type ResultFormat } from '../sql/result-formats.ts'
 import { cellInOneLine } from '../sql/result-table.ts'
 import { addQueryCommandOptions, type QueryCommandOptions, type SqlCliContext } from '../sql/sql-context.ts'
 
@@ -18,6 +18,9 @@ const helpEnd = `
 A record is a hit if each word or "quoted phrase" occurs in its key, its value or a header (as name=value), ignoring case. Records with
 a schema are searched as JSON. The command scans the committed records, and prints hits as it finds them: the timestamp in UTC, the
 partition and offset, the key, the value and any headers. It needs no index, and also works against Apache Kafka.
+
+A binary key, value or header has no text to match, so a warning counts such records. --key-format, --value-format and
+--header-format read what Kafka's standard serializers wrote, such as int64 for LongSerializer.
 
 --since and --until take an age or a date: 2h, 30m, 7d, yesterday, 2026-01-31, "2026-01-31 12:00", 2026-01-31T12:00:00Z. Dates are in
 local time unless they include a time zone. --since also skips the older part of the topic.
@@ -28,6 +31,7 @@ Examples:
   chronik search orders 4711
   chronik search logs "login timeout" --since 2h
   chronik search logs '"connection reset" eu-west' --max 10
+  chronik search counts 4711 --key-format int64
   chronik search logs timeout --json | jq -r .value`
 
 interface SearchOptions extends QueryCommandOptions {
@@ -52,11 +56,11 @@ export function command(world: () => SqlCliContext = realSqlCliContext): Command
     .action(async (topic: string, words: string[], given: SearchOptions) => {
       const here = world()
       const search = searchOf(here, topic, words.join(' '), given)
+      const format = formatOfOptions(given, here.outputColumns() !== undefined) ?? hitLinesFormat
       const sql = searchSql(search)
       if (given.printSql === true) return here.output.write(`${sql}\n`)
       await checkPartitions(here, given, search)
       if (given.quiet !== true) sayTimeRange(here, search)
-      const format = given.json === true ? jsonLinesFormat : given.csv === true ? csvFormat : hitLinesFormat
       await executeQuery(here, given, { request: { sql, fields: false }, format, noun: 'hit' })
     })
 }

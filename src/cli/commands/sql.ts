@@ -8,7 +8,7 @@ import { executeQuery, type QueryJob } from '../sql/execute.ts'
 import { SQL_HISTORY_ENV_VAR } from '../sql/history.ts'
 import { runPrompt } from '../sql/prompt.ts'
 import { realSqlCliContext } from '../sql/real-sql-context.ts'
-import { csvFormat, jsonLinesFormat, type ResultFormat } from '../sql/result-formats.ts'
+import { formatOfOptions, type ResultFormat } from '../sql/result-formats.ts'
 import { ResultTable } from '../sql/result-table.ts'
 import { addQueryCommandOptions, type QueryCommandOptions, type SqlCliContext } from '../sql/sql-context.ts'
 import { textOfFile } from '../text-encoding.ts'
@@ -28,6 +28,7 @@ Examples:
   chronik sql "DESCRIBE orders"
   chronik sql "SELECT * FROM orders WHERE id = 4711"
   chronik sql "SELECT city, sum(amount) FROM orders WHERE _kafka_timestamp > now() - INTERVAL 1 HOUR GROUP BY city"
+  chronik sql "SELECT * FROM latest(customers)"
   chronik sql --file report.sql --csv > report.csv
   chronik sql "SELECT * FROM orders" --output orders.parquet
   chronik sql "SELECT count(*) FROM orders" --bootstrap kafka:9092 --registry http://schemas:8081`
@@ -87,8 +88,9 @@ function jobFactoryOf(world: SqlCliContext, given: SqlOptions): (sql: string) =>
     limits: { memoryBytes: memory === undefined ? undefined : parseMemoryBytes(memory), spill: true },
   }
   const table: ResultFormat = (columns) => new ResultTable(columns, world.outputColumns())
-  const format = given.json === true ? jsonLinesFormat : given.csv === true ? csvFormat : table
-  return (sql) => ({ request: { ...request, sql }, format, noun: 'row' })
+  const format = formatOfOptions(given, world.outputColumns() !== undefined)
+  const delivery = format === undefined ? 'delayed' : 'export'
+  return (sql) => ({ request: { ...request, sql, delivery }, format: format ?? table, noun: 'row' })
 }
 
 async function checkOutput(world: SqlCliContext, output: string): Promise<void> {

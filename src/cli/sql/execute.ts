@@ -33,7 +33,8 @@ const RANGE_COLUMNS = [
 /** Throws `Failure` unless the whole result was printed and every record could be decoded, or the reader has closed the pipe. */
 export async function executeQuery(world: SqlCliContext, given: QueryCommandOptions, job: QueryJob): Promise<void> {
   const { format, noun } = job
-  const request = { ...job.request, limits: { ...job.request.limits, threads: ENGINE_THREADS } }
+  const formats = { key: given.keyFormat, value: given.valueFormat, header: given.headerFormat }
+  const request = { ...job.request, formats, limits: { ...job.request.limits, threads: ENGINE_THREADS } }
   const stop = new AbortController()
   const signal = AbortSignal.any([stop.signal, ...(job.signal === undefined ? [] : [job.signal])])
   let denial: string | undefined
@@ -74,7 +75,8 @@ export async function executeQuery(world: SqlCliContext, given: QueryCommandOpti
     await display.end(summary !== undefined)
   }
   if (request.explain === true) await printRanges(world, format, summary)
-  if (!world.output.isClosed) report(world, given, job, summary)
+  if (!world.output.isClosed)
+    report(world, given, job, { ...summary, warnings: [...summary.warnings, ...display.warnings()] })
 }
 
 /** `denial` says why a schema could not be read, which may be why the query found no such column. */
@@ -128,5 +130,7 @@ function summaryText({ request, noun }: QueryJob, summary: QuerySummary): string
   }
   const written = request.parquetFile === undefined ? '' : ` written to ${request.parquetFile}`
   const scanned = scannedRecords === 0 ? '' : ` from ${plural(scannedRecords, 'record')} (${bytesText(fetchedBytes)})`
-  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s`
+  const binary =
+    summary.binaryRecords === 0 ? '' : `; ${plural(summary.binaryRecords, 'record')} could not be read as text`
+  return `${plural(rowCount, noun)}${written}${scanned} in ${(elapsedMs / 1000).toFixed(1)} s${binary}`
 }

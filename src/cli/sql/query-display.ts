@@ -45,6 +45,11 @@ export class QueryDisplay implements QueryListener {
     return this.#rowCount
   }
 
+  /** Says how the printed text differs from the values, if it does. */
+  warnings(): string[] {
+    return this.#formatter?.warnings?.() ?? []
+  }
+
   onColumns(columns: readonly ResultColumn[]): void {
     this.#formatter = this.#options.format?.(columns)
   }

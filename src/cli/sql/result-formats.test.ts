@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ResultColumn, Row } from '../../query/query.ts'
-import { csvFormat, jsonLinesFormat, type ResultFormat } from './result-formats.ts'
+import { csvFormat, formatOfOptions, jsonLinesFormat, type ResultFormat } from './result-formats.ts'
 import { ResultTable } from './result-table.ts'
 
 const ID: ResultColumn = { name: 'id', type: 'BIGINT', kind: 'number' }
@@ -32,6 +32,25 @@ test('CSV tells NULL from empty text, and stays text in a spreadsheet', () => {
     `"id","name"\n-7,"'=1+1"\n"'${BIG}",""\n,"a,""b""\r\nc"\n`,
   )
   assert.equal(print(csvFormat, [ID]), '"id"\n')
+})
+
+test('CSV says when it has altered a value, and --verbatim alters none outside a terminal', () => {
+  const rows = [
+    [BIG, '=1'],
+    ['1', "'a\u001b"],
+    [null, ''],
+  ]
+  const run = (verbatim: boolean, isTerminal: boolean) => {
+    const formatter = formatOfOptions({ csv: true, verbatim }, isTerminal)!([ID, NAME])
+    return { text: formatter.add(rows), warnings: formatter.warnings!().join('\n') }
+  }
+  assert.match(
+    run(false, false).warnings,
+    /^3 values got a leading apostrophe.* "id"; --verbatim.*\ncontrol characters .* 1 row;/,
+  )
+  assert.deepEqual(run(true, false), { text: `"id","name"\n${BIG},"=1"\n1,"'a\u001b"\n,""\n`, warnings: '' })
+  assert.ok(!run(true, true).text.includes('\u001b') && run(true, true).warnings.startsWith('control characters'))
+  assert.throws(() => formatOfOptions({ json: true, verbatim: true }, false), /needs --csv/)
 })
 
 test('a table aligns numbers and wide characters', () => {

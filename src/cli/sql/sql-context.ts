@@ -1,11 +1,14 @@
 // The I/O dependencies of `chronik sql` and `chronik search`, and the options that both have.
 
 import { type Command, Option } from 'commander'
+import type { PrimitiveFormat } from '../../base/primitive-formats.ts'
 import type { ConfinedProcesses } from '../../env/confined-process.ts'
 import type { LineEditor, LineEditorOptions } from '../../env/node/line-editor.ts'
 import type { CliContext } from '../cli-context.ts'
 import { addHttpOptions, type AdminCliContext, type AdminConnectionOptions } from '../connect/admin-client.ts'
 import { addKafkaConnectionOptions, type KafkaConnectionOptions } from '../connect/cluster-access.ts'
+import { createKeyValueFormatOption, type FormatOptions } from '../format-options.ts'
+import type { ResultFormatOptions } from './result-formats.ts'
 
 export interface SqlCliContext extends CliContext, Pick<AdminCliContext, 'workingDirectory' | 'callHttp'> {
   readonly processes: ConfinedProcesses
@@ -19,10 +22,10 @@ export interface SqlCliContext extends CliContext, Pick<AdminCliContext, 'workin
   readonly replacementProblem: (path: string) => Promise<string | undefined>
 }
 
-export interface QueryCommandOptions extends KafkaConnectionOptions, AdminConnectionOptions {
+export interface QueryCommandOptions
+  extends KafkaConnectionOptions, AdminConnectionOptions, FormatOptions, ResultFormatOptions {
   readonly registry?: string
-  readonly json?: boolean
-  readonly csv?: boolean
+  readonly headerFormat?: PrimitiveFormat
   readonly quiet?: boolean
 }
 
@@ -32,7 +35,14 @@ export function addQueryCommandOptions(command: Command): Command {
       '--registry <url>',
       "a Confluent-compatible schema registry (default: schema.registry.url of --command-config, or the cluster's own)",
     )
+    .addOption(createKeyValueFormatOption('key'))
+    .addOption(createKeyValueFormatOption('value'))
+    .addOption(createKeyValueFormatOption('header'))
     .option('--json', 'print JSON lines')
     .addOption(new Option('--csv', 'print CSV with a header line').conflicts('json'))
+    .option(
+      '--verbatim',
+      'with --csv: print values unaltered for a program, without the apostrophes that protect a spreadsheet',
+    )
     .option('-q, --quiet', 'print no status messages, only warnings and errors')
 }

@@ -73,6 +73,8 @@ export function twosComplement(bytes: Uint8Array, start: number, end: number): n
   return value
 }
 
+/** The groups are the significant digits before and after the point. */
+const SHORT_NUMBER = /^-?(?:0(?=\.|$))?(\d*)(?:\.(\d*?)0*)?$/
 const INTEGER_DIGITS = { INTEGER: 10, BIGINT: 19, UBIGINT: 20 } as const
 
 /** Collects the numeric types and the sampled numbers of one field. */
@@ -94,6 +96,13 @@ export class NumberRange {
   }
 
   addNumber(text: string): void {
+    // Most numbers are short. A double holds any 15 digits.
+    const [, whole, fraction] = (text.length <= 15 && SHORT_NUMBER.exec(text)) || []
+    if (whole !== undefined) {
+      this.#addDigits(whole.length, fraction?.length ?? 0)
+      this.#kinds.add(fraction === undefined ? 'BIGINT' : 'DOUBLE')
+      return
+    }
     const { digits, exponent } = partsOf(text)
     this.#addDigits(digits.length + exponent, -exponent)
     this.#exceedsDouble ||= !survivesDouble(text)

@@ -101,3 +101,18 @@ function withNestedField(parent: ColumnType, path: string, declaration: Declarat
   const element = withNestedField(parent.element, path, declaration)
   return element && { kind: parent.kind, element }
 }
+
+/** Makes the fields at these dotted paths JSON if their type is unknown, so that a query can name what they may hold. */
+export function withUnknownAsJson(
+  columns: readonly Column[],
+  paths: ReadonlySet<string>,
+  prefix = '',
+): readonly Column[] {
+  if (paths.size === 0) return columns
+  const changed = (type: ColumnType, path: string): ColumnType => {
+    if (type === UNKNOWN_TYPE) return paths.has(path) ? { kind: 'JSON' } : type
+    if (type.kind === 'STRUCT') return { ...type, fields: withUnknownAsJson(type.fields, paths, `${path}.`) }
+    return 'element' in type ? { ...type, element: changed(type.element, path) } : type
+  }
+  return columns.map((column) => ({ ...column, type: changed(column.type, prefix + column.name) }))
+}

@@ -25,11 +25,13 @@ export class Shape {
   /** The kinds seen, apart from numbers. */
   readonly #kinds = new Set<Exclude<ColumnType['kind'], 'DECIMAL'>>()
   readonly #fields = new Map<string, Shape>()
+  readonly #isNamed: ((name: string) => boolean) | undefined
   #element: Shape | undefined
   #protoField: ProtoFieldId | undefined
 
-  /** Without a parent, the shape is that of a record's whole value. */
-  constructor(parent?: Shape) {
+  /** Without a parent, the shape is that of a record's whole value. Its fields that `isNamed` accepts do not count against the limit. */
+  constructor(parent?: Shape, isNamed?: (name: string) => boolean) {
+    this.#isNamed = isNamed
     this.#depth = parent === undefined ? 0 : parent.#depth + 1
     this.#nested = parent === undefined ? { count: 0 } : parent.#nested
   }
@@ -52,7 +54,7 @@ export class Shape {
     let field = this.#fields.get(name)
     if (field !== undefined) return field
     if (this.#depth > 0) field = this.#child(this.#fields.size < COLUMN_LIMITS.structFieldsMax)
-    else if (this.#fields.size < COLUMN_LIMITS.columnsMax) field = new Shape(this)
+    else if (this.#fields.size < COLUMN_LIMITS.columnsMax || this.#isNamed?.(name) === true) field = new Shape(this)
     else this.hasOmittedFields = true
     if (field === undefined) return undefined
     field.#protoField = protoField

@@ -1,6 +1,7 @@
 // Decodes records into a chunk of rows that has only the columns that the query uses.
 
 import { assert } from '../../base/assert.ts'
+import { decodePrimitive } from '../../base/primitive-formats.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { frameOf } from '../../schemas/records/framing.ts'
@@ -8,7 +9,6 @@ import { QueryError } from '../result.ts'
 import { ColumnBuffer, type FieldBuffers, MisfitError, type ScanState } from './buffer.ts'
 import { isJson, JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { jsonObjectReader } from './json/read.ts'
-import { setKeyText, setSearchableText } from './json/text.ts'
 import { KAFKA_COLUMNS, type KafkaColumnName } from './kafka-columns.ts'
 import {
   misfitMessage,
@@ -20,11 +20,28 @@ import {
   unknownFieldMessage,
 } from './messages.ts'
 import type { OverrideUsage } from './override-usage.ts'
+import { RawText, type FormattedPart } from './raw-text.ts'
 import type { RecordSchemas } from './record-schemas.ts'
 import type { Column } from './types.ts'
 import { NO_FIELDS, type RowReader, type ValueFormat } from './value-format.ts'
 
+/** What a statement needs of a scan, beyond its columns. */
+export interface ScanNeeds {
+  /** True if the statement needs fields that have no column, if there are any. */
+  readonly seeksFields: boolean
+  /** Called for a field that has no column. `path` ends with `name`. Returns true if the user must be warned of it. */
+  readonly onUnknownField: (path: string, name: string) => boolean
+  /** True if JSON columns are compared as they are, so that the user must be warned of their numbers and strings. */
+  readonly warnsOfJson: boolean
+}
+
+/** A value does not fit its column. */
+export class MisfitQueryError extends QueryError {}
+
 export interface TopicScanOptions {
+  /** Without it, every field that the columns would show is reported, and so are the scalars of JSON columns. */
+  readonly needs: ScanNeeds | undefined
+  readonly rawText: RawText
   readonly topic: string
   /** The table's columns, without the `_kafka_` ones. */
   readonly fields: readonly Column[]
@@ -40,34 +57,46 @@ export interface TopicScanOptions {
 const CHUNK_ROWS_MAX = 2048
 const CHUNK_BYTES_MAX = 8 * 1024 * 1024
 const NO_TIMESTAMP = -1
+const UNCOUNTED = new RawText({})
 
 export class TopicScan {
   /** In the order of the projection. */
   readonly buffers: readonly (ColumnBuffer | undefined)[]
   rowCount = 0
+  /** True if the last record had a binary key, value or header that the statement examines. */
+  hasBinary = false
   readonly #options: TopicScanOptions
   readonly #state: ScanState
   readonly #distinctBuffers: readonly ColumnBuffer[]
   readonly #fields: FieldBuffers
   readonly #kafka: Readonly<Partial<Record<KafkaColumnName, ColumnBuffer>>>
-  /** True for `SELECT *`. */
-  readonly #hasAllFields: boolean
+  readonly #seeksFields: boolean
   readonly #readers = new Map<ValueFormat, RowReader>()
   readonly #cursor = new JsonCursor()
   readonly #readJsonObject: (cursor: JsonCursor, row: number) => void
   readonly #warnOfRecord = (reason: string): void =>
     this.#options.warn(reason, () => `The record in ${recordPositionText(this.#position())} was ${reason}.`)
+  readonly #position = (): RecordPosition => ({
+    topic: this.#options.topic,
+    partition: this.#partition,
+    offset: this.#offset,
+  })
   #partition = 0
   #offset = 0
 
   constructor(options: TopicScanOptions) {
-    const { fields, projection } = options
+    const { fields, projection, needs } = options
     this.#options = options
     this.#state = {
       bytes: 0,
       bytesBeforeRow: 0,
-      onUnknownField: (parent, name) => this.#warnOfField(`${parent.place.path}.${name}`),
-      onScalarAsJson: (buffer, kind) => this.#warnOfScalarAsJson(buffer, kind),
+      onUnknownField: (parent, name) => {
+        const path = `${parent.place.path}.${name}`
+        if (needs?.onUnknownField(path, name) ?? true) this.#warnOfField(path)
+      },
+      onScalarAsJson: (buffer, kind) => {
+        if (needs?.warnsOfJson ?? true) this.#warnOfScalarAsJson(buffer, kind)
+      },
     }
     const buffers = new Map<Column | undefined, ColumnBuffer>()
     for (const column of new Set(projection)) {
@@ -80,14 +109,16 @@ export class TopicScan {
     for (const buffer of this.#distinctBuffers) buffer.reserve(CHUNK_ROWS_MAX)
     const used = fields.filter((field) => buffers.has(field))
     for (const message of sameNameMessages(fields, used)) options.warn(message, () => message)
-    this.#hasAllFields = (fields.length > 0 ? fields : KAFKA_COLUMNS).every((column) => buffers.has(column))
-    // A query that names a field without a column fails. So that field matters only to `SELECT *`, or if a column in use was probably
-    // meant to hold it: one with the same name in another case, or one that `--column` added as a dotted path.
+    this.#seeksFields =
+      needs?.seeksFields ?? (fields.length > 0 ? fields : KAFKA_COLUMNS).every((column) => buffers.has(column))
+    // A field without a column also matters if a column in use was probably meant to hold it:
+    // one with the same name in another case, or one that `--column` added as a dotted path.
     const similar = new Set(used.flatMap(({ source }) => [source.toLowerCase(), source.toLowerCase().split('.')[0]]))
     this.#fields = {
       byName: new Map(fields.map((field) => [field.source, buffers.get(field) ?? null])),
       onUnknown: (name) => {
-        if (this.#hasAllFields || similar.has(name.toLowerCase())) this.#warnOfField(name)
+        const isNeeded = needs?.onUnknownField(name, name) ?? this.#seeksFields
+        if (isNeeded || similar.has(name.toLowerCase())) this.#warnOfField(name)
       },
     }
     this.#kafka = Object.fromEntries(KAFKA_COLUMNS.map((column) => [column.name, buffers.get(column)]))
@@ -100,7 +131,7 @@ export class TopicScan {
   }
 
   /**
-   * Adds a row, and returns its `_kafka_error` if the value is undecodable. Nothing of the record is retained. Throws QueryError if
+   * Adds a row, and returns its `_kafka_error` if the value is undecodable. Nothing of the record is retained. Throws MisfitQueryError if
    * a value does not fit its column.
    */
   append(partition: number, record: LogRecord): string | undefined {
@@ -109,6 +140,7 @@ export class TopicScan {
     const kafka = this.#kafka
     this.#partition = partition
     this.#offset = record.offset
+    this.hasBinary = false
     this.#state.bytesBeforeRow = this.#state.bytes
     try {
       const error = record.value === null ? undefined : this.#setValue(row, record, record.value)
@@ -116,7 +148,8 @@ export class TopicScan {
       this.#setMetadata(row, record)
       return error
     } catch (error) {
-      if (error instanceof MisfitError) throw new QueryError('query-failed', misfitMessage(error, this.#position()))
+      if (error instanceof MisfitError)
+        throw new MisfitQueryError('query-failed', misfitMessage(error, this.#position()))
       throw error
     }
   }
@@ -141,25 +174,45 @@ export class TopicScan {
     if (value !== null) kafka._kafka_value_bytes?.setBytes(row, value, 0, value.length)
     if (key !== null) kafka._kafka_key_bytes?.setBytes(row, key, 0, key.length)
     if (key !== null && kafka._kafka_key !== undefined) this.#setKey(kafka._kafka_key, row, record, key)
-    if (kafka._kafka_headers !== undefined) setHeaders(kafka._kafka_headers, row, record.headers)
+    if (kafka._kafka_headers !== undefined) this.#setHeaders(kafka._kafka_headers, row, record.headers)
   }
 
   /** A binary key, such as a big-endian long, can look like a schema id. So a key that does not decode is shown as it is. */
   #setKey(buffer: ColumnBuffer, row: number, record: LogRecord, key: Uint8Array): void {
-    const frame = frameOf(record, 'key')
+    const frame = this.#options.rawText.formats.key === undefined ? frameOf(record, 'key') : undefined
     const format = frame && this.#options.keySchemas.get(frame.schemaId)
     try {
       if (typeof format === 'object') return format.setText(buffer, row, frame!.payload)
     } catch (error) {
       if (!(error instanceof InvalidRecordError)) throw error
     }
-    setKeyText(buffer, row, key)
+    this.#setRawText('key', buffer, row, key)
+  }
+
+  #setRawText(part: FormattedPart, buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {
+    if (this.#options.rawText.set(part, buffer, row, bytes, this.#position)) this.hasBinary = true
+  }
+
+  #setHeaders(list: ColumnBuffer, row: number, headers: LogRecord['headers']): void {
+    const struct = list.children[0]!
+    list.open(row)
+    for (const { key, value } of headers) {
+      const index = list.addElement(row)
+      struct.valid[index] = 1
+      struct.children[0]!.setBytes(index, key, 0, key.length)
+      if (value !== null) this.#setRawText('header', struct.children[1]!, index, value)
+    }
   }
 
   /** Sets the fields and `_kafka_value`. Returns the reason if the value is undecodable. */
   #setValue(row: number, record: LogRecord, value: Uint8Array): string | undefined {
     const text = this.#kafka._kafka_value
-    const frame = frameOf(record, 'value')
+    const given = this.#options.rawText.formats.value
+    if (given !== undefined && given !== 'string') {
+      if (text !== undefined) this.#setRawText('value', text, row, value)
+      return decodePrimitive(value, given).error
+    }
+    const frame = given === undefined ? frameOf(record, 'value') : undefined
     const format = frame && this.#options.valueSchemas.get(frame.schemaId)
     let reason = typeof format === 'string' ? format : undefined
     try {
@@ -167,7 +220,7 @@ export class TopicScan {
       else if (typeof format === 'object') {
         this.#readFramed(row, format, frame!.payload)
         if (text !== undefined && !this.#trySetDecodedText(text, row, format, frame!.payload))
-          setSearchableText(text, row, value)
+          this.#setRawText('value', text, row, value)
         return undefined
       }
     } catch (error) {
@@ -175,7 +228,9 @@ export class TopicScan {
       for (const buffer of this.#fields.byName.values()) buffer?.setNull(row)
       reason = error.message
     }
-    if (text !== undefined) setSearchableText(text, row, value)
+    if (text !== undefined && reason === undefined) this.#setRawText('value', text, row, value)
+    // The record is reported as undecodable, and not as binary too.
+    else if (text !== undefined) UNCOUNTED.set('value', text, row, value, this.#position)
     return reason
   }
 
@@ -199,7 +254,7 @@ export class TopicScan {
     const cursor = this.#cursor.start(value)
     if (this.#options.fields.length === 0) {
       // Any text is valid in such a topic. An object is read only to report its fields.
-      if (this.#hasAllFields && cursor.peek() === OPEN_BRACE && isJson(value)) this.#readJsonObject(cursor, row)
+      if (this.#seeksFields && cursor.peek() === OPEN_BRACE && isJson(value)) this.#readJsonObject(cursor, row)
       return undefined
     }
     if (cursor.peek() !== OPEN_BRACE) return 'the value is not a JSON object, and names no schema'
@@ -242,20 +297,5 @@ export class TopicScan {
 
   #warnOfField(path: string): void {
     this.#options.warn(`field ${path}`, () => unknownFieldMessage(path, this.#position()))
-  }
-
-  #position(): RecordPosition {
-    return { topic: this.#options.topic, partition: this.#partition, offset: this.#offset }
-  }
-}
-
-function setHeaders(list: ColumnBuffer, row: number, headers: LogRecord['headers']): void {
-  const struct = list.children[0]!
-  list.open(row)
-  for (const { key, value } of headers) {
-    const index = list.addElement(row)
-    struct.valid[index] = 1
-    struct.children[0]!.setBytes(index, key, 0, key.length)
-    if (value !== null) setSearchableText(struct.children[1]!, index, value)
   }
 }

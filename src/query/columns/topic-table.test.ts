@@ -21,8 +21,8 @@ test('the _kafka_ columns hold the position, the time, searchable text and the o
   const select = 'SELECT _kafka_partition, _kafka_offset, _kafka_timestamp, _kafka_key, _kafka_value FROM t'
   assert.deepEqual(await table.rows(select), [
     ['3', '0', '1970-01-01 00:00:00.001+00', 'C:\\u0041', '{"n":"Müller 😀 a/b \\\\u0041 \\""}'],
-    ['3', '1', null, '\\xFFA', 'a long text, cut: \uFFFD'],
-    ['3', '2', null, null, '\uFFFD starts in the middle'],
+    ['3', '1', null, '\\xFFA', 'a long text, cut: \\xC3'],
+    ['3', '2', null, null, '\\xA4 starts in the middle'],
   ])
   const [first, second] = await table.objects(
     'SELECT _kafka_headers h, _kafka_key_bytes k, _kafka_value_bytes v FROM t',

@@ -4,15 +4,17 @@ import type { LogRecord } from '../../records/read.ts'
 import { InvalidRecordError } from '../../schemas/records/codec.ts'
 import { frameOf } from '../../schemas/records/framing.ts'
 import type { SchemaWithReferences } from '../../schemas/schema.ts'
-import type { ColumnOverride } from '../query.ts'
+import type { ColumnOverride, RecordFormats } from '../query.ts'
+import { JsonCursor, OPEN_BRACE } from './json/cursor.ts'
 import { inferJsonFields } from './json/infer.ts'
 import { KAFKA_COLUMNS } from './kafka-columns.ts'
 import { OverrideUsage } from './override-usage.ts'
-import { parseOverrides, withOverride } from './overrides.ts'
+import { type DeclaredColumn, parseOverrides, withOverride, withUnknownAsJson } from './overrides.ts'
+import { RawText } from './raw-text.ts'
 import { formatOf, RecordSchemas, type SchemaLookUp } from './record-schemas.ts'
 import { Shape } from './shape.ts'
-import { TopicScan } from './topic-scan.ts'
-import { type Column, COLUMN_LIMITS } from './types.ts'
+import { type ScanNeeds, TopicScan } from './topic-scan.ts'
+import { type Column, COLUMN_LIMITS, UNKNOWN_TYPE } from './types.ts'
 import type { ValueFormat } from './value-format.ts'
 
 export type { TopicScan }
@@ -26,6 +28,9 @@ export interface TopicTableOptions {
   /** Those for other topics are ignored. */
   readonly overrides: readonly ColumnOverride[]
   readonly schemaById: SchemaLookUp
+  readonly formats?: RecordFormats
+  /** Whether the statement has this name. Such a field is a column even beyond the limit on columns. */
+  readonly isNamed?: (name: string) => boolean
 }
 
 const WARNINGS_MAX = 10
@@ -33,30 +38,98 @@ const REASON_CHARACTERS_MAX = 500
 
 export class TopicTable {
   /** The value's fields, followed by the `_kafka_` columns. */
-  readonly columns: readonly Column[]
-  readonly overrideUsage: OverrideUsage = new OverrideUsage()
+  columns: readonly Column[] = []
+  overrideUsage: OverrideUsage = new OverrideUsage()
+  /** True if a value was JSON, whose fields no schema limits. */
+  hasJson = false
   readonly #topic: string
-  readonly #fields: readonly Column[]
+  readonly #versions: readonly SchemaWithReferences[]
+  readonly #declared: readonly DeclaredColumn[]
+  readonly #formats: RecordFormats
+  readonly #root: Shape
+  readonly #jsonPaths = new Set<string>()
+  readonly #sampledFormats = new Set<ValueFormat>()
+  readonly #sampledMessages = new Set<string>()
+  #fields: readonly Column[] = []
   readonly #keySchemas: RecordSchemas
   readonly #valueSchemas: RecordSchemas
   /** By subject, so that each is reported once. */
   readonly #warnings = new Map<string, string>()
+  readonly #warningsOfSchemas = new Set<string>()
+  readonly #cursor = new JsonCursor()
   #sampledRecords = 0
+  #hasText = false
   #undecodableInSample: { count: number; readonly firstReason: string } | undefined
 
   /** Throws QueryError if an override is invalid. */
-  constructor({ topic, versions, sample, overrides, schemaById }: TopicTableOptions) {
-    const declared = parseOverrides(overrides).filter((one) => (one.topic ?? topic) === topic)
+  constructor({ topic, versions, sample, overrides, schemaById, formats = {}, isNamed }: TopicTableOptions) {
+    this.#declared = parseOverrides(overrides).filter((one) => (one.topic ?? topic) === topic)
     this.#topic = topic
+    this.#versions = versions
+    this.#formats = formats
+    this.#root = new Shape(undefined, isNamed)
     this.#keySchemas = new RecordSchemas(`${topic}-key`, schemaById)
     this.#valueSchemas = new RecordSchemas(`${topic}-value`, schemaById)
-    this.#fields = declared.reduce(withOverride, this.#describe(versions, sample))
+    // Schemas determine the order of the columns, but which Protobuf messages they contribute is known only after the sample.
+    this.#describeVersions(({ type }) => type !== 'PROTOBUF')
+    for (const record of sample) this.learn(record)
+    this.adoptColumns()
+  }
+
+  /** True if `SELECT *` gains nothing from further fields: there is no room, or they would make every line of text undecodable. */
+  get isClosed(): boolean {
+    return this.#root.hasOmittedFields || (this.#hasText && this.#fields.length === 0)
+  }
+
+  /** Adds the record to the sample. `isWanted` selects the top-level fields of JSON. The columns change only in `adoptColumns`. */
+  learn(record: LogRecord, isWanted?: (name: string) => boolean): void {
+    this.#sampledRecords++
+    const frame = this.#formats.value === undefined ? frameOf(record, 'value') : undefined
+    if (frame === undefined) {
+      if (record.value !== null) this.#inferFromJson(record.value, isWanted)
+      return
+    }
+    const format = this.#valueSchemas.get(frame.schemaId)
+    if (typeof format === 'string') return this.#noteUndecodable(`name a schema that cannot be read: ${format}`)
+    this.#sampledFormats.add(format)
+    if (format.isJson) this.#inferFromJson(frame.payload, isWanted)
+    try {
+      if (format.messageOf !== undefined) this.#sampledMessages.add(format.messageOf(frame.payload))
+    } catch (error) {
+      // The scan reports the record as undecodable.
+      if (!(error instanceof InvalidRecordError)) throw error
+    }
+  }
+
+  /** Whether `adoptColumns` would change a column. */
+  hasLearned(): boolean {
+    const textOf = (fields: readonly Column[]): string =>
+      JSON.stringify(fields, (_, value: unknown) => (value === UNKNOWN_TYPE ? 'unknown' : value))
+    return textOf(this.#learnedFields()) !== textOf(this.#fields)
+  }
+
+  /**
+   * Derives the columns from all that was learned, and forgets what earlier scans have reported. No scan may be running. From now on,
+   * the fields at `jsonPaths` are JSON for as long as they have had only nulls.
+   */
+  adoptColumns(jsonPaths: Iterable<string> = []): void {
+    for (const path of jsonPaths) this.#jsonPaths.add(path)
+    this.#fields = this.#learnedFields()
     this.columns = [...this.#fields, ...KAFKA_COLUMNS]
+    this.forgetScans()
+  }
+
+  forgetScans(): void {
+    this.overrideUsage = new OverrideUsage()
+    this.#warnings.clear()
+    if (!this.#root.hasOmittedFields) return
+    const max = COLUMN_LIMITS.columnsMax
+    this.#warn('', () => `Only the first ${max} fields of ${this.#topic} are columns, and those that the query names.`)
   }
 
   /** Messages for the user about fields that have no column. Scans add to them. */
   warnings(): string[] {
-    return [...this.#warnings.values()]
+    return [...this.#warningsOfSchemas, ...this.#warnings.values()].slice(0, WARNINGS_MAX)
   }
 
   /** Says why the sample may have missed fields, if that is known. `isCertain` means that it could not show any. */
@@ -72,8 +145,10 @@ export class TopicTable {
   }
 
   /** Starts a scan of the columns with these indexes. Several scans may run at once. */
-  scan(projection: readonly number[]): TopicScan {
+  scan(projection: readonly number[], needs?: ScanNeeds, rawText: RawText = new RawText(this.#formats)): TopicScan {
     return new TopicScan({
+      needs,
+      rawText,
       topic: this.#topic,
       fields: this.#fields,
       projection: projection.map((index) => this.columns[index]),
@@ -84,50 +159,23 @@ export class TopicTable {
     })
   }
 
-  #describe(versions: readonly SchemaWithReferences[], sample: Iterable<LogRecord>): Column[] {
-    const root = new Shape()
-    const sampled = new Set<ValueFormat>()
-    const messages = new Set<string>()
-    // Schemas determine the order of the columns, but which Protobuf messages they contribute is known only after the sample.
-    const describeVersions = (isWanted: (schema: SchemaWithReferences) => boolean): void => {
-      for (const format of versions.filter(isWanted).map(formatOf)) {
-        if (typeof format !== 'string') format.describe(root, messages)
-        else this.#warn(format, () => `A version of ${this.#topic}-value adds no columns, because ${format}.`)
-      }
-    }
-    describeVersions(({ type }) => type !== 'PROTOBUF')
-    for (const record of sample) {
-      this.#sampledRecords++
-      const frame = frameOf(record, 'value')
-      if (frame === undefined) {
-        if (record.value !== null) this.#inferFromJson(record.value, root)
-        continue
-      }
-      const format = this.#valueSchemas.get(frame.schemaId)
-      if (typeof format === 'string') {
-        this.#noteUndecodable(`name a schema that cannot be read: ${format}`)
-        continue
-      }
-      sampled.add(format)
-      if (format.isJson) this.#inferFromJson(frame.payload, root)
-      try {
-        if (format.messageOf !== undefined) messages.add(format.messageOf(frame.payload))
-      } catch (error) {
-        // The scan reports the record as undecodable.
-        if (!(error instanceof InvalidRecordError)) throw error
-      }
-    }
-    describeVersions(({ type }) => type === 'PROTOBUF')
-    for (const format of sampled) format.describe(root, messages)
-    if (root.hasOmittedFields) {
-      const message = `Only the first ${COLUMN_LIMITS.columnsMax} fields of ${this.#topic} are columns. Add others with --column NAME=TYPE.`
-      this.#warn('', () => message)
-    }
-    return root.columns()
+  #learnedFields(): readonly Column[] {
+    this.#describeVersions(({ type }) => type === 'PROTOBUF')
+    for (const format of this.#sampledFormats) format.describe(this.#root, this.#sampledMessages)
+    return withUnknownAsJson(this.#declared.reduce(withOverride, this.#root.columns()), this.#jsonPaths)
   }
 
-  #inferFromJson(bytes: Uint8Array, root: Shape): void {
-    const error = inferJsonFields(bytes, root)
+  #describeVersions(isWanted: (schema: SchemaWithReferences) => boolean): void {
+    for (const format of this.#versions.filter(isWanted).map(formatOf)) {
+      if (typeof format !== 'string') format.describe(this.#root, this.#sampledMessages)
+      else this.#warningsOfSchemas.add(`A version of ${this.#topic}-value adds no columns, because ${format}.`)
+    }
+  }
+
+  #inferFromJson(bytes: Uint8Array, isWanted: ((name: string) => boolean) | undefined): void {
+    if (this.#cursor.start(bytes).peek() === OPEN_BRACE) this.hasJson = true
+    else this.#hasText = true
+    const error = inferJsonFields(bytes, this.#root, isWanted)
     if (error !== undefined) this.#noteUndecodable(`do not parse: ${error}`)
   }
 

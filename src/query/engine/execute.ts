@@ -1,123 +1,190 @@
-// Runs the job in the engine process, from the SQL text to the last row.
+// Runs the job in the engine process, from the SQL text to the last row. If a scan meets what the sample lacked, it plans and runs again.
 
 import type { DuckDBConnection, DuckDBPreparedStatement } from '@duckdb/node-api'
 import type { ParentPipe } from '../../env/confined-process.ts'
-import type { EngineJob, EngineReport, FromEngine, ToEngine } from '../engine-messages.ts'
-import type { ResultColumn, Row } from '../query.ts'
-import { QueryError } from '../result.ts'
-import { distinctNames, quoteIdentifier, quoteString } from '../sql-text.ts'
-import { cellKindOf, cellWriterOf, sqlTypeName } from './cells.ts'
+import type { EngineJob, FromEngine, ToEngine } from '../engine-messages.ts'
+import { quoteString } from '../sql-text.ts'
+import { hasTemplates, printWithTemplates } from '../typing/templates.ts'
 import { openLockedDatabase } from './database.ts'
 import { explainEngineError, unknownTopicError } from './errors.ts'
+import { ResultSender } from './result-sender.ts'
+import { resultColumnsOf, streamRows, writeResultAsParquet } from './results.ts'
 import { RunnerLink } from './runner-link.ts'
-import { parseStatement } from './statement.ts'
+import { parseStatement, type SqlStatement } from './statement.ts'
+import { type SqlNode, sqlNodesIn } from './syntax-tree.ts'
+import { StalePlan } from './topic-source.ts'
 import { TopicViews } from './topic-views.ts'
 
-/** A message ends with the row that reaches this size, so that parsing it does not stall the runner's event loop. */
-const MESSAGE_CHARACTERS = 256 * 1024
-
-/** DuckDB would store 128-bit integers, such as sums of BIGINT, as DOUBLE, and cut intervals to milliseconds. */
-const EXACT_PARQUET_TYPES: ReadonlyMap<string, string> = new Map([
-  ['HUGEINT', 'DECIMAL(38,0)'],
-  ['UHUGEINT', 'DECIMAL(38,0)'],
-  ['INTERVAL', 'VARCHAR'],
-])
+/** After this many plans for each topic, the whole range is surveyed at once. */
+const PARTIAL_SURVEYS_MAX = 2
+/** The last plan fails on what it lacks. */
+const PLANS_PER_TOPIC_MAX = 6
+const SURVEY_RECORDS_MIN = 20_000
+/** An unknown name is usually mistyped, so the search for such a field is limited to about a second. */
+const SEARCHED_RECORDS_MAX = 200_000
 
 export async function executeJob(pipe: ParentPipe<FromEngine, ToEngine>): Promise<void> {
   const job = pipe.receive().body as EngineJob
   const link = new RunnerLink(pipe)
-  const views = new TopicViews(link)
-  const report = (): EngineReport => ({ counts: link.counts, warnings: views.warnings(job) })
+  const views = new TopicViews(link, job)
   try {
     const connection = await openLockedDatabase(job)
-    const statement = await parseStatement(connection, job.sql)
+    let statement = await parseStatement(connection, job.sql)
     const unknown = link.call({ kind: 'topics', names: statement.topics }).body
     if (unknown !== null) throw unknownTopicError(unknown)
-    await views.create(connection, statement, job)
-    const sql = statement.listsTopics ? listOfNames(link.call({ kind: 'list-topics' }).body) : job.sql
-
-    const prepared = await connection.prepare(sql)
-    const columns = Array.from({ length: prepared.columnCount }, (_, i): ResultColumn => {
-      const type = prepared.columnType(i)
-      return { name: prepared.columnName(i), type: sqlTypeName(type), kind: cellKindOf(type) }
-    })
-    pipe.send({ kind: 'columns', columns })
-    let rowsInFile = 0
-    if (job.parquetFile !== undefined) rowsInFile = await writeParquet(connection, sql, columns, job.parquetFile)
-    else if (!job.explain)
-      await streamRows(prepared, job, (rows) => pipe.send({ kind: 'rows', rows, report: report() }))
-    if (views.failure !== undefined) throw views.failure.error
-    pipe.send({ kind: 'done', rowsInFile, report: report() })
+    if (statement.listsTopics) {
+      const names = link.call({ kind: 'list-topics' }).body.map(quoteString)
+      statement = await parseStatement(connection, `SELECT unnest([${names.join()}]::VARCHAR[]) AS name`)
+    }
+    await views.open(connection, statement)
+    await new Execution({ connection, link, views, statement, job }).run()
   } catch (error) {
-    const { code, message } = explainEngineError(views.failure?.error ?? error, job, [...views.tables.values()])
+    const { code, message } = explainEngineError(views.failure?.error ?? error, job, views.tables)
     pipe.send({ kind: 'failed', code, message })
   }
 }
 
-function listOfNames(names: readonly string[]): string {
-  return `SELECT unnest([${names.map(quoteString).join()}]::VARCHAR[]) AS name`
+interface ExecutionParts {
+  readonly connection: DuckDBConnection
+  readonly link: RunnerLink
+  readonly views: TopicViews
+  readonly statement: SqlStatement
+  readonly job: EngineJob
 }
 
-async function streamRows(
-  prepared: DuckDBPreparedStatement,
-  { rowBytes }: EngineJob,
-  send: (rows: readonly Row[]) => void,
-): Promise<void> {
-  const result = await prepared.stream()
-  const writers = result.columnTypes().map(cellWriterOf)
-  for await (const chunk of result) {
-    const vectors = writers.map((_, i) => chunk.getColumnVector(i))
-    const { rowCount } = chunk
-    let rows: Row[] = []
-    for (let at = 0, characters = 0; at < rowCount; at++) {
-      const row = vectors.map((vector, i) => writers[i]!(vector.getItem(at)))
-      if (rowBytes !== undefined && Buffer.byteLength(JSON.stringify(row)) > rowBytes) {
-        throw new QueryError(
-          'result-limit',
-          `A row of the result exceeds ${rowBytes} bytes. Select fewer or shorter columns.`,
-        )
+const isBinderError = (error: unknown): error is Error =>
+  error instanceof Error && /\bBinder Error: /.test(error.message)
+
+class Execution {
+  readonly #parts: ExecutionParts
+  /** The topics whose whole range was surveyed. */
+  readonly #surveyed = new Set<string>()
+  #warnings: string[] = []
+
+  constructor(parts: ExecutionParts) {
+    this.#parts = parts
+  }
+
+  async run(): Promise<void> {
+    const { link, views } = this.#parts
+    const topics = views.sources.length
+    for (let plans = 1; ; plans++) {
+      try {
+        return await this.#runOnce(plans < PLANS_PER_TOPIC_MAX * topics)
+      } catch (thrown) {
+        const stale = views.failure?.error ?? thrown
+        if (!(stale instanceof StalePlan)) throw stale
+        await this.#reset()
+        const { source, feed } = stale
+        if (feed !== undefined && plans <= PARTIAL_SURVEYS_MAX * topics) {
+          source.survey(feed, { recordsMax: Math.max(SURVEY_RECORDS_MIN, 4 * link.counts.scannedRecords) })
+        } else if (feed !== undefined) {
+          source.survey(source.feed())
+          this.#surveyed.add(source.topic)
+        }
+        link.restart()
       }
-      rows.push(row)
-      for (const cell of row) characters += (cell?.length ?? 0) + 4
-      if (characters < MESSAGE_CHARACTERS && at < rowCount - 1) continue
-      send(rows)
-      rows = []
-      characters = 0
     }
-    // The garbage collector does not see the chunk's native memory, and would free it late.
-    chunk.reset()
+  }
+
+  /** An error aborts DuckDB's transaction. `now()` is later in the next one, so a lower bound on the time still covers its rows. */
+  async #reset(): Promise<void> {
+    await this.#parts.connection.run('ROLLBACK; BEGIN')
+    this.#parts.views.failure = undefined
+  }
+
+  async #runOnce(isProvisional: boolean): Promise<void> {
+    const { connection, link, views, statement, job } = this.#parts
+    const { tree } = views.type(statement)
+    this.#warnings = []
+    if (isProvisional && !job.explain) this.#surveyTopics(({ use }) => use.hasOuterName)
+    const sender = new ResultSender({
+      link,
+      job,
+      report: () => ({ counts: link.counts, warnings: [...this.#warnings, ...views.warnings()] }),
+      isProvisional,
+      confirmFields: this.#fieldConfirmation(),
+    })
+    await views.create(connection, sender)
+    const { sql, prepared } = await this.#prepare(tree, sender, isProvisional)
+    sender.columns = resultColumnsOf(prepared)
+    let rowsInFile = 0
+    try {
+      if (job.parquetFile !== undefined)
+        rowsInFile = await writeResultAsParquet(connection, sql, sender.columns, job.parquetFile)
+      else if (!job.explain) await streamRows(prepared, job, (rows, characters) => sender.add(rows, characters))
+    } catch (error) {
+      throw sql === job.sql ? error : withoutPosition(error)
+    }
+    if (views.failure !== undefined) throw views.failure.error
+    sender.finish(rowsInFile)
+  }
+
+  async #prepare(
+    tree: SqlNode,
+    sender: ResultSender,
+    isProvisional: boolean,
+  ): Promise<{ sql: string; prepared: DuckDBPreparedStatement }> {
+    const { connection, views, statement, job } = this.#parts
+    const sql = hasTemplates(tree) ? await printWithTemplates(connection, tree) : statement.sql
+    try {
+      return { sql, prepared: await connection.prepare(sql) }
+    } catch (error) {
+      if (isBinderError(error) && isProvisional) this.#searchForFields()
+      if (sql === job.sql) throw error
+      if (sql === statement.sql || !isBinderError(error)) throw withoutPosition(error)
+      await this.#reset()
+      for (const { use } of views.sources) use.hasUntypedUse = true
+      await views.create(connection, sender)
+      const reason = firstLineOf(error)
+      const prepared = await connection.prepare(statement.sql).catch((own: unknown) => {
+        // The user's text may fail only for want of types. If its error is the same, it has the right position.
+        throw statement.sql === job.sql && firstLineOf(own) === reason ? own : withoutPosition(error)
+      })
+      this.#warnings.push(
+        `The query ran as it was written, so JSON and times were compared as text. With their types it fails: ${reason}`,
+      )
+      return { sql: statement.sql, prepared }
+    }
+  }
+
+  /** A name that does not bind may be a field that the sample lacked, or that had only nulls in it. */
+  #searchForFields(): void {
+    const { views, job } = this.#parts
+    if (!job.fields) return
+    const doubtful = views.sources.filter(({ use }) => use.missingNames.size > 0 || use.hasUnknownType)
+    for (const source of doubtful) source.survey(source.feed(), { recordsMax: SEARCHED_RECORDS_MAX })
+    if (doubtful.length > 0 && views.hasLearned()) throw new StalePlan(doubtful[0]!)
+  }
+
+  /** Surveys the whole range of the chosen topics, once each. Throws StalePlan if that changes the plan. */
+  #surveyTopics(isChosen: (source: TopicViews['sources'][number]) => boolean): void {
+    const { views } = this.#parts
+    const sources = views.sources.filter((source) => isChosen(source) && !this.#surveyed.has(source.topic))
+    for (const source of sources) {
+      source.survey(source.feed())
+      this.#surveyed.add(source.topic)
+    }
+    if (sources.length > 0 && views.hasLearned()) throw new StalePlan(sources[0]!)
+  }
+
+  /** See `ResultSenderOptions`. A LIMIT may end the scan early, so its query does not wait for a survey. */
+  #fieldConfirmation(): (() => void) | undefined {
+    const { views, statement, job } = this.#parts
+    const hasLimit = statement.tree.modifiers?.some(({ type }) => type === 'LIMIT_MODIFIER') === true
+    const open = views.sources.filter(({ use, table }) => table.hasJson && use.showsNewFields)
+    if (job.delivery !== 'export' || hasLimit || open.every(({ topic }) => this.#surveyed.has(topic))) return undefined
+    const references = (topic: string): number =>
+      sqlNodesIn(statement.tree).filter((node) => node.table_name === topic).length
+    return () =>
+      this.#surveyTopics((source) => open.includes(source) && source.completeScans < references(source.topic))
   }
 }
 
-/** Returns the number of rows. `query` takes the statement as a string, so its text cannot alter the COPY around it. */
-async function writeParquet(
-  connection: DuckDBConnection,
-  sql: string,
-  columns: readonly ResultColumn[],
-  file: string,
-): Promise<number> {
-  const names = distinctNames(columns)
-  const wide: string[] = []
-  const selected = columns.map(({ type }, i) => {
-    const exact = type.replaceAll(/"[^"]*"|'[^']*'|\w+/g, (word) => EXACT_PARQUET_TYPES.get(word) ?? word)
-    if (exact !== type && type.includes('HUGEINT')) wide.push(quoteIdentifier(names[i]!))
-    return `#${i + 1}${exact === type ? '' : `::${exact}`} AS ${quoteIdentifier(names[i]!)}`
-  })
-  const source = `SELECT ${selected.join()} FROM query(${quoteString(sql)})`
-  const options = 'FORMAT parquet, COMPRESSION zstd, USE_TMP_FILE false'
-  try {
-    const result = await connection.runAndReadAll(`COPY (${source}) TO ${quoteString(file)} (${options})`)
-    return Number(result.value(0, 0))
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    const value = /Could not cast value (-?\d{39}) to DECIMAL\(38,0\)/.exec(error.message)?.[1]
-    // The position in DuckDB's message is one in the COPY statement, which the user did not write.
-    if (value === undefined || wide.length === 0)
-      throw new Error(error.message.replace(/\n+LINE \d+:[^]*/, ''), { cause: error })
-    throw new QueryError(
-      'query-failed',
-      `The value ${value} in the column ${wide.join(' or ')} has 39 digits, but Parquet's numbers hold 38. ` +
-        `Select it as text, as in CAST(${wide[0]} AS VARCHAR).`,
-    )
-  }
+const firstLineOf = (error: unknown): string => /Binder Error: (.*)/.exec(String(error))?.[1] ?? ''
+
+/** The position in DuckDB's message is one in SQL that the user did not write. */
+function withoutPosition(error: unknown): unknown {
+  if (!(error instanceof Error) || !/\n+LINE \d+:/.test(error.message)) return error
+  return new Error(error.message.replace(/\n+LINE \d+:[^]*/, ''), { cause: error })
 }

@@ -3,7 +3,7 @@
 
 import type { DuckDBConnection } from '@duckdb/node-api'
 import type { ScanBounds } from '../engine-messages.ts'
-import { foldName, type SqlNode, sqlNodesIn } from './statement.ts'
+import { foldName, printTree, selectNode, type SqlNode, sqlNodesIn } from './syntax-tree.ts'
 
 type Operator = '=' | '<' | '<=' | '>' | '>=' | 'between'
 
@@ -47,7 +47,7 @@ export async function boundsOfTopic(
   topic: string,
   keywords: readonly string[],
 ): Promise<ScanBounds> {
-  const nodes = [...sqlNodesIn(tree)]
+  const nodes = sqlNodesIn(tree)
   const isTopic = ({ type, table_name }: SqlNode): boolean =>
     type === 'BASE_TABLE' && foldName(table_name) === foldName(topic)
   const [table, ...others] = nodes.filter(isTopic)
@@ -100,7 +100,7 @@ function comparisonsOf(node: SqlNode, qualifier: string): Comparison[] {
 }
 
 function isConstant(expression: SqlNode, keywords: readonly string[]): boolean {
-  return [...sqlNodesIn(expression)].every((node) => {
+  return sqlNodesIn(expression).every((node) => {
     if (node.class === 'COLUMN_REF') return keywords.includes(foldName(node.column_names?.join('.')))
     // `x.f()` is a call on the column x.
     if (node.class === 'FUNCTION' && (node.qualified_name?.path.length ?? 1) > 1) return false
@@ -112,17 +112,13 @@ function isConstant(expression: SqlNode, keywords: readonly string[]): boolean {
 /** Returns the values, with times in milliseconds, or undefined unless each has a type that compares predictably. */
 async function evaluate(connection: DuckDBConnection, { column, values }: Comparison): Promise<Rounded[] | undefined> {
   const isTime = column === '_kafka_timestamp'
-  const select = { type: 'SELECT_NODE', cte_map: { map: [] }, select_list: values, from_table: { type: 'EMPTY' } }
-  const tree = { error: false, statements: [{ node: { ...select, aggregate_handling: 'STANDARD_HANDLING' } }] }
-  const printed = await connection.runAndReadAll('SELECT json_deserialize_sql($1::JSON)', [JSON.stringify(tree)])
+  const printed = await printTree(connection, selectNode(values))
   const texts = values.map((_, i) => (isTime ? `epoch_us(#${i + 1}::TIMESTAMPTZ)` : `#${i + 1}`))
   const columns = texts.map((text, i) => `typeof(#${i + 1}), TRY(${text}::VARCHAR)`)
-  const result = await connection
-    .runAndReadAll(`SELECT ${columns.join()} FROM (${String(printed.value(0, 0))})`)
-    .catch((error: Error) => {
-      // The constant itself is invalid. The excerpt that DuckDB appends would show SQL that the user did not write.
-      throw new Error(error.message.replace(/\n+LINE \d+:[^]*/, ''), { cause: error })
-    })
+  const result = await connection.runAndReadAll(`SELECT ${columns.join()} FROM (${printed})`).catch((error: Error) => {
+    // The constant itself is invalid. The excerpt that DuckDB appends would show SQL that the user did not write.
+    throw new Error(error.message.replace(/\n+LINE \d+:[^]*/, ''), { cause: error })
+  })
   const rounded = values.map((_, i) => {
     const [type, text] = [String(result.value(2 * i, 0)), String(result.value(2 * i + 1, 0))]
     return isTime ? roundedTime(type, text) : roundedNumber(type, text)

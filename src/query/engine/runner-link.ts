@@ -8,12 +8,19 @@ import { BadBatchError, type LogRecord, recordsOf } from '../../records/read.ts'
 import type { BatchRun, EngineCall, EngineCalls, EngineCounts, FromEngine, ToEngine } from '../engine-messages.ts'
 import { QueryError } from '../result.ts'
 
+const noCounts = (): EngineCounts => ({ scannedRecords: 0, undecodableRecords: 0, binaryRecords: 0, undecodable: [] })
+
 export class RunnerLink {
   readonly pipe: ParentPipe<FromEngine, ToEngine>
-  readonly counts: EngineCounts = { scannedRecords: 0, undecodableRecords: 0, undecodable: [] }
+  counts: EngineCounts = noCounts()
 
   constructor(pipe: ParentPipe<FromEngine, ToEngine>) {
     this.pipe = pipe
+  }
+
+  restart(): void {
+    this.call({ kind: 'restart' })
+    this.counts = noCounts()
   }
 
   /** If the call fails, the runner ends this process instead of replying. */
@@ -58,9 +65,9 @@ export class RecordFeed {
   }
 
   *[Symbol.iterator](): Generator<LogRecord, void, void> {
-    while (this.fetch()) {
+    do {
       for (let record = this.next(); record !== undefined; record = this.next()) yield record
-    }
+    } while (this.fetch())
   }
 
   *#recordsOf(runs: readonly BatchRun[], bytes: Uint8Array): Generator<LogRecord, void, void> {

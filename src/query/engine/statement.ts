@@ -3,95 +3,56 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
 import { QueryError } from '../result.ts'
 import { quoteIdentifier } from '../sql-text.ts'
-
-/** A node of the tree that `json_serialize_sql` returns. Only the fields in use are listed. */
-export interface SqlNode {
-  readonly type?: string
-  /** Present in expressions. */
-  readonly class?: string
-  readonly alias?: string
-  readonly cte_map?: { readonly map: readonly { readonly key: string; readonly value: SqlNode }[] }
-  readonly cte_name?: string
-  readonly from_table?: SqlNode
-  readonly where_clause?: SqlNode | null
-  readonly sample?: object | null
-  readonly table_name?: string
-  readonly qualified_name?: { readonly path: readonly string[] }
-  readonly column_name_alias?: readonly string[]
-  readonly column_names?: readonly string[]
-  readonly show_type?: string
-  readonly query?: SqlNode | null
-  readonly function?: SqlNode
-  readonly function_name?: string
-  readonly children?: readonly SqlNode[]
-  readonly left?: SqlNode
-  readonly right?: SqlNode
-  readonly input?: SqlNode
-  readonly lower?: SqlNode
-  readonly upper?: SqlNode
-}
+import { withLatestExpanded } from './latest.ts'
+import {
+  childrenOf,
+  foldName,
+  type ParseError,
+  printTree,
+  serializeSql,
+  type SqlNode,
+  sqlNodesIn,
+} from './syntax-tree.ts'
 
 export interface SqlStatement {
   readonly tree: SqlNode
+  /** The text of `tree`. It is the user's own, unless the statement calls `latest`. */
+  readonly sql: string
   readonly topics: readonly string[]
   /** True for `SHOW TABLES`. */
   readonly listsTopics: boolean
-}
-
-interface Serialized {
-  readonly error: boolean
-  readonly error_type?: string
-  readonly error_message?: string
-  readonly position?: string
-  readonly statements?: readonly { readonly node: SqlNode }[]
 }
 
 const TABLE_FUNCTIONS: readonly string[] = ['unnest', 'range', 'generate_series', 'json_each']
 const QUERY_NODES: readonly string[] = ['SELECT_NODE', 'SET_OPERATION_NODE', 'RECURSIVE_CTE_NODE']
 const ONLY_QUERIES = 'Only queries can run: SELECT, DESCRIBE, SUMMARIZE and SHOW TABLES.'
 
-/** DuckDB ignores the case of ASCII letters only. `toLowerCase` would also turn the Kelvin sign into a k. */
-export function foldName(name = ''): string {
-  return name.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase())
-}
-
 const invalid = (message: string): QueryError => new QueryError('invalid-query', message)
 
 export async function parseStatement(connection: DuckDBConnection, sql: string): Promise<SqlStatement> {
-  const result = await connection.runAndReadAll('SELECT json_serialize_sql($1::VARCHAR)', [sql])
-  // An unknown position is 2^64 − 1, which would not survive the way back to DuckDB.
-  const withoutPositions = (key: string, value: unknown): unknown =>
-    key.startsWith('query_location') ? undefined : value
-  const parsed = JSON.parse(String(result.value(0, 0)), withoutPositions) as Serialized
+  const parsed = await serializeSql(connection, sql)
   if (parsed.error) throw parsed.error_type === 'parser' ? syntaxError(sql, parsed) : invalid(ONLY_QUERIES)
   const [statement, ...more] = parsed.statements ?? []
   if (statement === undefined) throw invalid('The query is empty.')
   if (more.length > 0) throw invalid('Only one statement can run at a time.')
-  const tree = statement.node
-  const source = tree.from_table
+  const written = statement.node
+  const source = written.from_table
   if (source?.type === 'SHOW_REF' && source.table_name === '"tables"' && /^\s*show\s+tables[\s;]*$/i.test(sql)) {
-    return { tree, topics: [], listsTopics: true }
+    return { tree: written, sql, topics: [], listsTopics: true }
   }
+  const tree = await withLatestExpanded(connection, written)
   for (const node of sqlNodesIn(tree)) refuseUnlessAllowed(node)
   const topics = new Set<string>()
   collectTopics(tree, [], topics)
   for (const [, same] of Map.groupBy(topics, (name) => foldName(name))) {
     if (same.length > 1) throw invalid(`One query cannot read ${same.join(' and ')}, which differ only in case.`)
   }
-  return { tree, topics: [...topics], listsTopics: false }
-}
-
-/** Yields every object of the tree, so that no clause can be overlooked. */
-export function* sqlNodesIn(tree: object): Generator<SqlNode, void, void> {
-  const left = [tree]
-  for (let node = left.pop(); node !== undefined; node = left.pop()) {
-    if (!Array.isArray(node)) yield node
-    for (const child of childrenOf(node)) left.push(child)
+  return {
+    tree,
+    sql: tree === written ? sql : await printTree(connection, tree),
+    topics: [...topics],
+    listsTopics: false,
   }
-}
-
-function childrenOf(node: object): object[] {
-  return (Object.values(node) as unknown[]).filter((value) => typeof value === 'object' && value !== null)
 }
 
 function refuseUnlessAllowed(node: SqlNode): void {
@@ -104,7 +65,9 @@ function refuseUnlessAllowed(node: SqlNode): void {
   if (foldName(node.function_name) === 'json_serialize_plan') throw invalid('json_serialize_plan is not available.')
   const name = node.function?.function_name ?? ''
   if (node.type === 'TABLE_FUNCTION' && !TABLE_FUNCTIONS.includes(foldName(name))) {
-    throw invalid(`The table function ${name} is not available. A query reads topics, ${TABLE_FUNCTIONS.join(', ')}.`)
+    throw invalid(
+      `The table function ${name} is not available. A query reads topics, latest, ${TABLE_FUNCTIONS.join(', ')}.`,
+    )
   }
 }
 
@@ -130,7 +93,7 @@ function collectTopics(node: SqlNode, ctes: readonly string[], topics: Set<strin
 
 const EXCERPT_CHARACTERS = 60
 
-function syntaxError(sql: string, { error_message: message = 'syntax error', position }: Serialized): QueryError {
+function syntaxError(sql: string, { error_message: message = 'syntax error', position }: ParseError): QueryError {
   const lines = [message.charAt(0).toUpperCase() + message.slice(1)]
   if (position !== undefined) {
     const before = Buffer.from(sql).subarray(0, Number(position)).toString()

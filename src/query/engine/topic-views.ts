@@ -1,34 +1,48 @@
-// Makes each topic of the statement a view over a table function that decodes its records.
+// Makes each topic of the statement a view over a table function that decodes its records, and plans the statement over those views.
 
-import { type DuckDBConnection, type DuckDBDataChunk, DuckDBTableFunction } from '@duckdb/node-api'
+import { type DuckDBConnection, DuckDBTableFunction } from '@duckdb/node-api'
+import { quoteExcerpt } from '../../schemas/errors.ts'
 import { duckDbTypeOf, writeChunk } from '../columns/duckdb.ts'
 import { overrideWarnings } from '../columns/override-usage.ts'
-import { type TopicScan, TopicTable } from '../columns/topic-table.ts'
+import type { TopicTable } from '../columns/topic-table.ts'
 import type { EngineJob } from '../engine-messages.ts'
+import { QueryError } from '../result.ts'
 import { quoteIdentifier } from '../sql-text.ts'
+import { fieldText } from '../typing/conversions.ts'
+import { type TypedStatement, typeStatement } from '../typing/queries.ts'
 import { boundsOfTopic, TIME_KEYWORDS } from './pushdown.ts'
-import { RecordFeed, type RunnerLink } from './runner-link.ts'
+import type { RunnerLink } from './runner-link.ts'
 import type { SqlStatement } from './statement.ts'
+import { foldName, sqlNodesIn } from './syntax-tree.ts'
+import { type SourceScan, StalePlan, TopicSource } from './topic-source.ts'
 
-const UNDECODABLE_EXAMPLES_MAX = 5
-const ERROR_CHARACTERS_MAX = 1_000
-
-interface ScanState {
-  readonly scan: TopicScan
-  readonly feed: RecordFeed
+/** What a run of the statement tells its scans. */
+export interface RunState {
+  readonly mayReplan: boolean
+  /** Called before each chunk of a scan. */
+  onChunk(): void
 }
 
 export class TopicViews {
-  readonly tables = new Map<string, TopicTable>()
+  readonly sources: TopicSource[] = []
   /** What a table function threw. DuckDB keeps only the message. */
   failure: { readonly error: unknown } | undefined
   readonly #link: RunnerLink
+  readonly #job: EngineJob
+  #typed: TypedStatement | undefined
+  #functions = 0
 
-  constructor(link: RunnerLink) {
+  constructor(link: RunnerLink, job: EngineJob) {
     this.#link = link
+    this.#job = job
   }
 
-  async create(connection: DuckDBConnection, { tree, topics }: SqlStatement, job: EngineJob): Promise<void> {
+  get tables(): TopicTable[] {
+    return this.sources.map(({ table }) => table)
+  }
+
+  /** Fixes the topics' ranges, and reads their samples. */
+  async open(connection: DuckDBConnection, { tree, topics }: SqlStatement): Promise<void> {
     const link = this.#link
     const plan = async (keywords: readonly string[]): Promise<void> => {
       for (const topic of topics) {
@@ -36,48 +50,81 @@ export class TopicViews {
       }
     }
     await plan(TIME_KEYWORDS)
-    for (const topic of topics) {
-      const table = new TopicTable({
-        topic,
-        versions: job.fields ? link.call({ kind: 'versions', topic }).body : [],
-        sample: job.fields ? new RecordFeed(link, topic, { sample: true }) : [],
-        overrides: job.overrides,
-        schemaById: (id, subject) => link.call({ kind: 'schema', topic, id, subject }).body,
-      })
-      const name = `scan_topic_${this.tables.size}`
-      this.tables.set(topic, table)
-      connection.registerTableFunction(this.#tableFunction(name, topic, table))
-      await connection.run(`CREATE TEMPORARY VIEW ${quoteIdentifier(topic)} AS FROM ${name}()`)
-    }
+    const names = sqlNodesIn(tree).flatMap((node) => node.column_names ?? node.using_columns ?? node.exclude_list ?? [])
+    const folded = new Set(names.map((name) => foldName(name)))
+    for (const topic of topics) this.sources.push(new TopicSource(link, topic, this.#job, folded))
     // The columns depend on the ranges, so only now can a field turn out to hide a keyword.
-    if (this.columnNames().some((name) => TIME_KEYWORDS.includes(name.toLowerCase()))) await plan([])
+    const hidesKeyword = ({ columns }: TopicTable): boolean =>
+      columns.some(({ name }) => TIME_KEYWORDS.includes(name.toLowerCase()))
+    if (this.tables.some(hidesKeyword)) await plan([])
   }
 
-  columnNames(): string[] {
-    return [...this.tables.values()].flatMap(({ columns }) => columns.map(({ name }) => name))
+  /** Types the statement from all that was learned. The values of the fields that this depends on are first looked up in the sample. */
+  type(statement: SqlStatement): TypedStatement {
+    for (const source of this.sources) source.adoptColumns()
+    for (;;) {
+      this.#typed = typeStatement(
+        statement.tree,
+        this.sources.map(({ use }) => use),
+      )
+      const entered = this.sources.some(({ use }) => use.enteredPaths.size > 0)
+      if (entered) return this.type(statement)
+      const unsampled = this.sources.filter(({ use }) => use.needsSample)
+      if (unsampled.length === 0) return this.#typed
+      for (const source of unsampled) {
+        source.use.needsSample = false
+        source.survey(source.feed({ sample: true }), { learnsColumns: false })
+      }
+    }
   }
 
-  warnings({ overrides }: EngineJob): string[] {
-    const tables = [...this.tables.values()]
-    const names = overrides.map(({ name }) => name)
-    return [...tables.flatMap((table) => table.warnings()), ...overrideWarnings(names, tables)]
+  /** Whether the statement would be planned differently now. */
+  hasLearned(): boolean {
+    return (
+      this.tables.some((table) => table.hasLearned()) ||
+      this.#typed!.conversions.choices.some((choice) => !choice.isCurrent())
+    )
   }
 
-  #tableFunction(name: string, topic: string, table: TopicTable): DuckDBTableFunction {
+  async create(connection: DuckDBConnection, run: RunState): Promise<void> {
+    this.failure = undefined
+    for (const source of this.sources) {
+      const name = `scan_topic_${this.#functions++}`
+      source.beginRun()
+      connection.registerTableFunction(this.#tableFunction(name, source, run))
+      await connection.run(`CREATE OR REPLACE TEMPORARY VIEW ${quoteIdentifier(source.topic)} AS FROM ${name}()`)
+    }
+  }
+
+  warnings(): string[] {
+    const names = this.#job.overrides.map(({ name }) => name)
+    const hasScanned = this.#link.counts.scannedRecords > 0
+    return [
+      ...this.sources.flatMap((source) => source.warnings()),
+      ...(hasScanned ? (this.#typed?.conversions.warnings() ?? []) : []),
+      ...overrideWarnings(names, this.tables),
+    ]
+  }
+
+  #tableFunction(name: string, source: TopicSource, run: RunState): DuckDBTableFunction {
     return DuckDBTableFunction.create({
       name,
       supportsProjectionPushdown: true,
       bindFunction: (info) => {
-        for (const column of table.columns) info.addResultColumn(column.name, duckDbTypeOf(column.type))
+        for (const column of source.table.columns) info.addResultColumn(column.name, duckDbTypeOf(column.type))
       },
       initFunction: (info) => {
-        const feed = new RecordFeed(this.#link, topic, { sample: false })
         info.setMaxThreads(1)
-        info.setInitData({ scan: table.scan(info.getColumnIndexes()), feed } satisfies ScanState)
+        info.setInitData(source.startScan(info.getColumnIndexes()))
       },
       mainFunction: (info, chunk) => {
         try {
-          this.#fill(topic, info.initData as ScanState, chunk)
+          if (this.failure !== undefined) throw this.failure.error
+          const state = info.initData as SourceScan
+          run.onChunk()
+          source.fill(state, run.mayReplan)
+          this.#checkChoices(source, state, run)
+          writeChunk(state.scan, chunk)
         } catch (error) {
           this.failure ??= { error }
           info.setError(String(error))
@@ -86,21 +133,16 @@ export class TopicViews {
     })
   }
 
-  /** Waits for a fetch only while it has no rows, so that the rows of a slow scan are not held back. An empty chunk ends the scan. */
-  #fill(topic: string, { scan, feed }: ScanState, chunk: DuckDBDataChunk): void {
-    const { counts } = this.#link
-    while (!scan.isFull) {
-      const record = feed.next()
-      if (record === undefined) {
-        if (scan.rowCount > 0 || !feed.fetch()) break
-        continue
-      }
-      counts.scannedRecords++
-      const error = scan.append(feed.partition, record)
-      if (error === undefined || ++counts.undecodableRecords > UNDECODABLE_EXAMPLES_MAX) continue
-      const { partition } = feed
-      counts.undecodable.push({ topic, partition, offset: record.offset, error: error.slice(0, ERROR_CHARACTERS_MAX) })
-    }
-    writeChunk(scan, chunk)
+  /** DuckDB must not see a chunk whose values a conversion would change or misread. */
+  #checkChoices(source: TopicSource, { feed }: SourceScan, { mayReplan }: RunState): void {
+    const stale = this.#typed!.conversions.choices.find((one) => (mayReplan || !one.isHarmless) && !one.isCurrent())
+    if (stale === undefined) return
+    if (mayReplan) throw new StalePlan(source, feed)
+    const path = quoteExcerpt(stale.lineage.fields[0]!.path).slice(1, -1)
+    throw new QueryError(
+      'query-failed',
+      `${fieldText(stale.lineage)} has a type of value in partition ${feed.partition} that the earlier records lacked. ` +
+        `Say which type it has, as in TRY_CAST(${path} AS DOUBLE) or TRY_CAST(${path} AS TIMESTAMPTZ).`,
+    )
   }
 }

@@ -64,6 +64,9 @@ export class QuerySession {
         return { reply: (await schemas?.byId(call.id, call.subject)) ?? 'no schema registry is configured' }
       case 'open':
         return { reply: this.#open(call.topic, call.sample) }
+      case 'restart':
+        this.#restart()
+        return { reply: null }
       case 'next':
         return this.#next(call.scan, call.counts.scannedRecords)
     }
@@ -90,6 +93,13 @@ export class QuerySession {
   close(): void {
     this.#closing.abort()
     this.#fetcher.close()
+  }
+
+  #restart(): void {
+    for (const { scan } of this.#scans.values()) scan.abandon()
+    this.#scans.clear()
+    this.#scanCounts.clear()
+    this.#offsetsDone = 0
   }
 
   #open(topic: string, isSample: boolean): number {

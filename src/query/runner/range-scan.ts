@@ -49,6 +49,13 @@ export class RangeScan {
     return this.#ready.shift()!
   }
 
+  /** Starts no more fetches, and leaves the read-ahead to other scans. */
+  abandon(): void {
+    this.#cursors = []
+    this.#fetcher.outstanding -= this.#outstanding
+    this.#outstanding = 0
+  }
+
   /** A small `LIMIT` is often met by the first fetch, so reading ahead begins after the second. */
   #readAhead(): void {
     if (this.#deliveries < 2 || this.#failure !== undefined) return

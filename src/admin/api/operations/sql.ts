@@ -1,12 +1,15 @@
 // Operations that run SQL queries over topics.
 
 import * as z from 'zod/mini'
+import { PRIMITIVE_FORMATS } from '../../../base/primitive-formats.ts'
 import { HTTP_BODY_BYTES_MAX } from '../../../env/http.ts'
 import { AclOperation } from '../../../security/acl-operations.ts'
 import { integerField, nodeIdOrPartitionField, textField, withDescription } from '../fields.ts'
 import type { Operation } from '../operation.ts'
 
 const COLUMN_OVERRIDES_MAX = 100
+
+const format = (description: string) => withDescription(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
 
 const request = z.strictObject({
   query: withDescription('One query, in which topics are tables.', textField(HTTP_BODY_BYTES_MAX)),
@@ -24,6 +27,11 @@ const request = z.strictObject({
         .check(z.maxLength(COLUMN_OVERRIDES_MAX)),
     ),
   ),
+  keyFormat: format(
+    "Reads `_kafka_key` as one of Kafka's standard serializers wrote it, instead of using the registry.",
+  ),
+  valueFormat: format('The same for `_kafka_value`.'),
+  headerFormat: format('The same for the headers that are not text.'),
   explain: withDescription('Returns the columns and the offset ranges, but no rows.', z.optional(z.boolean())),
   limit: withDescription(
     'The maximum number of rows, if it is below `chronik.sql.result.rows.max`.',
@@ -67,6 +75,10 @@ const result = z.strictObject({
   undecodable: withDescription(
     'The first few undecodable records.',
     z.array(z.strictObject({ ...partitionFields(), offset: integerField(), error: z.string() })),
+  ),
+  binaryRecords: withDescription(
+    'The number of records with a binary key, value or header that the query searched or compared as text. See `warnings`.',
+    integerField(),
   ),
   warnings: z.array(z.string()),
   elapsedMs: integerField(),

@@ -13,8 +13,15 @@ import {
   startsNumber,
 } from './cursor.ts'
 
-/** Adds the fields of a JSON object to the shape. Any other input adds nothing. Returns the error if it only begins like an object. */
-export function inferJsonFields(bytes: Uint8Array, root: Shape): string | undefined {
+/**
+ * Adds the fields of a JSON object to the shape. Any other input adds nothing. Returns the error if it only begins like an object.
+ * `isWanted` selects the top-level fields.
+ */
+export function inferJsonFields(
+  bytes: Uint8Array,
+  root: Shape,
+  isWanted?: (name: string) => boolean,
+): string | undefined {
   const cursor = new JsonCursor().start(bytes)
   if (cursor.peek() !== OPEN_BRACE) return undefined
   try {
@@ -24,16 +31,17 @@ export function inferJsonFields(bytes: Uint8Array, root: Shape): string | undefi
     if (error instanceof InvalidRecordError) return error.message
     throw error
   }
-  infer(cursor.start(bytes), root)
+  infer(cursor.start(bytes), root, isWanted)
   return undefined
 }
 
-function infer(cursor: JsonCursor, shape: Shape | undefined): void {
+function infer(cursor: JsonCursor, shape: Shape | undefined, isWanted?: (name: string) => boolean): void {
   const first = cursor.peek()
   if (shape === undefined || first === LETTER_N) return cursor.skipValue()
   if (first === OPEN_BRACE) {
     for (let more = cursor.enter(CLOSE_BRACE); more; more = cursor.next(CLOSE_BRACE)) {
-      infer(cursor, shape.field(cursor.key()))
+      const key = cursor.key()
+      infer(cursor, isWanted?.(key) === false ? undefined : shape.field(key))
     }
     shape.addStruct()
   } else if (first === OPEN_BRACKET) {

@@ -6,17 +6,38 @@ import type { ColumnBuffer } from '../buffer.ts'
 import { BACKSLASH, isJson, JsonCursor, OPEN_BRACE, OPEN_BRACKET, QUOTE, utf8Text } from './cursor.ts'
 
 const ESCAPE = /\\(?:u[dD][89abAB]..\\u[dD][c-fC-F]..|u....|.)/g
-/** In bytes read as Latin-1: what looks like a UTF-8 sequence, or else one byte beyond ASCII. */
-const BEYOND_ASCII = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g
+const HEX_DIGITS = Buffer.from('0123456789ABCDEF')
+/** Binary formats have a control character in their first bytes, or are no UTF-8. */
+const CONTROL_BYTES_CHECKED = 32
 
-/** Like `setSearchableText`, but writes a byte that is not UTF-8 as `\xNN`. With U+FFFD, binary keys would be grouped together. */
-export function setKeyText(buffer: ColumnBuffer, row: number, key: Uint8Array): void {
-  if (isUtf8(key)) return setSearchableText(buffer, row, key)
-  const spell = (sequence: string): string => {
-    const bytes = Buffer.from(sequence, 'latin1')
-    return isUtf8(bytes) ? bytes.toString() : bytes.toString('hex').toUpperCase().replace(/../g, '\\x$&')
+export function isBinary(bytes: Uint8Array): boolean {
+  for (let at = Math.min(bytes.length, CONTROL_BYTES_CHECKED) - 1; at >= 0; at--) {
+    const byte = bytes[at]!
+    // Text may have tabs, line breaks and the escape sequences of colours.
+    if (byte < 0x20 && byte !== 0x09 && byte !== 0x0a && byte !== 0x0d && byte !== 0x1b) return true
   }
-  buffer.setText(row, Buffer.from(key).toString('latin1').replace(BEYOND_ASCII, spell))
+  return !isUtf8(bytes)
+}
+
+/** Like `setSearchableText`, but writes a byte that is not UTF-8 as `\xNN`. With U+FFFD, different bytes would be equal. */
+export function setEscapedText(buffer: ColumnBuffer, row: number, bytes: Uint8Array): void {
+  if (isUtf8(bytes)) return setSearchableText(buffer, row, bytes)
+  const text = Buffer.allocUnsafe(4 * bytes.length)
+  let length = 0
+  for (let at = 0; at < bytes.length;) {
+    const byte = bytes[at]!
+    const end = at + (byte < 0xc2 ? 1 : byte < 0xe0 ? 2 : byte < 0xf0 ? 3 : 4)
+    if (byte < 0x80 || (byte >= 0xc2 && (bytes[at + 1] ?? 0) >> 6 === 2 && isUtf8(bytes.subarray(at, end)))) {
+      while (at < end) text[length++] = bytes[at++]!
+      continue
+    }
+    text[length++] = BACKSLASH
+    text[length++] = 0x78
+    text[length++] = HEX_DIGITS[byte >> 4]!
+    text[length++] = HEX_DIGITS[byte & 15]!
+    at++
+  }
+  buffer.setBytes(row, text, 0, length)
 }
 
 /** Sets the row to the bytes as text. If they are JSON, its strings are spelled as `JSON.stringify` would spell them. */

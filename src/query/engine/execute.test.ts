@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { COLUMN_LIMITS } from '../columns/types.ts'
+import { searchSql } from '../search.ts'
+import { askEngine, topicOfValues } from '../testing/engine-in-process.ts'
+
+const TOPICS = {
+  orders: topicOfValues([1, 2, 3].map((id) => ({ id, amount: 10 }))),
+  events: topicOfValues(
+    [
+      { type: 'view', n: 1, s: { a: 1 }, was: null, j: { x: 1 }, at: null },
+      { type: 'view', j: [] },
+      {
+        type: 'refund',
+        id: 2,
+        amount: -10,
+        n: 1.5,
+        s: { b: 'late' },
+        was: { k: 3 },
+        j: { x: 0.5 },
+        at: '2026-01-01T10:00:00Z',
+      },
+    ],
+    2,
+  ),
+}
+
+test('a query is planned again for a field or a type that the sample lacked', async () => {
+  for (const [sql, rows] of [
+    ["SELECT count(*) FROM orders WHERE id IN (SELECT id FROM events WHERE type = 'refund')", [['1']]],
+    ['SELECT o.id FROM orders o WHERE EXISTS (FROM events WHERE id = o.id)', [['2']]],
+    ['SELECT sum(amount) FROM (FROM orders UNION ALL BY NAME FROM events)', [['20']]],
+    ['SELECT sum(amount), max(s.b), max(was.k) FROM events', [['-10', 'late', '3']]],
+    ["SELECT max(was['k']) FROM events", [['3']]],
+    ['SELECT sum(n), sum(j.x) FROM events', [['2.5', '1.5']]],
+    [`SELECT count(*) FROM events WHERE "at" < '2026-01-01 11:00'`, [['1']]],
+    ['SELECT s FROM events WHERE s IS NOT NULL', [['{"a":1,"b":null}'], ['{"a":null,"b":"late"}']]],
+    ['SELECT count(*) FROM orders NATURAL JOIN events', [['0']]],
+  ] as const) {
+    const answer = await askEngine(TOPICS, sql)
+    assert.deepEqual([answer.rows, answer.warnings, answer.restarts > 0], [rows, [], true], sql)
+  }
+  const unaffected = await askEngine(
+    TOPICS,
+    'SELECT type, s.a, count(*) AS amount FROM (FROM events) GROUP BY ALL ORDER BY amount',
+  )
+  assert.deepEqual([unaffected.restarts, unaffected.warnings, unaffected.counts.scannedRecords], [0, [], 3])
+  const inserts = { t: topicOfValues([{ before: null, after: { id: 1 }, items: [] }]) }
+  const { rows, warnings } = await askEngine(inserts, 'SELECT coalesce(before.id, after.id), items[1].price FROM t')
+  assert.deepEqual([rows, warnings], [[['1', null]], []])
+  await assert.rejects(askEngine(TOPICS, 'SELECT colour FROM events'), /There is no column "colour"/)
+})
+
+test('once a row is sent, what the plan lacks fails the query, or is reported if the query does not name it', async () => {
+  const ask = (sql: string) => askEngine(TOPICS, sql, { delivery: 'immediate' })
+  await assert.rejects(ask('SELECT n FROM events'), /"n" has the value 1.5.*--column n=DOUBLE/)
+  await assert.rejects(ask('SELECT j.x FROM events'), /"j.x" of events has a type of value .*TRY_CAST\(j.x AS DOUBLE\)/)
+  await assert.rejects(
+    ask('SELECT amount FROM (FROM orders UNION ALL BY NAME FROM events)'),
+    /"amount" occurs in topic events/,
+  )
+  assert.match((await ask('SELECT s FROM events')).warnings.join(), /"s.b" occurs in topic events/)
+})
+
+test('an export has every field, even if it is too large to be held back', async () => {
+  const large = Array.from({ length: 12 }, () => ({ text: 'x'.repeat(500_000) }))
+  const t = topicOfValues([...large, { late: 1 }], 1)
+  const { names, rows, warnings } = await askEngine({ t }, 'FROM t', { delivery: 'export' })
+  assert.deepEqual([names.slice(0, 2), rows.length, rows.at(-1)![1], warnings], [['text', 'late'], 13, '1', []])
+  await assert.rejects(
+    askEngine({ t }, 'FROM t LIMIT 99', { delivery: 'export' }),
+    /"late" occurs in topic t.*--column/,
+  )
+})
+
+test('a named field is a column beyond the limit on columns, and one line of JSON does not spoil a topic of text', async () => {
+  const wide = Object.fromEntries(Array.from({ length: COLUMN_LIMITS.columnsMax + 2 }, (_, i) => [`k${i}`, i]))
+  assert.deepEqual((await askEngine({ t: topicOfValues([wide]) }, 'SELECT k1001 FROM t')).rows, [['1001']])
+  const text = await askEngine({ t: topicOfValues(['a line', { a: 1 }], 1) }, 'FROM t')
+  assert.deepEqual([text.counts.undecodableRecords, text.warnings.length], [0, 1])
+})
+
+test('latest has the last record of each live key, also after partitions were added', async () => {
+  const record = (key: string | null, partition: number, timestampMs: number, v: string | null) => ({
+    key: key === null ? null : Buffer.from(key),
+    partition,
+    timestampMs,
+    value: v === null ? null : { v },
+  })
+  const records = [
+    [record('moved', 1, 1, 'old'), record('moved', 0, 2, 'new')],
+    [record('deleted', 0, 1, 'old'), record('deleted', 3, 1, null)],
+    [record('skewed', 0, 9, 'old'), record('skewed', 0, 1, 'new')],
+    [record('back', 0, 1, null), record('back', 2, 2, 'new'), record(null, 0, 1, 'no key')],
+  ].flat()
+  const topics = { 'shop.t': { records } }
+  for (const from of ['latest("shop.t")', "latest('shop.t') l", 'LATEST(shop.t)']) {
+    const { rows } = await askEngine(topics, `SELECT _kafka_key || v FROM ${from} ORDER BY 1`)
+    assert.deepEqual(rows.flat(), ['backnew', 'movednew', 'skewednew'], from)
+  }
+  assert.deepEqual((await askEngine(topics, `FROM latest(shop.t) WHERE v = 'old' AND _kafka_partition = 0`)).rows, [])
+  await assert.rejects(askEngine(topics, 'FROM latest()'), /takes the name of one topic/)
+})
+
+test('a search counts the binary records that it cannot read, and reads them in a format', async () => {
+  const long = (n: number) => Buffer.from(n.toString(16).padStart(16, '0'), 'hex')
+  const headers = (n: number) => [
+    { key: Buffer.from('from'), value: long(n) },
+    { key: Buffer.from('app'), value: Buffer.from('checkout') },
+  ]
+  const t = { records: [9, 4711].map((n) => ({ key: long(n), value: long(n + 1), headers: headers(n + 200) })) }
+  const search = (...terms: string[]) => searchSql({ topic: 't', terms })
+  const blind = await askEngine({ t }, search('4711'), { fields: false })
+  assert.deepEqual([blind.rows, blind.counts.binaryRecords], [[], 2])
+  assert.deepEqual(
+    blind.warnings.map((warning) => /^2 (\w+)s are binary.*--\1-format int64 or double$/.exec(warning)?.[1]),
+    ['value', 'key', 'header'],
+  )
+  const formats = { key: 'int64', value: 'int64', header: 'int64' } as const
+  const found = await askEngine({ t }, search('4711', '4712', 'from=4911', 'checkout'), { formats })
+  assert.deepEqual([found.rows.length, found.counts.binaryRecords, found.warnings], [1, 0, []])
+  assert.deepEqual((await askEngine({ t }, 'SELECT max(_kafka_key) FROM t', { formats })).rows, [['4711']])
+  const misread = await askEngine({ t }, search('4711'), { formats: { ...formats, key: 'int32', value: 'int16' } })
+  assert.deepEqual([misread.counts.binaryRecords, misread.counts.undecodableRecords], [2, 2])
+  const shown = await askEngine({ t }, 'SELECT _kafka_key, _kafka_headers FROM t')
+  assert.deepEqual([shown.warnings, shown.rows[0]![1]!.includes(String.raw`\\xD1`)], [[], true])
+})
+
+test('SHOW TABLES lists the topics', async () => {
+  assert.deepEqual((await askEngine(TOPICS, 'SHOW TABLES')).rows, [['orders'], ['events']])
+})

@@ -1,0 +1,250 @@
+// Converts the arguments of a function call, and finds the lineage of its result.
+
+import { foldName, type SqlNode } from '../engine/syntax-tree.ts'
+import { expectsQuotes, sortOperands } from './comparisons.ts'
+import type { Conversions } from './conversions.ts'
+import { type FunctionKind, functionKindOf } from './function-kinds.ts'
+import {
+  elementLineage,
+  examine,
+  type FieldLineage,
+  type Lineage,
+  lineageOfFields,
+  memberLineage,
+  mergedLineage,
+  textLineage,
+  useWhole,
+} from './lineage.ts'
+import { hasAny, hasOnly, Seen } from './seen-values.ts'
+import { constantOf, fromTemplate, type Operand } from './templates.ts'
+
+export interface CallContext {
+  readonly conversions: Conversions
+  /** Returns the operand as JSON again, if it was given a type. */
+  readonly asJson: (operand: Operand) => Operand
+}
+
+/** These functions do not look into their arguments. */
+const PASSING_KINDS: ReadonlySet<FunctionKind | undefined> = new Set([
+  'takesAnything',
+  'returnsFirstArgument',
+  'returnsAnyArgument',
+  'collects',
+  'packsRow',
+  'packsStruct',
+  'extracts',
+  'unnests',
+  'mapsList',
+  'keepsList',
+  'byMinOrMax',
+] as const)
+
+function withArguments(call: SqlNode, nodes: readonly SqlNode[]): SqlNode {
+  const given = call.arguments ?? []
+  const keepingAlias = (node: SqlNode, i: number): SqlNode => ({ ...node, alias: given[i]?.expression.alias ?? '' })
+  return { ...call, arguments: nodes.map((node, i) => ({ name: '', ...given[i], expression: keepingAlias(node, i) })) }
+}
+
+/** `operands` are the call's arguments. If it takes a lambda, its list has been converted. */
+export function typedCall(context: CallContext, call: SqlNode, operands: readonly Operand[]): Operand {
+  const { conversions } = context
+  const name = foldName(call.function_name)
+  const kind = functionKindOf(name)
+  const [first, ...rest] = operands
+  const result = (given: readonly Operand[], lineage?: Lineage): Operand => {
+    if (lineage === undefined && name !== 'count') for (const operand of given) useWhole(operand.lineage)
+    const nodes = given.map(({ node }) => node)
+    return { node: withArguments(call, nodes), lineage }
+  }
+  const each = (convert: (operand: Operand) => Operand): Operand => result(operands.map(convert))
+  if (first === undefined) return result([])
+  if (!PASSING_KINDS.has(kind)) for (const { lineage } of operands) examine(lineage)
+  switch (kind) {
+    case 'extractsJson':
+    case 'extractsText': {
+      const { node, lineage } = extraction(context, first, rest[0]?.node, kind === 'extractsText')
+      return result([{ node, lineage: first.lineage }, ...rest], lineage)
+    }
+    case 'takesJson':
+      return each(context.asJson)
+    case 'takesAnything':
+      return result(operands)
+    case 'takesNumbers':
+      return each((one) => conversions.textToNumber(conversions.fromJson(one, 'number')))
+    case 'takesNumbersOrTimes':
+      return each((one) => conversions.textToTime(conversions.textToNumber(conversions.fromJson(one, 'ordered'))))
+    case 'takesTimes':
+      return each((one) => conversions.textToTime(conversions.fromJson(one, 'any')))
+    case 'takesText':
+      return each((one) => (expectsQuotes(operands) ? (one.untyped ?? one) : conversions.fromJson(textOf(one), 'text')))
+    case 'returnsFirstArgument': {
+      const aligned = alternatives(conversions, operands)
+      return result(aligned, aligned[0]!.lineage)
+    }
+    case 'returnsAnyArgument': {
+      const [conditions, values] = name === 'if' ? [[conversions.fromJson(first, 'boolean')], rest] : [[], operands]
+      const aligned = alternatives(conversions, values)
+      return result([...conditions, ...aligned], mergedLineage(aligned.map(({ lineage }) => lineage)))
+    }
+    case 'packsRow':
+      return result(operands, { kind: 'struct', members: operands.map(({ lineage }) => ({ name: '', lineage })) })
+    case 'collects':
+      return result(operands, { kind: 'list', element: mergedLineage(operands.map(({ lineage }) => lineage)) })
+    case 'packsStruct':
+      return packedStruct(call, operands)
+    case 'extracts': {
+      const key = constantOf(rest[0]?.node)
+      const container = key?.kind === 'text' ? first : conversions.toList(first, true)
+      return result(
+        [container, ...rest],
+        key?.kind === 'text' ? memberLineage(first.lineage, key.text) : elementLineage(container.lineage),
+      )
+    }
+    case 'minOrMax':
+      return minOrMax(conversions, call, first, rest)
+    case 'byMinOrMax': {
+      const by = rest.slice(0, 1).map((one) => sortKeyOf(conversions, one))
+      return result(
+        [first, ...by, ...rest.slice(1)],
+        rest.length > 1 ? { kind: 'list', element: first.lineage } : first.lineage,
+      )
+    }
+    case 'leastOrGreatest':
+      return leastOrGreatest(conversions, call, operands)
+    case 'sortsValues': {
+      const sorted = conversions.fromJson(first, 'ordered')
+      conversions.warnOfTextOrder(sorted.lineage, name)
+      return result([sorted, ...rest])
+    }
+    case 'takesListOrText':
+      return result([conversions.toList(first, false), ...rest.map((one) => conversions.fromJson(one, 'any'))])
+    case undefined:
+      return each((one) => conversions.fromJson(one, 'any'))
+    default: {
+      const list = conversions.toList(first, true)
+      const element = elementLineage(list.lineage)
+      if (kind === 'sortsList') conversions.warnOfTextOrder(element, name)
+      const lineages = {
+        unnests: element,
+        mapsList: { kind: 'list', element: rest[0]?.lineage },
+        keepsList: list.lineage,
+      } as const
+      return result([list, ...rest], kind === 'sortsList' || kind === 'takesList' ? undefined : lineages[kind])
+    }
+  }
+}
+
+/** A member without a name is named after its column, which a converted operand no longer is. */
+function packedStruct(call: SqlNode, operands: readonly Operand[]): Operand {
+  const named = call.arguments!.map((one) => ({
+    ...one,
+    name: one.name || (one.expression.column_names?.at(-1) ?? ''),
+  }))
+  const members = named.map(({ name }, i) => ({ name, lineage: operands[i]!.lineage }))
+  const nodes = operands.map(({ node }) => node)
+  return { node: withArguments({ ...call, arguments: named }, nodes), lineage: { kind: 'struct', members } }
+}
+
+/** Text functions take no numbers, so a path that has numbers is read as text. */
+const textOf = (operand: Operand): Operand =>
+  operand.lineage?.kind === 'field' && operand.lineage.form === 'typed'
+    ? { node: fromTemplate('CAST($1 AS VARCHAR)', operand.node), lineage: undefined }
+    : operand
+
+/** Converts values of which one becomes the result, as in CASE. DuckDB would parse a text constant beside JSON as JSON. */
+export function alternatives(conversions: Conversions, operands: readonly Operand[]): Operand[] {
+  const hasText = operands.some(({ node, lineage }) => {
+    const constant = constantOf(node)
+    return constant?.kind === 'text' ? !/^[[{"]/.test(constant.text) : textLineage(lineage) !== undefined
+  })
+  return operands.map((operand) => (hasText ? conversions.fromJson(operand, 'text') : operand))
+}
+
+const JSON_PATH_STEP = /\.(?:"([^"]*)"|([^.[*"]+))|\[(?:#?-)?\d+\]/y
+
+/** Returns the names in a path of `->`, with undefined for an index. Returns undefined unless it selects one value. */
+function stepsOf(path: SqlNode | undefined): (string | undefined)[] | undefined {
+  const constant = constantOf(path)
+  if (constant?.kind !== 'text') return constant && [undefined]
+  const { text } = constant
+  if (text.startsWith('/'))
+    return text
+      .split('/')
+      .slice(1)
+      .map((step) => (/^\d+$/.test(step) ? undefined : step))
+  if (!text.startsWith('$')) return [text]
+  const steps = [...text.slice(1).matchAll(new RegExp(JSON_PATH_STEP, 'gy'))]
+  const isComplete = steps.reduce((length, [step]) => length + step.length, 1) === text.length
+  return isComplete ? steps.map(([, quoted, bare]) => quoted ?? bare) : undefined
+}
+
+/** For `->` and `->>`: returns their left operand, and the lineage of their result. */
+export function extraction(context: CallContext, given: Operand, path: SqlNode | undefined, isText: boolean): Operand {
+  const steps = stepsOf(path)
+  // A string that holds JSON is parsed, as it would be in a column of its own.
+  const isString = given.lineage?.kind === 'field' && given.lineage.form === 'text'
+  if (isString && steps?.length !== 0) return { node: given.node, lineage: undefined }
+  const { node, lineage } = context.asJson(given)
+  const start = lineage?.kind === 'field' && lineage.form !== 'extracted' ? lineageOfFields(lineage.fields) : undefined
+  const root: Lineage = start && { ...start, form: 'json', isExplicit: true }
+  const end = steps?.reduce<Lineage>(
+    (at, step) => (step === undefined ? elementLineage(at) : memberLineage(at, step)),
+    root,
+  )
+  // Text has no JSON type of its own at the root.
+  if (end?.kind !== 'field' || (steps!.length === 0 && textLineage(lineage))) return { node, lineage: undefined }
+  return { node, lineage: isText ? { ...end, form: 'extracted' } : end }
+}
+
+function sortKeyOf(conversions: Conversions, operand: Operand): Operand {
+  const text = textLineage(operand.lineage)
+  if (text !== undefined) warnOfIgnoredText(conversions, text)
+  return { node: sortOperands(conversions, conversions.fromJson(operand, 'ordered'))[0]!, lineage: undefined }
+}
+
+function warnOfIgnoredText(conversions: Conversions, text: FieldLineage): void {
+  if (conversions.choose(text, (seen) => hasAny(seen, Seen.mostlyTimes))) conversions.warnOfOtherText(text)
+  const isMixed = (seen: number): boolean => hasAny(seen, Seen.number) && !hasOnly(seen, Seen.number | Seen.numberText)
+  conversions.warnIf(text, isMixed, () => 'was compared as a number, and values that are no numbers counted as NULL.')
+}
+
+/** The result keeps its spelling: it is the text of the earliest or latest time. */
+function minOrMax(conversions: Conversions, call: SqlNode, given: Operand, rest: readonly Operand[]): Operand {
+  const { node, lineage: own } = conversions.fromJson(given, 'ordered')
+  const others = rest.map((one) => one.node)
+  const plain = withArguments(call, [node, ...others])
+  const lineage: Lineage = rest.length === 0 ? own : { kind: 'list', element: own }
+  const text = textLineage(own)
+  const key = text && conversions.sortKey(text)
+  if (key === undefined) return { node: plain, lineage }
+  warnOfIgnoredText(conversions, text!)
+  const name = `arg_${foldName(call.function_name)}`
+  const byKey = withArguments({ ...call, function_name: name, qualified_name: { path: [name] } }, [
+    node,
+    fromTemplate(key, node),
+    ...others,
+  ])
+  return { node: fromTemplate('coalesce($1, $2)', byKey, plain), lineage }
+}
+
+function leastOrGreatest(conversions: Conversions, call: SqlNode, given: readonly Operand[]): Operand {
+  const operands = given.map((one) => conversions.fromJson(one, 'ordered'))
+  const lineage = mergedLineage(operands.map((one) => one.lineage))
+  const text = textLineage(lineage)
+  const key = text && conversions.sortKey(text)
+  if (key === undefined)
+    return {
+      node: withArguments(
+        call,
+        operands.map(({ node }) => node),
+      ),
+      lineage,
+    }
+  warnOfIgnoredText(conversions, text!)
+  const keyed = `CASE WHEN ${key} IS NOT NULL THEN struct_pack(k := ${key}, v := $1) END`
+  const node = withArguments(
+    call,
+    operands.map((one) => fromTemplate(keyed, one.node)),
+  )
+  return { node: fromTemplate("struct_extract($1, 'v')", node), lineage }
+}

@@ -1,0 +1,149 @@
+// Converts the operands of comparisons and sorts, so that numbers and times compare by their values and not by their text.
+
+import { isJson } from '../columns/json/cursor.ts'
+import type { SqlNode } from '../engine/syntax-tree.ts'
+import { type Conversions, instantTemplate, timeTemplate, type Wanted } from './conversions.ts'
+import { examine, type FieldLineage, jsonLineage, mergedLineage, textLineage, useWhole } from './lineage.ts'
+import { hasAny, hasOnly, isTimeText, Seen } from './seen-values.ts'
+import { type Constant, constantOf, fromTemplate, type Operand } from './templates.ts'
+
+const NUMBER = /^-?\d+(\.\d+)?$/
+/** The start of an ISO 8601 time, such as `2026-03`. */
+const TIME_PREFIX = String.raw`^\d{4}(-\d\d(-\d\d([T ]\d\d)?)?)?$`
+const SQL_TIME = /^\d{4}[-/]\d\d?[-/]\d\d?([T ]\d\d?:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d(:?\d\d)?| [A-Z][\w/]+)?)?$/
+/** The other side of a comparison with times. It may be a time of any type, or text that has only the start of one. */
+const BOUND =
+  `CAST(CASE WHEN regexp_matches(CAST($1 AS VARCHAR), '${TIME_PREFIX}') ` +
+  "THEN concat($1, substr('0000-01-01 00:00', length(CAST($1 AS VARCHAR)) + 1)) ELSE CAST($1 AS VARCHAR) END AS TIMESTAMPTZ)"
+
+/** A constant such as `'"open"'` shows that the statement expects JSON's quotes. */
+export const expectsQuotes = (operands: readonly Operand[]): boolean =>
+  operands.some(({ node }) => /^"./.test(constantOf(node)?.text ?? ''))
+
+const kindsOf = ({ lineage }: Operand): readonly string[] =>
+  lineage?.kind === 'field' && lineage.form === 'column' ? lineage.fields.map(({ type }) => type!.kind) : []
+
+const isTemporal = (operand: Operand): boolean =>
+  [...kindsOf(operand), operand.node.type_expr?.type_name ?? ''].some((type) => /^(TIMESTAMP|DATE)/i.test(type))
+
+const isNumeric = (operand: Operand): boolean =>
+  constantOf(operand.node)?.kind === 'number' || kindsOf(operand).some((kind) => /INT|DOUBLE|FLOAT|DECIMAL/.test(kind))
+
+function wantedBy(operands: readonly Operand[], constants: readonly Constant[], isOrdering: boolean): Wanted {
+  if (operands.some(isNumeric)) return 'number'
+  if (constants.some(({ kind }) => kind === 'boolean')) return 'boolean'
+  if (constants.length > 0 && !constants.every(({ text }) => NUMBER.test(text))) return 'text'
+  return isOrdering ? 'ordered' : 'any'
+}
+
+/** Returns the operands of `=`, `<`, BETWEEN, IN or the like. */
+export function comparedOperands(conversions: Conversions, given: readonly Operand[], isOrdering: boolean): SqlNode[] {
+  for (const { lineage } of given) examine(lineage)
+  const constants = given.flatMap(({ node }) => constantOf(node) ?? [])
+  const isJsonConstant = ({ text }: Constant): boolean => /^[[{n]/.test(text) && isJson(Buffer.from(text))
+  if (expectsQuotes(given) || (given.some(({ lineage }) => jsonLineage(lineage)) && constants.some(isJsonConstant))) {
+    return given.map((operand) => (operand.untyped ?? operand).node)
+  }
+  if (given.some(({ lineage }) => lineage?.kind === 'struct')) return comparedRows(conversions, given, isOrdering)
+  const wanted = wantedBy(given, constants, isOrdering)
+  const operands = given.map((operand) => conversions.fromJson(operand, wanted))
+  const nodes = operands.map(({ node }) => node)
+  const text = textLineage(mergedLineage(operands.map(({ lineage }) => textLineage(lineage))))
+  if (text === undefined || wanted === 'boolean') return nodes
+  if (wanted === 'number') return operands.map((operand) => conversions.textToNumber(operand).node)
+  const times = isOrdering || operands.some(isTemporal) ? orderedTimes : equalTimes
+  const converted = times(conversions, operands, constants, text)
+  if (converted !== undefined || !isOrdering || wanted === 'text') return converted ?? nodes
+  if (conversions.choose(text, (seen) => hasAny(seen, Seen.number))) {
+    const numbers = operands.map((operand) => conversions.fromJson(asJsonText(operand), 'number'))
+    return numbers.map(({ node }) => (constantOf(node) === undefined ? node : fromTemplate(constantOf(node)!.text)))
+  }
+  conversions.warnOfNumberText(text)
+  return nodes
+}
+
+/** Rows such as `(a, b)` are compared member by member, and the members are not converted. */
+function comparedRows(conversions: Conversions, rows: readonly Operand[], isOrdering: boolean): SqlNode[] {
+  for (const { lineage } of rows) {
+    useWhole(lineage)
+    for (const field of isOrdering && lineage?.kind === 'struct' ? lineage.members : []) {
+      const text = textLineage(field.lineage) ?? jsonLineage(field.lineage)
+      const problem = 'has numbers or times, which a comparison of rows compares as text. Cast them first.'
+      if (text !== undefined)
+        conversions.warnIf(
+          text,
+          (seen) => hasAny(seen, Seen.mostlyTimes | Seen.number),
+          () => problem,
+        )
+    }
+  }
+  return rows.map(({ node }) => node)
+}
+
+function asJsonText(operand: Operand): Operand {
+  const lineage = textLineage(operand.lineage)
+  return lineage ? { node: fromTemplate('to_json($1)', operand.node), lineage: { ...lineage, form: 'json' } } : operand
+}
+
+function orderedTimes(
+  conversions: Conversions,
+  operands: readonly Operand[],
+  constants: readonly Constant[],
+  text: FieldLineage,
+): SqlNode[] | undefined {
+  const bounds = constants.map((constant) => constant.text)
+  if (!bounds.every((bound) => SQL_TIME.test(bound) || new RegExp(TIME_PREFIX).test(bound))) {
+    if (!bounds.some((bound) => /^\d{4}\D/.test(bound))) return undefined
+    const problem = 'has times, but was compared as text, because the other side is no ISO 8601 time.'
+    conversions.warnIf(
+      text,
+      (seen) => hasAny(seen, Seen.time),
+      () => problem,
+    )
+    return undefined
+  }
+  const isCertain = operands.some(isTemporal) || bounds.some((bound) => SQL_TIME.test(bound))
+  const isTimes = (seen: number): boolean => hasAny(seen, isCertain ? Seen.time : Seen.mostlyTimes)
+  const time = conversions.choose(text, (seen) => (isTimes(seen) ? timeTemplate(seen) : undefined))
+  if (time === undefined) return undefined
+  conversions.warnOfOtherText(text)
+  const hasNanoseconds = conversions.choose(
+    text,
+    (seen) => hasAny(seen, Seen.nanoseconds),
+    () => true,
+  )
+  return operands.map(({ node, lineage }) => {
+    const template = textLineage(lineage) === undefined ? BOUND : time
+    return fromTemplate(instantTemplate(template, hasNanoseconds ? Seen.nanoseconds : 0), node)
+  })
+}
+
+/** Two spellings of one instant are equal. Other text is equal to itself, as before. */
+function equalTimes(
+  conversions: Conversions,
+  operands: readonly Operand[],
+  constants: readonly Constant[],
+  text: FieldLineage,
+): SqlNode[] | undefined {
+  const areAllText = operands.every(({ node, lineage }) => textLineage(lineage) ?? constantOf(node))
+  if (!areAllText || (constants.length > 0 && !constants.some((constant) => isTimeText(constant.text))))
+    return undefined
+  const key = conversions.choose(text, (seen) => {
+    if (!hasAny(seen, constants.length > 0 ? Seen.time : Seen.mostlyTimes)) return undefined
+    return `coalesce('@' || ${instantTemplate(timeTemplate(seen), seen)}, '=' || $1)`
+  })
+  return key === undefined ? undefined : operands.map(({ node }) => fromTemplate(key, node))
+}
+
+/** Returns the expressions to sort by in place of the operand. Numbers and times come first, and then any other values as text. */
+export function sortOperands(conversions: Conversions, operand: Operand): SqlNode[] {
+  const json = jsonLineage(operand.lineage)
+  const isMixed = (seen: number): boolean => hasAny(seen, Seen.number) && !hasOnly(seen, Seen.number | Seen.numberText)
+  const { node, lineage } = conversions.fromJson(
+    operand,
+    json && conversions.choose(json, isMixed) ? 'text' : 'ordered',
+  )
+  const text = textLineage(lineage)
+  const key = text && conversions.sortKey(text)
+  return key === undefined ? [node] : [fromTemplate(key, node), node]
+}

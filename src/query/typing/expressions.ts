@@ -1,0 +1,292 @@
+// Rewrites one expression: paths into JSON get types, and the operands of comparisons, sorts and functions are converted.
+
+import { foldName, selectNode, type SqlNode, type SqlOrder } from '../engine/syntax-tree.ts'
+import { alternatives, type CallContext, extraction, typedCall } from './calls.ts'
+import { comparedOperands, sortOperands } from './comparisons.ts'
+import type { Conversions } from './conversions.ts'
+import { functionKindOf, isAggregateFunction } from './function-kinds.ts'
+import {
+  elementLineage,
+  examine,
+  fieldsIn,
+  jsonLineage,
+  type Lineage,
+  memberLineage,
+  mergedLineage,
+  textLineage,
+  useWhole,
+} from './lineage.ts'
+import { type Relation, Scope, useAllColumns } from './scope.ts'
+import { constantOf, fromTemplate, mapExpressions, type Operand } from './templates.ts'
+
+export interface StatementContext {
+  readonly conversions: Conversions
+  /** True if the statement has the index 0, which shows that it counts as JSON does. */
+  readonly countsFromZero: boolean
+  readonly query: (node: SqlNode, outer: Scope) => { readonly node: SqlNode; readonly relation: Relation }
+}
+
+const ORDERING = /LESSTHAN|GREATERTHAN|BETWEEN/
+
+export class ExpressionTyper {
+  readonly scope: Scope
+  readonly #statement: StatementContext
+  readonly #conversions: Conversions
+  readonly #calls: CallContext
+
+  constructor(statement: StatementContext, scope: Scope) {
+    this.scope = scope
+    this.#statement = statement
+    this.#conversions = statement.conversions
+    this.#calls = { conversions: statement.conversions, asJson: (operand) => this.#asJson(operand) }
+  }
+
+  /** The result keeps the expression's alias. */
+  typed(node: SqlNode): Operand {
+    const bare = { ...node, alias: '' }
+    const operand = isPath(bare) ? this.#typedPath(this.path(bare)) : this.#other(bare)
+    for (const field of fieldsIn(operand.lineage)) field.noteUse()
+    return { ...operand, node: { ...operand.node, alias: node.alias ?? '' } }
+  }
+
+  condition(node: SqlNode): SqlNode {
+    return this.#conversions.fromJson(this.typed(node), 'boolean').node
+  }
+
+  /** Notes that the relation's columns reach a construct whose operands cannot be converted. `what` names it. */
+  useUntyped(relation: Relation, what: string): void {
+    useAllColumns(relation)
+    for (const { lineage } of relation.columns) {
+      if (jsonLineage(lineage) === undefined) this.#conversions.warnOfTextOrder(textLineage(lineage), what)
+      for (const { use } of fieldsIn(lineage)) use.hasUntypedUse = true
+    }
+  }
+
+  /** Follows names and indexes without giving the result a type. `isInsideJson` says that the last step was one into JSON. */
+  path(node: SqlNode): Operand & { readonly isInsideJson?: boolean } {
+    if (node.class === 'COLUMN_REF') {
+      const { lineage: column, members = [] } = this.scope.resolve(node.column_names!) ?? {}
+      const parent = members.slice(0, -1).reduce(memberLineage, column)
+      if (members.length === 0) return { node, lineage: column }
+      return { node, lineage: memberLineage(parent, members.at(-1)!), isInsideJson: jsonLineage(parent) !== undefined }
+    }
+    if (!isPath(node)) return this.#other(node)
+    const parent = this.path(node.children![0]!)
+    const key = this.typed(node.children![1]!).node
+    const constant = constantOf(key)
+    const json = jsonLineage(parent.lineage)
+    const lineage =
+      constant?.kind === 'text' ? memberLineage(parent.lineage, constant.text) : elementLineage(parent.lineage)
+    const index = constant?.kind === 'number' ? Number(constant.text) : 0
+    if (json === undefined || json.isExplicit === true || index <= 0 || this.#statement.countsFromZero) {
+      const isKnown = json === undefined || constant !== undefined
+      return {
+        node: { ...node, children: [parent.node, key] },
+        lineage: isKnown ? lineage : undefined,
+        isInsideJson: json !== undefined,
+      }
+    }
+    // Whether a field is a list or JSON depends on the sample, and must not change which element an index means.
+    this.#conversions.warnIf(
+      json,
+      () => true,
+      () => 'is JSON, whose indexes count from 1 here, as in a list. To count from 0, use ->, as in (… -> 0).',
+    )
+    return { node: { ...node, children: [parent.node, fromTemplate(String(index - 1))] }, lineage, isInsideJson: true }
+  }
+
+  #typedPath({ isInsideJson, ...path }: Operand & { readonly isInsideJson?: boolean }): Operand {
+    const json = isInsideJson === true ? jsonLineage(path.lineage) : undefined
+    if (json === undefined || json.isExplicit === true) return path
+    const typed = this.#conversions.typedPath(path, json)
+    // GROUP BY has the typed path, so every other use must contain that.
+    const isGrouped = json.fields.some((field) => this.scope.groupedFields.has(field))
+    return isGrouped ? { ...typed, untyped: this.#asJson({ node: typed.node, lineage: typed.lineage }) } : typed
+  }
+
+  #asJson(operand: Operand): Operand {
+    const { node, lineage, untyped } = operand
+    if (untyped !== undefined) return untyped
+    if (lineage?.kind !== 'field' || (lineage.form !== 'text' && lineage.form !== 'typed')) return operand
+    return { node: fromTemplate('to_json($1)', node), lineage: { ...lineage, form: 'json' } }
+  }
+
+  #other(node: SqlNode): Operand {
+    const compared = (nodes: readonly SqlNode[]): SqlNode[] =>
+      comparedOperands(
+        this.#conversions,
+        nodes.map((one) => this.typed(one)),
+        ORDERING.test(node.type!),
+      )
+    if (node.class === 'FUNCTION' || node.class === 'WINDOW') return this.#call(node)
+    if (node.class === 'CAST') return this.#cast(node)
+    if (node.class === 'CASE') return this.#case(node)
+    if (node.class === 'SUBQUERY') return this.#subquery(node)
+    if (node.class === 'LAMBDA') {
+      const { node: lhs, lineage } = extraction(this.#calls, this.typed(node.lhs!), node.expr, false)
+      return { node: { ...node, lhs, expr: this.typed(node.expr!).node }, lineage }
+    }
+    if (node.class === 'COMPARISON') {
+      const [left, right] = compared([node.left!, node.right!])
+      return { node: { ...node, left: left!, right: right! }, lineage: undefined }
+    }
+    if (node.class === 'BETWEEN') {
+      const [input, lower, upper] = compared([node.input!, node.lower!, node.upper!])
+      return { node: { ...node, input: input!, lower: lower!, upper: upper! }, lineage: undefined }
+    }
+    if (node.type === 'COMPARE_IN' || node.type === 'COMPARE_NOT_IN') {
+      return { node: { ...node, children: compared(node.children!) }, lineage: undefined }
+    }
+    if (node.type === 'OPERATOR_COALESCE') {
+      const operands = alternatives(
+        this.#conversions,
+        node.children!.map((one) => this.typed(one)),
+      )
+      return {
+        node: { ...node, children: operands.map((one) => one.node) },
+        lineage: mergedLineage(operands.map((one) => one.lineage)),
+      }
+    }
+    if (node.type === 'ARRAY_SLICE') {
+      const [whole, ...bounds] = node.children!.map((one) => this.typed(one))
+      const sliced = this.#conversions.toList(whole!, false)
+      const lineage = textLineage(sliced.lineage) === undefined ? sliced.lineage : undefined
+      return { node: { ...node, children: [sliced, ...bounds].map((one) => one.node) }, lineage }
+    }
+    if (node.class === 'STAR') {
+      for (const source of this.scope.sources) this.useUntyped(source, 'an expression over COLUMNS')
+      return { node, lineage: undefined }
+    }
+    const isLogical = node.class === 'CONJUNCTION' || node.type === 'OPERATOR_NOT'
+    return {
+      node: mapExpressions(node, (one) => (isLogical ? this.condition(one) : this.typed(one).node)),
+      lineage: undefined,
+    }
+  }
+
+  /** A cast to another type than text says what the path holds, so its values are not checked. */
+  #cast(node: SqlNode): Operand {
+    const type = foldName(node.type_expr?.type_name)
+    const isText = /^(varchar|text|string)$/.test(type)
+    const child = node.child!
+    const path = isPath(child) && !isText ? this.path(child) : undefined
+    const isGrouped = jsonLineage(path?.lineage)?.fields.some((field) => this.scope.groupedFields.has(field)) === true
+    const operand = path !== undefined && !isGrouped ? path : this.typed(child)
+    useWhole(operand.lineage)
+    examine(operand.lineage)
+    if (type !== 'json') {
+      const isColumn = jsonLineage(operand.lineage)?.isExplicit !== true
+      const converted = isText && isColumn ? this.#conversions.fromJson(operand, 'text') : operand
+      return { node: { ...node, child: converted.node }, lineage: undefined }
+    }
+    const json = this.#asJson(operand)
+    const { lineage } = json
+    // Only the paths inside text are JSON values of the field.
+    const isKept =
+      jsonLineage(lineage) !== undefined ||
+      (lineage?.kind === 'field' && lineage.form === 'column' && !textLineage(lineage))
+    return {
+      node: { ...node, child: json.node },
+      lineage: isKept && lineage?.kind === 'field' ? { ...lineage, form: 'json' } : undefined,
+    }
+  }
+
+  #case(node: SqlNode): Operand {
+    const checks = node.case_checks!
+    const results = alternatives(
+      this.#conversions,
+      [...checks.map((check) => check.then_expr), node.else_expr!].map((one) => this.typed(one)),
+    )
+    const case_checks = checks.map((check, i) => ({
+      when_expr: this.condition(check.when_expr),
+      then_expr: results[i]!.node,
+    }))
+    return {
+      node: { ...node, case_checks, else_expr: results.at(-1)!.node },
+      lineage: mergedLineage(results.map((one) => one.lineage)),
+    }
+  }
+
+  #subquery(node: SqlNode): Operand {
+    const { node: inner, relation } = this.#statement.query(node.subquery!.node, this.scope)
+    const subquery = { ...node.subquery, node: inner }
+    const column = relation.columns[0]
+    if (node.subquery_type !== 'ANY') {
+      return { node: { ...node, subquery }, lineage: node.subquery_type === 'SCALAR' ? column?.lineage : undefined }
+    }
+    const value: SqlNode = { class: 'POSITIONAL_REFERENCE', type: 'POSITIONAL_REFERENCE', index: 1 }
+    const operands = [this.typed(node.child!), { node: value, lineage: column?.lineage }]
+    const [child, converted] = comparedOperands(this.#conversions, operands, ORDERING.test(node.comparison_type!))
+    const selected = converted === value ? inner : selectFrom(inner, [converted!])
+    return { node: { ...node, child: child!, subquery: { ...subquery, node: selected } }, lineage: undefined }
+  }
+
+  #call(given: SqlNode): Operand {
+    const { arguments: args = [], orders, arg_orders, order_bys, filter, ...rest } = this.#withReceiver(given)
+    const call: SqlNode = {
+      ...mapExpressions(rest, (one) => this.typed(one).node),
+      arguments: args,
+      ...(orders && { orders: this.#orders(orders, given) }),
+      ...(arg_orders && { arg_orders: this.#orders(arg_orders, {}) }),
+      ...(order_bys && { order_bys: { ...order_bys, orders: this.#orders(order_bys.orders ?? [], given) } }),
+      ...(filter && { filter: this.condition(filter) }),
+    }
+    const name = foldName(call.function_name)
+    const takesLambda = /transform|apply|filter|reduce/.test(name) && functionKindOf(name) !== 'takesJson'
+    const operands: Operand[] = []
+    for (const { expression } of args) {
+      if (takesLambda && expression.class === 'LAMBDA' && operands.length === 1) {
+        operands[0] = this.#conversions.toList(operands[0]!, true)
+        operands.push(this.#lambda(expression, elementLineage(operands[0].lineage), name.includes('reduce')))
+      } else operands.push(this.typed(expression))
+    }
+    const result = typedCall(this.#calls, call, operands)
+    const isAggregate = call.class === 'FUNCTION' && isAggregateFunction(name) && result.lineage?.kind === 'field'
+    return isAggregate ? { node: result.node, lineage: { ...result.lineage, isAggregate } } : result
+  }
+
+  /** The order of a window or an aggregate. A RANGE with a distance takes one expression, and so does WITHIN GROUP, which returns it. */
+  #orders(orders: readonly SqlOrder[], call: SqlNode): SqlOrder[] {
+    const conversions = this.#conversions
+    const name = foldName(call.function_name)
+    return orders.flatMap((order) => {
+      const operand = this.typed(order.expression)
+      const hasDistance = /EXPR_\w+_RANGE/.test(`${call.start} ${call.end}`)
+      if (!hasDistance && (call.class !== 'FUNCTION' || !/^(quantile|percentile|mode)/.test(name))) {
+        return sortOperands(conversions, operand).map((expression) => ({ ...order, expression }))
+      }
+      const value = conversions.fromJson(operand, 'ordered')
+      if (!hasDistance) conversions.warnOfTextOrder(value.lineage, name)
+      return { ...order, expression: (hasDistance ? conversions.textToTime(value) : value).node }
+    })
+  }
+
+  /** `a.b.lower()` means `lower(a.b)`. */
+  #withReceiver(call: SqlNode): SqlNode {
+    const names = call.qualified_name?.path.slice(0, -1) ?? []
+    if (names.length === 0 || this.scope.lineageOf(names) === undefined) return call
+    const expression = { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: names }
+    const unqualified = { schema: '', catalog: '', qualified_name: { path: [call.function_name!] } }
+    return { ...call, ...unqualified, arguments: [{ name: '', expression }, ...(call.arguments ?? [])] }
+  }
+
+  /** Only in `list_reduce` is the second parameter an element too. */
+  #lambda(node: SqlNode, element: Lineage, isReducing: boolean): Operand {
+    const scope = new Scope(this.scope, this.scope.groupedFields)
+    for (const [i, parameter] of (node.lhs!.arguments?.map((one) => one.expression) ?? [node.lhs!]).entries()) {
+      scope.aliases.push({
+        name: parameter.column_names?.[0] ?? '',
+        lineage: i === (isReducing ? 1 : 0) ? element : undefined,
+      })
+    }
+    const body = new ExpressionTyper(this.#statement, scope).typed(node.expr!)
+    return { node: { ...node, expr: body.node }, lineage: body.lineage }
+  }
+}
+
+export const isPath = ({ class: kind, type }: SqlNode): boolean =>
+  kind === 'COLUMN_REF' || type === 'ARRAY_EXTRACT' || type === 'STRUCT_EXTRACT'
+
+export function selectFrom(query: SqlNode, select_list: readonly SqlNode[]): SqlNode {
+  return selectNode(select_list, { type: 'SUBQUERY', subquery: { node: query } })
+}

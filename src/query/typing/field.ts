@@ -1,0 +1,156 @@
+// The parts of a topic that a statement names: columns, the fields and elements inside them, and paths into JSON.
+
+import { getOrInsert } from '../../base/get-or-insert.ts'
+import { type Column, type ColumnType, isIntegerKind, UNKNOWN_TYPE } from '../columns/types.ts'
+import { foldName } from '../engine/syntax-tree.ts'
+import { Seen, SeenValues } from './seen-values.ts'
+
+/** What one plan of a statement needs from a topic. */
+export class TopicUse {
+  readonly topic: string
+  /** In the order of the table's columns. */
+  readonly columns: readonly TopicField[]
+  /** The names, in lower case, that would mean a field of this topic if it had one, at any depth. */
+  readonly missingNames = new Set<string>()
+  /** The paths of the structs that are used with all their fields. */
+  readonly wholePaths = new Set<string>()
+  /** The paths of the columns and fields whose values are compared or given to a function. */
+  readonly examinedPaths = new Set<string>()
+  /** The paths of the fields that have had only nulls, and in which the statement names a field or an element. */
+  readonly enteredPaths = new Set<string>()
+  /** True if the result depends on all top-level fields, as that of `SELECT *` does. */
+  isWhole = false
+  /** True if a missing name means a column of an outer query. The scan may end before it meets the field. */
+  hasOuterName = false
+  /** True if JSON columns reach a construct whose operands are not typed, such as SUMMARIZE. */
+  hasUntypedUse = false
+  /** True if the statement names a field that has had only nulls. */
+  hasUnknownType = false
+  /** True if a field is observed that has not seen the sample. */
+  needsSample = false
+  readonly #seen: Map<string, SeenValues>
+
+  /** `seen` outlives the plan. */
+  constructor(topic: string, columns: readonly Column[], seen: Map<string, SeenValues>) {
+    this.topic = topic
+    this.#seen = seen
+    this.columns = columns.map(({ name, type }) => new TopicField(this, undefined, name, type))
+  }
+
+  /** Whether the result would show a field that the columns lack. */
+  get showsNewFields(): boolean {
+    return this.isWhole || this.wholePaths.size > 0
+  }
+
+  seenAt(id: string): SeenValues {
+    return getOrInsert(this.#seen, id, () => new SeenValues())
+  }
+
+  expectColumn(name: string): void {
+    if (!this.columns.some((column) => foldName(column.name) === foldName(name))) this.missingNames.add(foldName(name))
+  }
+
+  /** Whether the result would show a field at this dotted path. */
+  showsField(path: string): boolean {
+    return this.isWhole || [...this.wholePaths].some((whole) => path.startsWith(`${whole}.`))
+  }
+}
+
+export class TopicField {
+  readonly use: TopicUse
+  /** Undefined for the elements of a list or map. */
+  readonly name: string | undefined
+  /** As `--column` spells it. */
+  readonly path: string
+  /** Undefined inside JSON, or inside text that is read as JSON. */
+  readonly type: ColumnType | undefined
+  readonly children = new Map<string, TopicField>()
+  element: TopicField | undefined
+  /** Set once the statement depends on the field's values. */
+  seen: SeenValues | undefined
+  /** True if this field, or one inside it, has `seen`. */
+  isObserved = false
+  readonly #parent: TopicField | undefined
+  readonly #id: string
+
+  constructor(use: TopicUse, parent: TopicField | undefined, name: string | undefined, type: ColumnType | undefined) {
+    this.use = use
+    this.name = name
+    this.type = type
+    this.path = [parent?.path, name].filter((part) => part !== undefined).join('.')
+    this.#parent = parent
+    this.#id = `${parent === undefined ? '' : parent.#id}/${JSON.stringify(name ?? null)}`
+  }
+
+  get hasStruct(): boolean {
+    let { type } = this
+    while (type !== undefined && 'element' in type) type = type.element
+    return type?.kind === 'STRUCT' && !this.path.startsWith('_kafka_headers')
+  }
+
+  get isJson(): boolean {
+    return this.type === undefined || this.type.kind === 'JSON'
+  }
+
+  /** Returns undefined if the field's type has no such member. With `readsText`, text counts as JSON, as it does for `->`. */
+  member(name: string, readsText = false): TopicField | undefined {
+    if (this.type === UNKNOWN_TYPE && !readsText) this.use.enteredPaths.add(this.path)
+    const { type } = this
+    if (type?.kind === 'MAP') return this.elements()
+    const column =
+      type?.kind === 'STRUCT' ? type.fields.find((one) => foldName(one.name) === foldName(name)) : undefined
+    if (column === undefined && !this.#holdsJson(readsText)) {
+      this.use.missingNames.add(foldName(name))
+      return undefined
+    }
+    return getOrInsert(
+      this.children,
+      column?.name ?? name,
+      () => new TopicField(this.use, this, column?.name ?? name, column?.type),
+    )
+  }
+
+  elements(readsText = false): TopicField | undefined {
+    if (this.type === UNKNOWN_TYPE && !readsText) this.use.enteredPaths.add(this.path)
+    const type = this.type !== undefined && 'element' in this.type ? this.type.element : undefined
+    if (type === undefined && !this.#holdsJson(readsText)) return undefined
+    return (this.element ??= new TopicField(this.use, this, undefined, type))
+  }
+
+  /** Returns the bits of `Seen`. From the first call on, the scans add to them. */
+  facts(): number {
+    const kind = this.type?.kind ?? 'JSON'
+    if (kind === 'JSON' || kind === 'VARCHAR') return this.observe().facts
+    if (kind === 'BOOLEAN') return Seen.boolean
+    if (isIntegerKind(kind)) return Seen.number | (kind === 'UBIGINT' || kind === 'HUGEINT' ? Seen.beyondBigint : 0)
+    if (kind === 'DECIMAL' || kind === 'DOUBLE' || kind === 'FLOAT') return Seen.number | Seen.fraction
+    return kind === 'LIST' ? Seen.array : kind === 'STRUCT' || kind === 'MAP' ? Seen.object : Seen.otherText
+  }
+
+  observe(): SeenValues {
+    if (this.seen !== undefined) return this.seen
+    this.#markObserved()
+    this.use.needsSample = true
+    return (this.seen = this.use.seenAt(this.#id))
+  }
+
+  /** Call it where the statement depends on the field's type. */
+  noteUse(): void {
+    const hasNoValue = this.type === UNKNOWN_TYPE || this.seen?.facts === 0 || this.seen?.facts === Seen.null
+    if (hasNoValue) this.use.hasUnknownType = true
+  }
+
+  /** For text that is known to hold numbers. */
+  declareNumbers(): void {
+    this.use.seenAt(this.#id).facts |= Seen.number
+  }
+
+  #markObserved(): void {
+    this.isObserved = true
+    if (this.#parent !== undefined) this.#parent.#markObserved()
+  }
+
+  #holdsJson(readsText: boolean): boolean {
+    return this.isJson || (readsText && this.type?.kind === 'VARCHAR')
+  }
+}

@@ -1,0 +1,349 @@
+// Rewrites a query clause by clause, and follows each column from its topic through subqueries, joins and set operations.
+
+import { foldName, type SqlNode, type SqlOrder, sqlNodesIn } from '../engine/syntax-tree.ts'
+import { sortOperands } from './comparisons.ts'
+import { Conversions } from './conversions.ts'
+import { ExpressionTyper, isPath, selectFrom, type StatementContext } from './expressions.ts'
+import type { TopicUse } from './field.ts'
+import {
+  fieldsIn,
+  findNamed,
+  jsonLineage,
+  lineageOfFields,
+  membersOf,
+  mergedLineage,
+  type NamedLineage,
+} from './lineage.ts'
+import { type Relation, Scope, type Source, useAllColumns } from './scope.ts'
+import { constantOf, fromTemplate, hasTemplates, mapExpressions, type Operand } from './templates.ts'
+
+export interface TypedStatement {
+  /** It may have templates. */
+  readonly tree: SqlNode
+  readonly conversions: Conversions
+}
+
+interface TypedQuery {
+  readonly node: SqlNode
+  readonly relation: Relation
+}
+
+/** A column of a select list, with an expression that ORDER BY can use for it. */
+interface Selected extends NamedLineage {
+  readonly node: SqlNode | undefined
+}
+
+const UNKNOWN: Relation = { columns: [], topics: [], isPartial: true }
+
+/** Also notes in `topics` what the statement needs from each. */
+export function typeStatement(tree: SqlNode, topics: readonly TopicUse[]): TypedStatement {
+  const typer = new QueryTyper(tree, topics)
+  const { node, relation } = typer.query(tree, new Scope())
+  useAllColumns(relation)
+  return { tree: node, conversions: typer.conversions }
+}
+
+class QueryTyper implements StatementContext {
+  readonly conversions = new Conversions()
+  readonly countsFromZero: boolean
+  readonly #topics: readonly TopicUse[]
+
+  constructor(tree: SqlNode, topics: readonly TopicUse[]) {
+    this.#topics = topics
+    this.countsFromZero = sqlNodesIn(tree).some(
+      ({ type, children }) => type === 'ARRAY_EXTRACT' && constantOf(children![1])?.text === '0',
+    )
+  }
+
+  query(given: SqlNode, outer: Scope): TypedQuery {
+    const scope = new Scope(outer)
+    const map = (given.cte_map?.map ?? []).map(({ key, value }) => {
+      const { node, relation } = this.query(value.query_node!, scope)
+      scope.ctes.set(foldName(key), renamed(relation, value.aliases))
+      return { key, value: { ...value, query_node: node } }
+    })
+    const node = { ...given, cte_map: { map } }
+    return node.type === 'SELECT_NODE' ? this.#select(node, scope) : this.#setOperation(node, scope)
+  }
+
+  #setOperation(given: SqlNode, scope: Scope): TypedQuery {
+    const parts: TypedQuery[] = []
+    for (const part of given.children ?? [given.left!, given.right!]) {
+      parts.push(this.query(part, scope))
+      if (given.cte_name !== undefined)
+        scope.ctes.set(foldName(given.cte_name), renamed(parts[0]!.relation, given.aliases))
+    }
+    const relations = parts.map((part) => part.relation)
+    const all = relations.flatMap(({ columns }) => columns.map((column, i) => ({ ...column, i })))
+    const groups = Map.groupBy(all, ({ name, i }) => (given.setop_type === 'UNION_BY_NAME' ? foldName(name) : i))
+    const relation = {
+      columns: [...groups.values()].map((same) => ({
+        name: same[0]!.name,
+        lineage: mergedLineage(same.map((one) => one.lineage)),
+      })),
+      topics: relations.flatMap(({ topics }) => topics),
+      isPartial: relations.some(({ isPartial }) => isPartial),
+    }
+    if (given.setop_all !== true && given.union_all !== true) useAllColumns(relation)
+    const nodes = parts.map((part) => part.node)
+    const node =
+      given.children === undefined ? { ...given, left: nodes[0]!, right: nodes[1]! } : { ...given, children: nodes }
+    // The ORDER BY of a set operation takes only columns, so sort keys need a query around it.
+    scope.sources.push({ ...relation, name: '' })
+    const selected = relation.columns.map((column) => ({ ...column, node: columnNode('', column.name) }))
+    const modifiers = this.#modifiers(node, new ExpressionTyper(this, scope), selected, relation)
+    if (!modifiers.some(hasTemplates)) return { node, relation }
+    return { node: { ...selectFrom({ ...node, modifiers: [] }, [fromTemplate('*')]), modifiers }, relation }
+  }
+
+  #select(given: SqlNode, scope: Scope): TypedQuery {
+    const typer = new ExpressionTyper(this, scope)
+    const { table: from_table, relation: from } = this.#table(given.from_table!, typer)
+    const groups = given.group_expressions ?? []
+    const groupsByAll = given.aggregate_handling === 'FORCE_AGGREGATES'
+    for (const key of groups.length > 0 || groupsByAll ? [...groups, ...given.select_list!] : []) {
+      const isOwn = isPath(key) && (groups.includes(key) ? !this.#isAlias(key, given) : true)
+      for (const field of fieldsIn(isOwn ? jsonLineage(typer.path(key).lineage) : undefined))
+        scope.groupedFields.add(field)
+    }
+    const selected: Selected[] = []
+    const topics: TopicUse[] = []
+    let isPartial = false
+    const select_list = given.select_list!.map((item) => {
+      const { node, relation, columns } = item.class === 'STAR' ? star(item, from, typer) : selectItem(item, typer)
+      selected.push(...columns)
+      topics.push(...relation.topics)
+      isPartial ||= relation.isPartial
+      return node
+    })
+    const relation = { columns: selected.map(withoutAggregate), topics, isPartial }
+    const isDistinct = given.modifiers?.some(
+      (one) => one.type === 'DISTINCT_MODIFIER' && !one.distinct_on_targets?.length,
+    )
+    if (groupsByAll || isDistinct === true) useAllColumns(relation)
+    const { where_clause, having, qualify } = given
+    const node: SqlNode = {
+      ...given,
+      from_table,
+      select_list,
+      group_expressions: groups.map((key) => typer.typed(key).node),
+      ...(where_clause && { where_clause: typer.condition(where_clause) }),
+      ...(having && { having: typer.condition(having) }),
+      ...(qualify && { qualify: typer.condition(qualify) }),
+      modifiers: this.#modifiers(given, typer, selected, relation),
+    }
+    return { node, relation }
+  }
+
+  #isAlias({ column_names = [] }: SqlNode, { select_list = [] }: SqlNode): boolean {
+    return select_list.some(({ alias }) => foldName(alias) === foldName(column_names.join('.')))
+  }
+
+  #modifiers(
+    query: SqlNode,
+    typer: ExpressionTyper,
+    selected: readonly Selected[],
+    { isPartial }: Relation,
+  ): SqlNode[] {
+    const selectedBy = (node: SqlNode): Selected | undefined => {
+      if (node.column_names?.length === 1) return findNamed(selected, node.column_names[0]!)
+      const position = node.index ?? (constantOf(node)?.kind === 'number' ? Number(constantOf(node)!.text) : 0)
+      return isPartial ? undefined : selected[position - 1]
+    }
+    const sorted = (order: SqlOrder): SqlOrder[] => {
+      const column = selectedBy(order.expression)
+      if (column !== undefined && column.node === undefined) {
+        this.conversions.warnOfTextOrder(column.lineage, 'this ORDER BY')
+        return [order]
+      }
+      if (isPartial && constantOf(order.expression) !== undefined) {
+        for (const source of typer.scope.sources) typer.useUntyped(source, 'an ORDER BY of an unknown position')
+      }
+      const operand: Operand =
+        column === undefined ? typer.typed(order.expression) : { node: column.node!, lineage: column.lineage }
+      const keys = sortOperands(this.conversions, operand)
+      // GROUP BY ALL accepts no expression over a group's key.
+      const isKey =
+        query.aggregate_handling === 'FORCE_AGGREGATES' &&
+        operand.lineage?.kind === 'field' &&
+        operand.lineage.isAggregate !== true
+      return keys.map((key) => {
+        if (key === operand.node) return column === undefined ? { ...order, expression: key } : order
+        return { ...order, expression: isKey ? fromTemplate('any_value($1)', key) : key }
+      })
+    }
+    return (query.modifiers ?? []).map((modifier) => {
+      if (modifier.orders === undefined)
+        return mapExpressions(modifier, (one) => (selectedBy(one) ? one : typer.typed(one).node))
+      const [all] = modifier.orders
+      if (all?.expression.class !== 'STAR' || all.expression.expr || isPartial)
+        return { ...modifier, orders: modifier.orders.flatMap(sorted) }
+      const position = (i: number): SqlNode => ({
+        class: 'CONSTANT',
+        type: 'VALUE_CONSTANT',
+        literal: { kind: 'INTEGER', text: `${i + 1}` },
+      })
+      const orders = selected.flatMap((_, i) => sorted({ ...all, expression: position(i) }))
+      return orders.some(hasTemplates) ? { ...modifier, orders } : modifier
+    })
+  }
+
+  /** Adds the table's sources to the scope. `relation` is what `*` stands for. */
+  #table(table: SqlNode, typer: ExpressionTyper): { table: SqlNode; relation: StarRelation } {
+    const { scope } = typer
+    const add = (changed: SqlNode, relation: Relation, name = ''): { table: SqlNode; relation: StarRelation } => {
+      const source = { ...renamed(relation, table.column_name_alias), name: table.alias || name }
+      scope.sources.push(source)
+      return { table: changed, relation: starRelationOf(source) }
+    }
+    switch (table.type ?? '') {
+      case 'EMPTY':
+        return { table, relation: { columns: [], topics: [], isPartial: false } }
+      case 'BASE_TABLE':
+        return add(table, scope.cte(table.table_name!) ?? this.#topicRelation(table.table_name!), table.table_name)
+      case 'SUBQUERY': {
+        const { node, relation } = this.query(table.subquery!.node, scope)
+        return add({ ...table, subquery: { ...table.subquery, node } }, relation)
+      }
+      case 'JOIN':
+        return this.#join(table, typer)
+      case 'TABLE_FUNCTION': {
+        const { node, lineage } = typer.typed(table.function!)
+        const name = foldName(table.function!.function_name)
+        const isUnnest = name === 'unnest' && table.function!.arguments?.length === 1
+        const columns =
+          name === 'json_each'
+            ? ['key', 'value', 'type'].map((one) => ({ name: one, lineage: undefined }))
+            : [{ name, lineage }]
+        return add({ ...table, function: node }, { columns, topics: [], isPartial: !isUnnest }, name)
+      }
+      case 'SHOW_REF': {
+        const { node, relation } = this.query(table.query!, scope)
+        if (table.show_type === 'SUMMARY') typer.useUntyped(relation, 'SUMMARIZE')
+        return add({ ...table, query: node }, UNKNOWN)
+      }
+      case 'PIVOT': {
+        const inner = new ExpressionTyper(this, new Scope(scope))
+        const { table: source, relation } = this.#table(table.source!, inner)
+        typer.useUntyped(relation, 'PIVOT')
+        return add({ ...table, source }, UNKNOWN)
+      }
+      default:
+        return add(
+          mapExpressions(table, (one) => typer.typed(one).node),
+          UNKNOWN,
+        )
+    }
+  }
+
+  #join(join: SqlNode, typer: ExpressionTyper): { table: SqlNode; relation: StarRelation } {
+    const { sources } = typer.scope
+    const left = this.#table(join.left!, typer)
+    const leftSources = sources.length
+    const right = this.#table(join.right!, typer)
+    const sides = [left.relation, right.relation]
+    const topics = sides.flatMap((side) => side.topics)
+    const isNatural = join.ref_type === 'NATURAL'
+    if (isNatural) sides.forEach(useAllColumns)
+    for (const name of join.using_columns ?? []) for (const topic of topics) topic.expectColumn(name)
+    const table = {
+      ...join,
+      left: left.table,
+      right: right.table,
+      ...(join.condition && { condition: typer.condition(join.condition) }),
+    }
+    if (join.join_type === 'SEMI' || join.join_type === 'ANTI') {
+      sources.length = leftSources
+      return { table, relation: left.relation }
+    }
+    const shared = new Set(
+      (isNatural ? left.relation.columns.map(({ name }) => name) : (join.using_columns ?? [])).map(foldName),
+    )
+    const columns = [
+      ...left.relation.columns,
+      ...right.relation.columns.filter(({ name }) => !shared.has(foldName(name))),
+    ]
+    const relation = { columns, topics, isPartial: sides.some(({ isPartial }) => isPartial) }
+    if (join.alias) sources.push({ ...relation, name: join.alias })
+    return { table, relation }
+  }
+
+  #topicRelation(name: string): Relation {
+    const use = this.#topics.find(({ topic }) => foldName(topic) === foldName(name))
+    if (use === undefined) return UNKNOWN
+    const columns = use.columns.map((field) => ({ name: field.name!, lineage: lineageOfFields([field]) }))
+    return { columns, topics: [use], isPartial: false }
+  }
+}
+
+interface StarRelation extends Relation {
+  readonly columns: readonly Selected[]
+}
+
+interface SelectItem {
+  readonly node: SqlNode
+  readonly columns: readonly Selected[]
+  readonly relation: Pick<Relation, 'topics' | 'isPartial'>
+}
+
+function columnNode(table: string, name: string): SqlNode | undefined {
+  return name === ''
+    ? undefined
+    : { class: 'COLUMN_REF', type: 'COLUMN_REF', column_names: table === '' ? [name] : [table, name] }
+}
+
+const starRelationOf = (source: Source): StarRelation => ({
+  ...source,
+  columns: source.columns.map((column) => ({ ...column, node: columnNode(source.name, column.name) })),
+})
+
+function selectItem(item: SqlNode, typer: ExpressionTyper): SelectItem {
+  const { node, lineage } = typer.typed(item)
+  const name = item.alias || (item.column_names?.at(-1) ?? '')
+  if (item.alias) typer.scope.aliases.push({ name, lineage })
+  const hasStar = sqlNodesIn(item).some((one) => one.class === 'STAR' && one.columns === true)
+  const naming = name === '' ? { namedAfter: JSON.stringify(item) } : { alias: name }
+  const named = hasTemplates(node) && !hasStar ? { ...node, ...naming } : node
+  const [argument, option] = foldName(item.function_name) === 'unnest' ? item.arguments! : []
+  const members = argument && membersOf(option === undefined ? typer.typed(argument.expression).lineage : lineage)
+  const columns = members?.map((member) => ({ ...member, node: undefined })) ?? [
+    { name, lineage, node: { ...node, alias: '' } },
+  ]
+  return { node: named, columns, relation: { topics: [], isPartial: hasStar || option !== undefined } }
+}
+
+function star(item: SqlNode, from: StarRelation, typer: ExpressionTyper): SelectItem {
+  const name = item.relation_name ?? ''
+  const source = typer.scope.source(name)
+  const members = name === '' || source !== undefined ? undefined : membersOf(typer.scope.lineageOf([name]))
+  const ofStruct = { columns: members ?? [], topics: [], isPartial: members === undefined, name }
+  const relation = name === '' ? from : starRelationOf(source ?? ofStruct)
+  const replaced = (item.replace_list ?? []).map(({ key, value }) => ({ name: key, ...typer.typed(value) }))
+  const excluded = new Set(
+    [...(item.exclude_list ?? []), ...(item.qualified_exclude_list ?? []).map(({ column }) => column)].map(foldName),
+  )
+  for (const named of [...excluded, ...replaced.map((one) => one.name)])
+    for (const topic of relation.topics) topic.expectColumn(named)
+  const columns = relation.columns
+    .filter((column) => !excluded.has(foldName(column.name)))
+    .map((column) => ({
+      ...column,
+      ...findNamed(replaced, column.name),
+      name: item.rename_list?.find(({ key }) => foldName(key.column) === foldName(column.name))?.value ?? column.name,
+    }))
+  const node = { ...item, replace_list: replaced.map((one) => ({ key: one.name, value: one.node })) }
+  return { node, columns, relation: { topics: relation.topics, isPartial: relation.isPartial || Boolean(item.expr) } }
+}
+
+function renamed(relation: Relation, names: readonly string[] = []): Relation {
+  if (names.length === 0) return relation
+  const given = names.map((name, i) => ({
+    name,
+    lineage: relation.isPartial ? undefined : relation.columns[i]?.lineage,
+  }))
+  return { ...relation, columns: [...given, ...relation.columns.slice(names.length)] }
+}
+
+function withoutAggregate({ name, lineage }: NamedLineage): NamedLineage {
+  return { name, lineage: lineage?.kind === 'field' ? { ...lineage, isAggregate: false } : lineage }
+}

@@ -1,0 +1,70 @@
+// Edits DuckDB's syntax trees. New expressions are written as SQL templates, so only DuckDB knows the shape of their nodes.
+
+import type { DuckDBConnection } from '@duckdb/node-api'
+import { parseTree, printTree, selectNode, type SqlNode, sqlNodesIn } from '../engine/syntax-tree.ts'
+import type { Lineage } from './lineage.ts'
+
+/** An expression, and where its values come from. */
+export interface Operand {
+  readonly node: SqlNode
+  readonly lineage: Lineage
+  /** If the expression is a path into JSON that was given a type: the path as it was written. */
+  readonly untyped?: Operand
+}
+
+/** In a template, `$1` stands for the first operand. */
+export function fromTemplate(template: string, ...operands: readonly SqlNode[]): SqlNode {
+  return template === '$1' ? operands[0]! : { class: 'TEMPLATE', template, children: operands }
+}
+
+export const hasTemplates = (tree: object): boolean => sqlNodesIn(tree).some((node) => node.template !== undefined)
+
+export interface Constant {
+  readonly kind: 'text' | 'number' | 'boolean'
+  readonly text: string
+}
+
+const CONSTANT_KINDS: Readonly<Record<string, Constant['kind']>> = {
+  STRING: 'text',
+  INTEGER: 'number',
+  NUMERIC: 'number',
+  BOOLEAN: 'boolean',
+}
+
+export function constantOf(node: SqlNode | undefined): Constant | undefined {
+  const kind = CONSTANT_KINDS[node?.literal?.kind ?? '']
+  return kind && { kind, text: node!.literal!.text ?? '' }
+}
+
+/** Replaces each direct subexpression. */
+export function mapExpressions(node: SqlNode, map: (expression: SqlNode) => SqlNode): SqlNode {
+  const visit = (value: unknown): unknown => {
+    if (typeof value !== 'object' || value === null) return value
+    if (Array.isArray(value)) return value.map(visit)
+    return 'class' in value ? map(value as SqlNode) : mapExpressions(value, map)
+  }
+  return Object.fromEntries(Object.entries(node).map(([key, value]) => [key, visit(value)]))
+}
+
+/** Returns the statement's SQL. A column whose expression has changed keeps the name that DuckDB would have given it. */
+export async function printWithTemplates(connection: DuckDBConnection, tree: SqlNode): Promise<string> {
+  const nodes = sqlNodesIn(tree)
+  const templates = [...new Set(nodes.flatMap(({ template }) => template ?? []))]
+  const { select_list: parsed = [] } = await parseTree(connection, `SELECT ${templates.join()}`)
+  const names = new Map<string, string>()
+  for (const { namedAfter } of nodes) {
+    if (namedAfter === undefined) continue
+    const select = selectNode([JSON.parse(namedAfter) as SqlNode])
+    names.set(namedAfter, (await printTree(connection, select)).slice('SELECT '.length))
+  }
+  const fill = (node: SqlNode, operands: readonly SqlNode[]): SqlNode =>
+    node.class === 'PARAMETER'
+      ? { ...operands[Number(node.identifier) - 1], alias: node.alias ?? '' }
+      : mapExpressions(node, (inner) => fill(inner, operands))
+  const expand = ({ namedAfter, ...node }: SqlNode): SqlNode => {
+    const { template, alias = '', ...expanded } = mapExpressions(node, expand)
+    const filled = template === undefined ? expanded : fill(parsed[templates.indexOf(template)]!, expanded.children!)
+    return { ...filled, alias: names.get(namedAfter ?? '') ?? alias }
+  }
+  return printTree(connection, mapExpressions(tree, expand))
+}
