@@ -25,7 +25,7 @@ export interface ConfinedProgram<ToChild, ToParent> {
 }
 
 export interface Confinement {
-  /** The limit on the process's private memory (`ulimit -d`), apart from V8's range for compiled code. */
+  /** The limit on the process's private memory (`ulimit -d`), apart from V8's range for compiled code. On macOS, its resident memory. */
   readonly memoryBytes?: number | undefined
   /** The limit on CPU time (`ulimit -t`), which also ends a child that outlives its parent. */
   readonly cpuSeconds?: number | undefined

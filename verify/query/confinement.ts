@@ -183,6 +183,12 @@ test("a query can use DuckDB's share of the memory", async () => {
 test("the memory limit holds where DuckDB's own does not", async () => {
   const beyond = `SELECT length(repeat('x', ${NODE_LIMITS.processMemoryBytes} + id)) FROM orders WHERE id = 1`
   await assert.rejects(ask(beyond), { code: 'memory-limit' })
+  // As on macOS, where the parent watches the child's size. The query keeps its 300 MB string until it is killed.
+  const watched = { cluster, processes: nodeConfinedProcesses(false) }
+  const held = "SELECT levenshtein(repeat('x', 300000000 + id), repeat('y', 1000)) FROM orders WHERE id = 1"
+  const small = { ...NODE_LIMITS, processMemoryBytes: 280 * MIB }
+  await assert.rejects(queryAnswer(watched, { sql: held, limits: small }), { code: 'memory-limit' })
+  assert.deepEqual((await queryAnswer(watched, { sql: "SELECT 'a'", limits: small })).rows, [['a']])
   const processes = { ...nodeConfinedProcesses(), availableMemoryBytes: () => 100 * MIB }
   const request = { sql: 'SELECT 1', limits: NODE_LIMITS }
   await assert.rejects(queryAnswer({ cluster, processes }, request), { code: 'no-memory' })

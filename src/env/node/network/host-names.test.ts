@@ -10,6 +10,7 @@ import { HostNames, type LookUp } from './host-names.ts'
 import { NodeNetwork } from './node-network.ts'
 import { NodeOutgoingHttp } from '../http/node-outgoing-http.ts'
 import { HANG_MS } from '../testing/event-loop.ts'
+import { NEEDS_LOOPBACK_RANGE } from '../testing/loopback.ts'
 
 const HOST = 'node-2.nodes.example'
 
@@ -57,7 +58,7 @@ const refuse = (connection: Connection): void => connection.destroy()
 const fails = (code: string, message: RegExp) => (error: unknown) =>
   error instanceof NetError && error.code === code && message.test(error.message)
 
-test('each connection uses the address that the name currently resolves to', async () => {
+test('each connection uses the address that the name currently resolves to', NEEDS_LOOPBACK_RANGE, async () => {
   const { server, network } = world()
   const first = await network.listen({ host: '127.0.0.2', port: 0 }, refuse)
   const { port } = first.address
@@ -81,12 +82,12 @@ test('HTTP requests resolve names the same way', async () => {
   const { server, names } = world()
   const http = new NodeOutgoingHttp(names)
   const answering = createServer((_, response) => response.end('there'))
-  await new Promise<void>((resolve) => void answering.listen(0, '127.0.0.4', resolve))
+  await new Promise<void>((resolve) => void answering.listen(0, '127.0.0.1', resolve))
   const { port } = answering.address() as AddressInfo
   const request = { url: `http://${HOST}:${port}/`, timeoutMs: HANG_MS, bytesMax: 100 }
   server.addresses.set(HOST, [])
   await assert.rejects(http.send(request), fails('ENOTFOUND', /the host name does not resolve/))
-  server.addresses.set(HOST, ['127.0.0.4'])
+  server.addresses.set(HOST, ['127.0.0.1'])
   assert.equal(new TextDecoder().decode((await http.send(request)).body), 'there')
   answering.closeAllConnections()
   answering.close()

@@ -1,6 +1,6 @@
 // Implements `ConfinedProcesses`. A shell sets the resource limits, for which Node has no API, and then becomes the child.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { open, rename, rm } from 'node:fs/promises'
@@ -17,6 +17,7 @@ import type {
 } from '../../confined-process.ts'
 import { CONFINED_HEADER_BYTES, CONFINED_PIPE_FD, encodeConfinedFrame } from './confined-frame.ts'
 import { unusedMemoryBytes } from '../host/resources.ts'
+import { realTime } from '../real-time.ts'
 
 // The dynamic import makes the bundler keep the child's code in a file of its own.
 const { confinedChildUrl } = await import('./confined-child.ts')
@@ -26,6 +27,7 @@ const NODE_FLAGS: readonly string[] = ['--disable-proto=delete', '-e']
 const BOOTSTRAP = 'import(process.argv[1]).then((child) => child.runConfinedChild(process.argv[2]))'
 const SHELL = '/bin/sh'
 const ERROR_OUTPUT_CHARACTERS_MAX = 2_000
+const MEMORY_CHECK_MS = 200
 const OUT_OF_MEMORY = /out of memory|bad_alloc|allocation failed|failed to allocate|cannot allocate|\bOOM\b/i
 
 /**
@@ -36,10 +38,11 @@ const BACKGROUND_NICENESS = 10
 
 const backgroundPriority = (): number => Math.min(getPriority() + BACKGROUND_NICENESS, constants.priority.PRIORITY_LOW)
 
-export function nodeConfinedProcesses(): ConfinedProcesses {
+/** Only Linux applies `ulimit -d` to mapped memory, and macOS rejects a small limit. Elsewhere the parent watches the child's size. */
+export function nodeConfinedProcesses(hasDataLimit = process.platform === 'linux'): ConfinedProcesses {
   return {
     availableMemoryBytes: unusedMemoryBytes,
-    start: (program, confinement) => new NodeConfinedProcess(program, confinement),
+    start: (program, confinement) => new NodeConfinedProcess(program, confinement, hasDataLimit),
   }
 }
 
@@ -48,19 +51,20 @@ export function nodeConfinedProcesses(): ConfinedProcesses {
  * are used. The child runs the same executable, so its range is as large as this process's.
  */
 function codeRangeBytes(): number {
-  if (process.platform !== 'linux') return 0
   const mappings = [...readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\w+)-(\w+) rwxp /gm)]
   return Math.max(0, ...mappings.map(([, start, end]) => Number(BigInt(`0x${end}`) - BigInt(`0x${start}`))))
 }
 
 /** The shell waits for the end of its input, so that the parent can lower the priority before there are threads to inherit it. */
-function shellPrefix({ memoryBytes, cpuSeconds, background }: Confinement): string[] {
+function shellPrefix({ memoryBytes, cpuSeconds, background }: Confinement, hasDataLimit: boolean): string[] {
   if (!existsSync(SHELL)) {
     if (memoryBytes === undefined && cpuSeconds === undefined && !background) return []
     throw new Error(`the limits of a child process need ${SHELL}, which this system lacks`)
   }
   const limits = ['ulimit -c 0']
-  if (memoryBytes !== undefined) limits.push(`ulimit -d ${Math.ceil((memoryBytes + codeRangeBytes()) / 1024)}`)
+  if (memoryBytes !== undefined && hasDataLimit) {
+    limits.push(`ulimit -d ${Math.ceil((memoryBytes + codeRangeBytes()) / 1024)}`)
+  }
   // The soft limit sends SIGXCPU, which tells this cause from the OOM killer's SIGKILL.
   if (cpuSeconds !== undefined) limits.push(`ulimit -t ${cpuSeconds + 1}`, `ulimit -S -t ${cpuSeconds}`)
   return [SHELL, '-c', `read -r go; ${limits.join(' && ')} && exec "$@"`, 'sh']
@@ -78,7 +82,7 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
   #errorOutput = ''
   #stopping: Promise<void> | undefined
 
-  constructor(program: ConfinedProgram<Sent, Received>, confinement: Confinement) {
+  constructor(program: ConfinedProgram<Sent, Received>, confinement: Confinement, hasDataLimit: boolean) {
     this.#confinement = confinement
     try {
       if (confinement.outputFile !== undefined) {
@@ -89,7 +93,7 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
       }
       if (confinement.scratch) this.scratchDirectory = mkdtempSync(join(tmpdir(), 'chronik-'))
       const command = [process.execPath, ...NODE_FLAGS, BOOTSTRAP, confinedChildUrl, program.programModuleUrl]
-      const [file, ...args] = [...shellPrefix(confinement), ...command]
+      const [file, ...args] = [...shellPrefix(confinement, hasDataLimit), ...command]
       this.#child = spawn(file!, args, { cwd: '/', env: {}, stdio: ['pipe', 'ignore', 'pipe', 'pipe'] })
     } catch (error) {
       for (const path of this.#temporaryPaths()) rmSync(path, { recursive: true, force: true })
@@ -102,6 +106,7 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
     for (const stream of [this.#pipe, this.#child.stdin]) stream?.on('error', () => undefined)
     this.#chunks = this.#pipe[Symbol.asyncIterator]() as AsyncIterator<Buffer>
     this.#demote()
+    if (confinement.memoryBytes !== undefined && !hasDataLimit) this.#watchMemory(confinement.memoryBytes)
   }
 
   send(body: Sent, bytes: readonly Uint8Array[] = []): void {
@@ -169,6 +174,24 @@ class NodeConfinedProcess<Sent, Received> implements ConfinedProcess<Sent, Recei
       this.#errorOutput = `its priority could not be lowered: ${String(error)}`
       this.#child.kill('SIGTERM')
     }
+  }
+
+  /** Kills the child once its resident memory exceeds the limit, or if that can't be measured. */
+  #watchMemory(bytesMax: number): void {
+    const child = this.#child
+    const isRunning = (): boolean => child.pid !== undefined && child.exitCode === null && child.signalCode === null
+    const check = (): void => {
+      if (!isRunning()) return
+      execFile('/bin/ps', ['-o', 'rss=', '-p', String(child.pid)], (error, kibibytes) => {
+        // A numeric code is the exit code of `ps`, which has not found the child because it has just ended.
+        if (error !== null && typeof error.code !== 'number') {
+          this.#errorOutput = `its size could not be measured: ${error.message}`
+          child.kill('SIGTERM')
+        } else if (Number(kibibytes) * 1024 > bytesMax) child.kill('SIGKILL')
+        else this.#watchMemory(bytesMax)
+      })
+    }
+    realTime.setTimeout(check, MEMORY_CHECK_MS).unref()
   }
 
   #awaitExit(): Promise<ConfinedExit> {
