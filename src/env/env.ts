@@ -63,12 +63,16 @@ export interface Logger {
   child(fields: LogFields): Logger
 }
 
+/** Never settles, so that whatever awaits it stops for good. */
+export type Halted = PromiseLike<never>
+
 export interface Host {
   /**
    * Exits the process immediately without cleanup, for example after a failed fsync. Nothing more is written, sent or acknowledged.
-   * In the simulator it kills the simulated process.
+   * In the simulator it kills the simulated process. In an embedded node it cuts off all I/O and timers, and returns: so a caller
+   * returns the result, unless the call is the last thing that it does.
    */
-  fatal(message: string, cause?: unknown): never
+  fatal(message: string, cause?: unknown): Halted
   /**
    * Runs asynchronous CPU work that does no I/O, such as Web Crypto. The simulator stops its clock until the work finishes, which
    * keeps runs deterministic.

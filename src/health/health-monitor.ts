@@ -203,7 +203,7 @@ export class HealthMonitor implements NodeHealthView {
     const { stalls } = cluster
     const metadataLagMs = this.#freshness.lagMs
     meter.sample({ loop, disk: disk.sample(), stalls, metadataLagMs, links, reports: peers, nowMs })
-    const failed = (error: unknown): void => env.host.fatal('a health probe failed', error)
+    const failed = (error: unknown): void => void env.host.fatal('a health probe failed', error)
     if (nodes > 1) for (const probe of this.#probes) probe.read().catch(failed)
     this.#damage = this.#options.damage()
     const isSlow = LINK_CAUSES.some(

@@ -29,9 +29,9 @@ export class FoundingDelay {
   #callersHaveOtherSecret = false
 
   /** The delay starts now, so the Raft port must already be listening. */
-  constructor(clock: Clock, founders: number) {
+  constructor(clock: Clock, founders: number, delayMs = founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS) {
     this.#clock = clock
-    this.#endMs = clock.monotonicMs() + (founders === 1 ? SOLE_FOUNDER_MS : FOUNDERS_MS)
+    this.#endMs = clock.monotonicMs() + delayMs
   }
 
   get isOver(): boolean {

@@ -52,7 +52,7 @@ export class LogObserverList {
       try {
         call(observer)
       } catch (error) {
-        this.#host.fatal('an observer of a log failed', error)
+        return void this.#host.fatal('an observer of a log failed', error)
       }
     }
   }

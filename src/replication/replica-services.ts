@@ -275,8 +275,8 @@ export class ReplicaServices implements RaftGroupServices {
       .finally(() => (this.#isRaisingLevel = false))
   }
 
-  failed(what: string, error: unknown): never {
-    return this.#host.fatal(`${what} failed`, error)
+  failed(what: string, error: unknown): void {
+    this.#host.fatal(`${what} failed`, error)
   }
 
   /** Called after the group was closed. */

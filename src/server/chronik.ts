@@ -9,12 +9,13 @@ import { newUuid } from '../controller/controller.ts'
 import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
-import { GroupCoordinator } from '../groups/group-coordinator.ts'
+// Captures the real timers as soon as a program imports the package, which may install fake ones later.
+import '../env/node/real-time.ts'
 import type { HealthMonitor } from '../health/health-monitor.ts'
 import { DiskWatch } from '../health/watched-disk.ts'
 import { PlaceTaken } from '../peers/formation.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
-import type { ReplicatedLogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { TierAdmin } from '../tiering/tier-admin.ts'
 import type { ReadinessCriteria } from '../admin/health.ts'
 import type { ClusterAdmin, Readiness } from '../admin/cluster-admin.ts'
@@ -25,6 +26,7 @@ import { createAuthorizer } from './access-control.ts'
 import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { CleanupStack } from './cleanup-stack.ts'
+import type { EmbeddedNodeHost } from './embedded/node-host.ts'
 import { loadNodeCertificates } from './encrypted-listeners.ts'
 import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
@@ -34,13 +36,13 @@ import { resolveNodeIdentity } from './members/node-identity.ts'
 import { IdentityChanged } from './members/abort-on-removal.ts'
 import { checkNoClusterPeerConnects } from './members/standalone-check.ts'
 import { createClusterAdmin } from './open-admin.ts'
+import { openGroups } from './open-groups.ts'
 import { openHealth } from './open-health.ts'
 import { openScrub } from './open-scrub.ts'
 import { openReassignmentServices } from './open-scaling.ts'
 import { type LateBoundComponents, openMetadata } from './open-metadata.ts'
 import { openReplication } from './replication.ts'
 import { SINGLE_NODE_LEADER_MOVER } from '../admin/node-cluster-admin.ts'
-import { createCoordinatorMetadataView } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
 import { declareDiskMetrics, declareProcessMetrics, monitorStalls } from '../admin/metrics/process-metrics.ts'
 import { declareMemoryMetrics } from '../admin/metrics/memory-metrics.ts'
@@ -62,7 +64,6 @@ import { planNodeMemory } from './node-memory.ts'
 import { checkNodeId, openStorage } from './own-storage.ts'
 import { withAdvertisedAddresses, type NodeListener, registerNode } from './registration.ts'
 import { openWarehouseCopyMark } from './warehouse-copy-mark.ts'
-import { type MemoryBudget, OFFSETS_FRACTION_OF_GROUP_STATE } from '../base/memory-budget.ts'
 
 /** Re-exported for programs that embed a node. */
 export type { NodeListener }
@@ -98,6 +99,12 @@ export class Chronik {
    * `/readyz` reports the removal.
    */
   readonly removed: Promise<void>
+  /**
+   * Resolves, with the reason, if the node has halted because continuing would be unsafe, as after a failed fsync. It has then released
+   * its ports and files, `stop` rejects with the same error, and other calls may never complete. With the option `env`, that
+   * environment handles such errors instead.
+   */
+  readonly failed: Promise<Error>
   readonly listeners: readonly NodeListener[]
   /** Undefined if HTTP is off. */
   readonly http: { readonly host: string; readonly port: number } | undefined
@@ -122,9 +129,12 @@ export class Chronik {
   readonly #controller: MetadataView
   readonly #leaving: ControlledShutdown | undefined
   readonly #closing: CleanupStack
+  readonly #embedded: EmbeddedNodeHost | undefined
   #stopping: Promise<void> | undefined
 
-  private constructor(parts: Parts) {
+  private constructor(parts: Parts, embedded: EmbeddedNodeHost | undefined) {
+    this.#embedded = embedded
+    this.failed = embedded?.failed ?? new Promise(() => undefined)
     this.nodeId = parts.nodeId
     this.removed = parts.removed
     this.listeners = parts.listeners
@@ -138,7 +148,7 @@ export class Chronik {
     this.scrub = parts.scrub
     this.tiers = parts.tiers
     this.metrics = parts.metrics
-    this.readiness = parts.readiness
+    this.readiness = (when) => embedded?.whyNotReady() ?? parts.readiness(when)
     this.#controller = parts.controller
     this.#leaving = parts.leaving
     this.#closing = parts.closing
@@ -156,13 +166,23 @@ export class Chronik {
    * DiskError or FormatError if the data directory is unusable. A failed start leaves nothing open.
    */
   static async start(options: ChronikOptions = {}): Promise<Chronik> {
-    const given = checkOptions(options)
-    const world = options.env ?? (await realEnv())
     const closing = new CleanupStack()
+    if (options.env !== undefined) return Chronik.#start(options, options.env, closing)
+    const embedded = new (await import('./embedded/node-host.ts')).EmbeddedNodeHost(options, closing)
+    return embedded.unlessFailed(() => Chronik.#start(embedded.options, embedded.env, closing, embedded))
+  }
+
+  static async #start(
+    options: ChronikOptions,
+    world: Env,
+    closing: CleanupStack,
+    embedded?: EmbeddedNodeHost,
+  ): Promise<Chronik> {
+    const given = checkOptions(options)
     const dataDir = options.dataDir ?? (await ownDirectory(closing))
     for (const mark = closing.mark(); ;) {
       try {
-        return new Chronik(await startParts(options, { world, dataDir, given }, closing))
+        return new Chronik(await startParts(options, { world, dataDir, given }, closing), embedded)
       } catch (error) {
         const startsAgain = error instanceof PlaceTaken || error instanceof IdentityChanged
         await closing.run(startsAgain ? mark : 0)
@@ -181,12 +201,12 @@ export class Chronik {
    * `chronik.stop.wait.ms`. The node keeps serving meanwhile, and reports what it is waiting for to `onWaiting`.
    */
   async leave(onWaiting?: (waitsFor: string) => void): Promise<void> {
-    await this.#leaving?.run(onWaiting)
+    await Promise.race([this.#leaving?.run(onWaiting), this.failed])
   }
 
   /** Completes in-flight requests, makes all data durable, and releases the ports and the data directory. Idempotent. */
   stop(): Promise<void> {
-    this.#stopping ??= this.#stop()
+    this.#stopping ??= this.#embedded?.unlessFailed(() => this.#stop()) ?? this.#stop()
     return this.#stopping
   }
 
@@ -396,38 +416,6 @@ async function stopServingAsRemoved(
   http.notReady(() => `node ${nodeId} was removed from its cluster and can be switched off`)
 }
 
-function openGroups(
-  env: Env,
-  {
-    controller,
-    host,
-    shareState,
-    memory,
-    health,
-  }: {
-    readonly controller: MetadataView
-    readonly host: ReplicatedLogHost
-    readonly shareState: () => ShareStatePort
-    readonly memory: MemoryBudget
-    readonly health: HealthMonitor
-  },
-  closing: CleanupStack,
-): GroupCoordinator {
-  const groups = new GroupCoordinator({
-    env,
-    frozenMs: () => health.frozenMs,
-    configs: () => controller.brokerConfigs(),
-    metadata: createCoordinatorMetadataView(controller, host),
-    shareState,
-    offsetsBytesMax: Math.floor(memory.bytesOf('groupState') * OFFSETS_FRACTION_OF_GROUP_STATE),
-    membersBytesMax: memory.bytesOf('groupMembers'),
-  })
-  memory.track('groupState', () => groups.offsetsBytes)
-  memory.track('groupMembers', () => groups.limits.members.bytes)
-  closing.add('groups', () => groups.close())
-  return groups
-}
-
 function newBroker(
   { listeners = DEFAULT_LISTENERS }: ChronikOptions,
   certificates: readonly ListenerCertificates[],
@@ -473,11 +461,6 @@ function watched(
   const env = { ...world, log: events.watch(world.log) }
   const onWaiting = (reason: string): void => known.http?.notReady(() => reason)
   return { env: { ...env, network: withDnsWaitOnListen(env, cluster !== undefined, onWaiting) }, events }
-}
-
-async function realEnv(): Promise<Env> {
-  const { nodeEnv } = await import('../env/node/node-env.ts')
-  return nodeEnv({ log: { level: 'warn' } })
 }
 
 async function ownDirectory(closing: CleanupStack): Promise<string> {

@@ -24,6 +24,14 @@ export class CleanupStack {
     return running
   }
 
+  /** Closes only the named components, and forgets all others. It is for a halted node, whose other components would wait for ever. */
+  abandon(names: readonly string[]): Promise<Error | undefined> {
+    const kept = this.#steps.splice(0).filter(({ name }) => names.includes(name))
+    const rest = new CleanupStack()
+    for (const { name, close } of kept) rest.add(name, close)
+    return rest.run()
+  }
+
   async #close(mark: number): Promise<Error | undefined> {
     const failures: { readonly name: string; readonly error: unknown }[] = []
     while (this.#steps.length > mark) {

@@ -41,6 +41,8 @@ export interface ClusterOptions {
    * ids, and ids of other nodes are ignored.
    */
   readonly lostDirectory?: string
+  /** Internal: `chronik/testing` sets it to 0, because no older cluster can exist at the addresses that it has just reserved (law R6). */
+  readonly foundingDelayMs?: number
 }
 
 /** The maximum number of founders, all of which start as metadata voters. */

@@ -52,7 +52,7 @@ export interface InitialTopic {
 export interface ChronikOptions {
   /** Kafka's `node.id`. Defaults to the id stored in the data directory, the id assigned on joining a cluster, or 1. */
   readonly nodeId?: number
-  /** An absolute path, created if missing. Defaults to a temporary directory that is deleted when the node stops. */
+  /** Created if missing. Defaults to a temporary directory that is deleted when the node stops. */
   readonly dataDir?: string
   /** Defaults to one listener named PLAINTEXT on a free port of 127.0.0.1. */
   readonly listeners?: readonly ListenerOptions[]
@@ -85,8 +85,8 @@ export interface ChronikOptions {
   readonly initialTopics?: readonly InitialTopic[]
   /** The absolute path of a directory of `chronik chaos` reports, which `/api/v1/chaos` serves. None by default. */
   readonly chaosReportsDir?: string
-  /** Broker configs by Kafka's names, as text: `{ 'num.partitions': '4' }`. */
-  readonly config?: Readonly<Record<string, string>>
+  /** Broker configs by Kafka's names: `{ 'num.partitions': 4 }`. */
+  readonly config?: Readonly<Record<string, string | number | boolean>>
   /** Called as startup begins, with a function that returns the node's current readiness, as `/readyz` does. */
   readonly onReadiness?: (readiness: () => Readiness) => void
   /** The environment to run in. Defaults to the real one. */
@@ -151,7 +151,7 @@ export function checkOptions({
   for (const [name, option] of Object.entries(HELD_BY_OPTIONS)) {
     if (Object.hasOwn(config, name)) throw new OptionsError(`config ${name}: give it as ${option}`)
   }
-  const texts = new Map(Object.entries(config))
+  const texts = new Map(Object.entries(config).map(([name, value]) => [name, String(value)]))
   const refused =
     validateBrokerConfigs(texts) ??
     securityConfigProblems(listeners, texts)[0] ??

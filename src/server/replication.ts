@@ -147,7 +147,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   closing.add('replication', () => node.close())
   const founders = peers.length > 0 ? peers : [self]
   const stored = storedCluster(options, node, founders)
-  const delay = new FoundingDelay(env.clock, founders.length)
+  const delay = new FoundingDelay(env.clock, founders.length, cluster.foundingDelayMs)
   const formation = newFormation(options, { node, membership, founders, stored, delay })
   const seeds = otherSeeds(cluster, self)
   const guard = new DuplicateClusterDetector({ ...options, membership, configured: [...seeds, ...peers] })
@@ -235,7 +235,7 @@ function newFormation(
     lostDirectory: options.cluster?.lostDirectory,
     isWhole: () => isStoreIntact(store),
     onReplaced: (by) =>
-      env.host.fatal(
+      void env.host.fatal(
         `${dataDir} was declared lost and replaced by another directory (${by}): it must not be used again`,
       ),
     formed: stored?.clusterId === undefined ? undefined : { ...stored, clusterId: stored.clusterId },

@@ -100,7 +100,7 @@ export class LocalStore implements Store {
   constructor(env: StoreEnv, options: StoreOptions, opened: OpenedDirectory) {
     const { recovered } = opened
     const { disk, host, timers, clock } = env
-    const onError = (error: unknown): void => host.fatal('storage failed', error)
+    const onError = (error: unknown): unknown => host.fatal('storage failed', error)
     this.#env = env
     this.#options = options
     this.presentId = opened.identity.directoryId
@@ -225,7 +225,7 @@ export class LocalStore implements Store {
   }
 
   get scrubTarget(): ScrubTarget {
-    const onError = (error: unknown): void => this.#env.host.fatal('storage failed', error)
+    const onError = (error: unknown) => this.#env.host.fatal('storage failed', error)
     return {
       directory: this.#directory,
       logs: this.#logs,
@@ -345,7 +345,7 @@ export class LocalStore implements Store {
     try {
       await this.#close()
     } catch (error) {
-      this.#env.host.fatal('storage could not be closed', error)
+      return this.#env.host.fatal('storage could not be closed', error)
     }
   }
 

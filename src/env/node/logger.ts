@@ -2,6 +2,7 @@
 
 import type { LogFields, Logger, LogLevel } from '../env.ts'
 import { formatLine } from '../log-line.ts'
+import { realTime } from './real-time.ts'
 
 export interface LogOptions {
   /** The minimum level to log. Default: `info`. */
@@ -21,7 +22,7 @@ export function createLogger(options: LogOptions = {}): Logger {
       rank: RANKS[options.level ?? 'info'],
       json: options.json ?? false,
       write: options.write ?? ((line) => void process.stderr.write(line)),
-      now: options.now ?? (() => new Date()),
+      now: options.now ?? (() => new Date(realTime.nowMs())),
     },
     {},
   )

@@ -4,11 +4,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TIMER_MS_MAX } from '../env.ts'
 import { NodeTimers } from './node-clock.ts'
+import { realTime } from './real-time.ts'
 
 test("a delay beyond the range of Node's timers is split into several timers", (t) => {
   let nowMs = 0
-  t.mock.method(performance, 'now', () => nowMs)
+  t.mock.method(realTime, 'monotonicMs', () => nowMs)
   t.mock.timers.enable({ apis: ['setTimeout'] })
+  t.mock.method(realTime, 'setTimeout', setTimeout)
   const callback = t.mock.fn()
   new NodeTimers().after(2 * TIMER_MS_MAX + 5, callback)
   for (const stepMs of [TIMER_MS_MAX, TIMER_MS_MAX, 5]) {

@@ -3,35 +3,36 @@
 import { randomBytes } from 'node:crypto'
 import { assert } from '../../base/assert.ts'
 import { type Clock, type Random, type Timer, TIMER_MS_MAX, type Timers } from '../env.ts'
+import { realTime } from './real-time.ts'
 
 export class NodeClock implements Clock {
   nowMs(): number {
-    return Date.now()
+    return realTime.nowMs()
   }
 
   monotonicMs(): number {
-    return performance.now()
+    return realTime.monotonicMs()
   }
 }
 
 export class NodeTimers implements Timers {
   after(delayMs: number, callback: () => void): Timer {
     assert(delayMs >= 0, () => `delay ${delayMs}`)
-    const dueMs = performance.now() + delayMs
+    const dueMs = realTime.monotonicMs() + delayMs
     let timeout: NodeJS.Timeout
     // Node's timers may fire slightly early and have a maximum delay, so set a new timer if any time is left.
     const fire = (): void => {
-      const leftMs = dueMs - performance.now()
+      const leftMs = dueMs - realTime.monotonicMs()
       if (leftMs <= 0) callback()
-      else timeout = setTimeout(fire, Math.min(Math.ceil(leftMs), TIMER_MS_MAX))
+      else timeout = realTime.setTimeout(fire, Math.min(Math.ceil(leftMs), TIMER_MS_MAX))
     }
-    timeout = setTimeout(fire, Math.min(Math.ceil(delayMs), TIMER_MS_MAX))
-    return { cancel: () => clearTimeout(timeout) }
+    timeout = realTime.setTimeout(fire, Math.min(Math.ceil(delayMs), TIMER_MS_MAX))
+    return { cancel: () => realTime.clearTimeout(timeout) }
   }
 
   soon(callback: () => void): Timer {
-    const immediate = setImmediate(callback)
-    return { cancel: () => clearImmediate(immediate) }
+    const immediate = realTime.setImmediate(callback)
+    return { cancel: () => realTime.clearImmediate(immediate) }
   }
 }
 

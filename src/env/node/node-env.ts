@@ -8,7 +8,6 @@ import { NodeClock, NodeRandom, NodeTimers } from './node-clock.ts'
 import { NodeDisk } from './disk/node-disk.ts'
 import { NodeHost } from './host/node-host.ts'
 import { NodeNetwork } from './network/node-network.ts'
-import { refuseOlderNode } from './host/runtime.ts'
 import { NodeOutgoingHttp } from './http/node-outgoing-http.ts'
 import { NodeWorkers } from './processes/node-workers.ts'
 
@@ -17,7 +16,6 @@ export interface NodeEnvOptions {
 }
 
 export function nodeEnv(options: NodeEnvOptions = {}): Env {
-  refuseOlderNode()
   const names = new HostNames()
   const meter = new ActivityMeter()
   return {

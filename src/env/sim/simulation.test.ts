@@ -288,7 +288,7 @@ test('in a dead process no promise settles and no timer fires, its lock is freed
   void env.disk.stat('/d').then(() => see('settled'))
   env.timers.after(5, () => seen.push('timer'))
   simulation.after(0.001, () => {
-    env.timers.soon(() => env.host.fatal('sync failed', new Error('EIO')))
+    env.timers.soon(() => void env.host.fatal('sync failed', new Error('EIO')))
   })
   assert.equal(await simulation.run(), 'idle')
   assert.deepEqual(seen, [])

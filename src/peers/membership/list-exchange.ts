@@ -103,7 +103,7 @@ export class MemberListExchange {
     return exchange.catch((error: unknown) => {
       const { env } = this.#options
       if (!(error instanceof NetError || error instanceof ProtocolError)) {
-        return env.host.fatal('a membership request failed', error)
+        return void env.host.fatal('a membership request failed', error)
       }
       // A debug line is enough, because the request will be retried and the transport already reports unreachable peers.
       env.log.debug('a membership request failed', { reason: error.message })

@@ -74,7 +74,7 @@ export interface RaftGroupServices {
   /** Raises the data directory's feature level. Called when a message from a leader shows that the cluster is already at that level. */
   raiseLevel(level: number): void
   /** Ends the process after a fatal error. */
-  failed(what: string, error: unknown): never
+  failed(what: string, error: unknown): void
 }
 
 export interface GroupOptions {

@@ -265,7 +265,7 @@ export class Replicator {
   #readFailed(node: NodeId, peer: Peer, permit: CatchUpPermit | undefined, error: unknown): void {
     peer.reading = false
     permit?.release()
-    if (!(error instanceof StoreError)) this.#node.failed(`a read of ${this.#group}`, error)
+    if (!(error instanceof StoreError)) return this.#node.failed(`a read of ${this.#group}`, error)
     // The records were deleted during the read. Schedule another `pump`, which will send the follower a snapshot install instead.
     if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#schedulePump()
     // If the disk has failed only this read, storage reports no damage, and nothing else would resume the follower.

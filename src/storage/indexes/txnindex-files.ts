@@ -70,7 +70,7 @@ export class TxnIndexFiles implements TxnIndexStore {
         await unlinkIfExists(disk, `${directory}/${TXNINDEX_CHECKPOINT}`)
         await disk.syncDirectory(directory)
       } catch (error) {
-        if (!isDiskError(error, 'ENOENT')) host.fatal('an index file could not be deleted', error)
+        if (!isDiskError(error, 'ENOENT')) return host.fatal('an index file could not be deleted', error)
       }
       this.#discarding--
     })

@@ -184,7 +184,7 @@ export class JournalWriter {
     try {
       await slot.file.writeDurably([slot.header], 0)
     } catch (error) {
-      this.#host.fatal('the journal could not be written and synced', error)
+      return this.#host.fatal('the journal could not be written and synced', error)
     }
   }
 
@@ -197,7 +197,7 @@ export class JournalWriter {
     try {
       await file.writeDurably(chunks, position)
     } catch (error) {
-      this.#host.fatal('the journal could not be written and synced', error)
+      return this.#host.fatal('the journal could not be written and synced', error)
     }
     this.#metrics?.synced()
     this.syncs++

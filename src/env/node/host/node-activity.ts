@@ -3,6 +3,7 @@
 import { openSync, readSync } from 'node:fs'
 import { PerformanceObserver } from 'node:perf_hooks'
 import type { DiskWork, ProcessActivity } from '../../activity.ts'
+import { realTime } from '../real-time.ts'
 
 /** The time during which at least one of several overlapping operations was under way. */
 export class BusyTime {
@@ -11,15 +12,15 @@ export class BusyTime {
   #totalMs = 0
 
   get ms(): number {
-    return this.#totalMs + (this.#running === 0 ? 0 : performance.now() - this.#sinceMs)
+    return this.#totalMs + (this.#running === 0 ? 0 : realTime.monotonicMs() - this.#sinceMs)
   }
 
   begin(): void {
-    if (this.#running++ === 0) this.#sinceMs = performance.now()
+    if (this.#running++ === 0) this.#sinceMs = realTime.monotonicMs()
   }
 
   end(): void {
-    if (--this.#running === 0) this.#totalMs += performance.now() - this.#sinceMs
+    if (--this.#running === 0) this.#totalMs += realTime.monotonicMs() - this.#sinceMs
   }
 }
 
@@ -80,7 +81,7 @@ export class ActivityMeter {
     }
     // Node.js reports a collection only in the event loop's next check phase.
     await new Promise((resolve) => {
-      setImmediate(resolve)
+      realTime.setImmediate(resolve)
     })
     this.#addPauses(this.#gcObserver?.takeRecords() ?? [])
     activity.gc = this.#gcMs

@@ -7,6 +7,7 @@ import type { Host, LogFields } from '../../env.ts'
 import { formatLine } from '../../log-line.ts'
 import { ActivityMeter } from './node-activity.ts'
 import { availableResources } from './resources.ts'
+import { realTime } from '../real-time.ts'
 
 /** EX_SOFTWARE from sysexits.h: the process exited because continuing would have been unsafe. */
 export const FATAL_EXIT_CODE = 70
@@ -71,9 +72,9 @@ export class NodeHost implements Host {
   }
 
   watchLoop(late: (seconds: number) => void): () => void {
-    let dueMs = performance.now() + LOOP_WATCH_MS
-    const timer = setInterval(() => {
-      const nowMs = performance.now()
+    let dueMs = realTime.monotonicMs() + LOOP_WATCH_MS
+    const timer = realTime.setInterval(() => {
+      const nowMs = realTime.monotonicMs()
       late(Math.max(0, nowMs - dueMs) / 1000)
       // Measure from now, because `setInterval` schedules each run relative to the previous one.
       dueMs = nowMs + LOOP_WATCH_MS
@@ -81,7 +82,7 @@ export class NodeHost implements Host {
     timer.unref()
     const stopWatchingGc = this.#meter.watchGarbageCollection()
     return () => {
-      clearInterval(timer)
+      realTime.clearInterval(timer)
       stopWatchingGc()
     }
   }

@@ -7,6 +7,7 @@ import type { ConnectTls } from '../../tls.ts'
 import type { HostNames } from '../network/host-names.ts'
 import { toNetError } from '../network/node-sockets.ts'
 import { connectOptionsOf } from '../tls/tls-options.ts'
+import { realTime } from '../real-time.ts'
 
 export interface Exchange {
   /** Undefined for plain HTTP. */
@@ -101,10 +102,10 @@ class RequestTimer {
 
   begin(): void {
     if (this.#isOver) return
-    this.#timer = setTimeout(() => {
+    this.#timer = realTime.setTimeout(() => {
       const before = this.#moves
       // Process pending I/O first, in case the timer fired only because this process was stalled.
-      setImmediate(() => {
+      realTime.setImmediate(() => {
         if (this.#isOver) return
         if (this.#options.timesPauses && this.#moves > before) this.begin()
         else this.#onLate()
@@ -120,7 +121,7 @@ class RequestTimer {
 
   end(): void {
     this.#isOver = true
-    clearTimeout(this.#timer)
+    realTime.clearTimeout(this.#timer)
   }
 }
 
@@ -160,11 +161,11 @@ async function sendPieces(sent: ClientRequest, body: OutgoingBody, patience: Req
 function firstOf(sent: ClientRequest, events: readonly string[], withinMs?: number): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       for (const event of events) sent.off(event, done)
       resolve()
     }
-    const timeout = withinMs === undefined ? undefined : setTimeout(done, withinMs)
+    const timeout = withinMs === undefined ? undefined : realTime.setTimeout(done, withinMs)
     for (const event of events) sent.on(event, done)
   })
 }

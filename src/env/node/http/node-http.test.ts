@@ -9,6 +9,7 @@ import { HTTP_BODY_BYTES_MAX } from '../../http.ts'
 import type { NetListener } from '../../network.ts'
 import { eventually } from '../testing/event-loop.ts'
 import { NodeHttp } from './node-http.ts'
+import { realTime } from '../real-time.ts'
 
 let listener: NetListener | undefined
 afterEach(() => listener?.close())
@@ -136,7 +137,7 @@ test('an unread response that fills the memory gets others refused, until it has
     return response.status
   }
   let nowMs = 0
-  const clock = t.mock.method(performance, 'now', () => nowMs)
+  const clock = t.mock.method(realTime, 'monotonicMs', () => nowMs)
   const stuck = connect(listener.address).pause()
   t.after(() => stuck.destroy())
   stuck.write(GET)

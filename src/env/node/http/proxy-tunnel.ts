@@ -8,6 +8,7 @@ import { type NetAddress, NetError } from '../../network.ts'
 import type { HostNames } from '../network/host-names.ts'
 import { toNetError } from '../network/node-sockets.ts'
 import type { HttpProxy } from './proxy-choice.ts'
+import { realTime } from '../real-time.ts'
 
 const TUNNEL_MS_MAX = 10_000
 
@@ -50,16 +51,16 @@ function openTunnel(proxy: HttpProxy, to: NetAddress, names: HostNames): Promise
         lookup: names.lookupWithin(TUNNEL_MS_MAX / 2),
         ...(isTls ? { servername: serverNameOf(proxy) } : {}),
       })
-    const timeout = setTimeout(
+    const timeout = realTime.setTimeout(
       () => request.destroy(new NetError('ETIMEDOUT', `no response in ${TUNNEL_MS_MAX} ms`)),
       TUNNEL_MS_MAX,
     )
     request.on('error', (error) => {
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       reject(toNetError(error, name))
     })
     request.on('connect', ({ statusCode = 0 }, socket) => {
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       if (statusCode >= 200 && statusCode < 300) return resolve(socket)
       socket.destroy()
       const advice = statusCode === 407 ? ': check the user and password in HTTPS_PROXY' : ''

@@ -5,6 +5,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HttpMemory } from '../../http.ts'
 import { streamedBytesOf } from '../network/streamed-bytes.ts'
+import { realTime } from '../real-time.ts'
 
 /** Smaller bodies are bounded by the number of connections. */
 const CHARGED_BYTES_MIN = 64 * 1024
@@ -37,11 +38,11 @@ export class UnsentBodies {
     if (bytes < CHARGED_BYTES_MIN || socket.destroyed) return true
     if (!this.#fits(bytes)) this.#closeStalled()
     if (!this.#fits(bytes)) return false
-    const body: UnsentBody = { socket, bytes, takenBytes: undefined, progressMs: performance.now() }
+    const body: UnsentBody = { socket, bytes, takenBytes: undefined, progressMs: realTime.monotonicMs() }
     this.#bodies.add(body)
     this.#bytes += bytes
     // What the OS takes at once does not show that the client reads.
-    setImmediate(() => (body.takenBytes = streamedBytesOf(socket)))
+    realTime.setImmediate(() => (body.takenBytes = streamedBytesOf(socket)))
     const release = (): void => {
       socket.off('close', release)
       this.#release(body)
@@ -61,7 +62,7 @@ export class UnsentBodies {
   }
 
   #closeStalled(): void {
-    const nowMs = performance.now()
+    const nowMs = realTime.monotonicMs()
     for (const body of this.#bodies) {
       const takenBytes = streamedBytesOf(body.socket)
       if (takenBytes !== body.takenBytes) Object.assign(body, { takenBytes, progressMs: nowMs })

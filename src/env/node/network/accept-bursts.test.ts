@@ -10,6 +10,7 @@ import { BURST_MS } from './accept-bursts.ts'
 import { NodeHttp } from '../http/node-http.ts'
 import { NodeNetwork } from './node-network.ts'
 import { TestAuthority } from '../testing/certificates.ts'
+import { realTime } from '../real-time.ts'
 
 const ANY_PORT = { host: '127.0.0.1', port: 0 }
 /** Below the default limit of the listen backlog on macOS. */
@@ -65,7 +66,7 @@ async function roundTripsDuringAccepts(
   { listen = LISTENERS['plaintext']!, yieldsToAccepts = true, acceptMs = 0, serveMs = 0 },
 ): Promise<number> {
   nowMs = Math.max(nowMs, performance.now()) + BURST_MS.usual
-  t.mock.method(performance, 'now', () => nowMs)
+  t.mock.method(realTime, 'monotonicMs', () => nowMs)
   const listener = await listen()
   const busy = await busyConnection(t, yieldsToAccepts, serveMs)
   const before = busy.roundTrips

@@ -5,6 +5,7 @@
 // requests wait. The event loop belongs to the process, so all listeners share one `AcceptBursts`.
 
 import type { Server } from 'node:net'
+import { realTime } from '../real-time.ts'
 
 /**
  * A burst may always last `usual`, and an equally long period without a burst follows. That period ends only with a turn, which can be
@@ -41,17 +42,17 @@ class AcceptBursts {
 
   readonly #onAccepted = (): void => {
     if (this.#turns === 0 && !this.#hasAcceptedThisTurn) {
-      this.#delayedSinceMs = performance.now()
-      setImmediate(this.#onTurnEnded)
+      this.#delayedSinceMs = realTime.monotonicMs()
+      realTime.setImmediate(this.#onTurnEnded)
     }
     this.#hasAcceptedThisTurn = true
   }
 
   readonly #onTurnEnded = (): void => {
-    const nowMs = performance.now()
+    const nowMs = realTime.monotonicMs()
     this.#turns = this.#hasAcceptedThisTurn ? this.#turns + 1 : 0
     this.#hasAcceptedThisTurn = false
-    if (this.#turns > 0) setImmediate(this.#onTurnEnded)
+    if (this.#turns > 0) realTime.setImmediate(this.#onTurnEnded)
     if (this.#burstSinceMs === undefined) {
       // A lone connection delays nobody. Only a second one in the next turn suggests that more are queued.
       if (this.#turns > 1 && nowMs >= this.#nextBurstMs) this.#beginBurst(nowMs)

@@ -10,6 +10,7 @@ import { hostPort } from '../../../base/hosts.ts'
 import { NetError, type NetAddress } from '../../network.ts'
 import { toNetError } from './node-sockets.ts'
 import { threadShares } from '../host/threads.ts'
+import { realTime } from '../real-time.ts'
 
 export type LookUp = (
   host: string,
@@ -76,16 +77,18 @@ export class HostNames {
     const waiting = this.#waitersByHost.get(host) ?? new Set()
     const ending = <T>(then: (value: T) => void) => {
       return (value: T): void => {
-        clearTimeout(timeout)
+        realTime.clearTimeout(timeout)
         waiting.delete(one)
         then(value)
       }
     }
     const one: Waiting = { take: ending(take), fail: ending(fail) }
     // Unref the timer, so that a pending lookup's timeout does not also delay process exit.
-    const timeout = setTimeout(() => {
-      one.fail(new NetError('EAI_AGAIN', `no DNS server responded within ${timeoutMs} ms`))
-    }, timeoutMs).unref()
+    const timeout = realTime
+      .setTimeout(() => {
+        one.fail(new NetError('EAI_AGAIN', `no DNS server responded within ${timeoutMs} ms`))
+      }, timeoutMs)
+      .unref()
     waiting.add(one)
     if (this.#waitersByHost.has(host)) return
     this.#waitersByHost.set(host, waiting)

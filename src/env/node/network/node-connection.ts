@@ -10,6 +10,7 @@ import { dropBytes } from '../disk/node-file.ts'
 import { plainHost } from './plain-host.ts'
 import { readInPlace, ROOM_BYTES_MIN } from './read-in-place.ts'
 import { streamedBytesOf } from './streamed-bytes.ts'
+import { realTime } from '../real-time.ts'
 
 const HIGH_MARK_BYTES = 1 << 20
 export const LOW_MARK_BYTES = 256 << 10
@@ -60,7 +61,7 @@ export class NodeConnection implements Connection {
     assert(this.#handlers === undefined, 'a connection is started once')
     this.#handlers = handlers
     if (this.#socket.closed) {
-      setImmediate(() => this.#finish())
+      realTime.setImmediate(() => this.#finish())
       return
     }
     const onData = (chunk: Uint8Array, isBorrowed?: boolean): void => {
@@ -115,7 +116,7 @@ export class NodeConnection implements Connection {
       }
       // Start with an array literal, because a push onto `[]` makes V8 allocate 17 slots.
       this.#chunks = [chunk]
-      if (NodeConnection.#unsent.push(this) === 1) process.nextTick(NodeConnection.#sendAll)
+      if (NodeConnection.#unsent.push(this) === 1) realTime.nextTick(NodeConnection.#sendAll)
     }
     if (onTaken !== undefined) (this.#awaiting ??= []).push(onTaken)
     if (this.pendingBytes <= HIGH_MARK_BYTES) return true
@@ -223,8 +224,8 @@ export class NodeConnection implements Connection {
       if (pending === left || pending === 0) this.#socket.destroy()
       left = pending
     }
-    const timer = setInterval(linger, LINGER_MS).unref()
-    this.#socket.once('close', () => clearInterval(timer))
+    const timer = realTime.setInterval(linger, LINGER_MS).unref()
+    this.#socket.once('close', () => realTime.clearInterval(timer))
   }
 
   #finish(): void {

@@ -4,6 +4,7 @@ import type { Server, Socket } from 'node:net'
 import { hostPort } from '../../../base/hosts.ts'
 import { NetError, type Connection, type NetAddress, type NetListener } from '../../network.ts'
 import { acceptBursts } from './accept-bursts.ts'
+import { realTime } from '../real-time.ts'
 
 export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 } as const
 /**
@@ -29,7 +30,7 @@ export function listening(server: Server, address: NetAddress): Promise<NetListe
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     if (server.listening) server.close()
-    setImmediate(resolve)
+    realTime.setImmediate(resolve)
   })
 }
 
@@ -55,7 +56,7 @@ export function connected<S extends Socket>(
   const doing = `connect to ${hostPort(address)}`
   return new Promise((resolve, reject) => {
     const within = (ms: number, what: string): NodeJS.Timeout => {
-      const timer = setTimeout(() => {
+      const timer = realTime.setTimeout(() => {
         socket.destroy()
         reject(new NetError('ETIMEDOUT', `${doing}: ${what} in ${ms} ms`))
       }, ms)
@@ -65,17 +66,17 @@ export function connected<S extends Socket>(
     let timeout = within(timeoutMs, 'no response')
     if (handshakeMs !== undefined) {
       socket.once('connect', () => {
-        clearTimeout(timeout)
+        realTime.clearTimeout(timeout)
         timeout = within(handshakeMs, 'not encrypted')
       })
     }
     const onError = (error: Error): void => {
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       reject(toNetError(error, doing))
     }
     socket.on('error', onError)
     const abort = (): void => {
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       socket.destroy()
       reject(new NetError('ECONNABORTED', `${doing}: aborted`))
     }
@@ -84,7 +85,7 @@ export function connected<S extends Socket>(
     socket.once('close', () => signal?.removeEventListener('abort', abort))
     socket.once(event, () => {
       signal?.removeEventListener('abort', abort)
-      clearTimeout(timeout)
+      realTime.clearTimeout(timeout)
       socket.off('error', onError)
       if (!keepsProcess) socket.ref()
       resolve(make(socket))

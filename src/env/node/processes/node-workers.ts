@@ -3,6 +3,7 @@
 import type { Worker } from 'node:worker_threads'
 import { assert } from '../../../base/assert.ts'
 import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../../workers.ts'
+import { realTime } from '../real-time.ts'
 
 /**
  * The worker thread's entry code. It is an inline string so that it works unchanged in the source tree and in the bundle. If the
@@ -72,7 +73,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
     if (this.#ended) return { kind: 'stopped' }
     this.#worker.postMessage(request)
     this.#running = Promise.withResolvers()
-    this.#heapCheck = setInterval(() => void this.#checkHeap(), HEAP_CHECK_MS)
+    this.#heapCheck = realTime.setInterval(() => void this.#checkHeap(), HEAP_CHECK_MS)
     return this.#running.promise
   }
 
@@ -98,7 +99,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
   #take(): PromiseWithResolvers<WorkerOutcome<Response>> | undefined {
     const running = this.#running
     this.#running = undefined
-    clearInterval(this.#heapCheck)
+    realTime.clearInterval(this.#heapCheck)
     return running
   }
 }

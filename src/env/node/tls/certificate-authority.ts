@@ -11,6 +11,7 @@ import {
   X509Certificate,
 } from 'node:crypto'
 import { isIP } from 'node:net'
+import { realTime } from '../real-time.ts'
 
 const SEQUENCE = 0x30
 const SET = 0x31
@@ -145,7 +146,7 @@ interface Party {
 }
 
 function certified(owner: Party, days: number, signer: Party, extensions: readonly Uint8Array[]): string {
-  const nowMs = Date.now()
+  const nowMs = realTime.nowMs()
   const content = der(SEQUENCE, [
     der(VERSION, [der(INTEGER, [Buffer.of(2)])]),
     // The serial number. Its first byte keeps it positive and free of leading zeros, as DER requires.

@@ -1,0 +1,17 @@
+// What an embedded node needs from the program around it.
+
+import { resolve } from 'node:path'
+import { refuseOlderNode } from '../host/runtime.ts'
+import { nodeEnv } from '../node-env.ts'
+import { refuseCapturedFakeTime } from '../real-time.ts'
+import { HaltingEnv } from './halting-env.ts'
+
+export function createEmbeddedEnv(): HaltingEnv {
+  refuseOlderNode()
+  refuseCapturedFakeTime()
+  return new HaltingEnv(nodeEnv({ log: { level: 'warn' } }))
+}
+
+export const warnHostProgram = (text: string): void => process.emitWarning(text, 'ChronikWarning')
+
+export const resolveInHostProgram = (path: string): string => resolve(path)
