@@ -19,10 +19,11 @@ import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { ApiCaller } from '../../src/admin/testing/call-api.ts'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
-import { Program, killAll, childProcessEnvironment } from '../../harness/program.ts'
+import { Program, killAll } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { stopNode } from '../node/stop-node.ts'
+import { installPackedPackage, run } from './packed.ts'
 
 const UNPACKED_BYTES_MAX = 10 * 1024 * 1024
 
@@ -34,48 +35,7 @@ after(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-const run = (cwd: string, program: string, ...args: string[]): string =>
-  execFileSync(program, args, {
-    cwd,
-    encoding: 'utf8',
-    env: childProcessEnvironment(),
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-
-before(() => {
-  run(ROOT, process.execPath, join(ROOT, 'tools', 'run.mjs'), 'build', '--types')
-  run(ROOT, 'npm', 'pack', '--ignore-scripts', '--silent', '--pack-destination', folder)
-  const tarball = readdirSync(folder).find((name) => name.endsWith('.tgz'))
-  assert.ok(tarball)
-  mkdirSync(app)
-  writeFileSync(join(app, 'package.json'), '{ "private": true, "type": "module" }')
-  run(
-    app,
-    'npm',
-    'install',
-    '--offline',
-    '--install-links',
-    '--omit=optional',
-    '--no-audit',
-    '--no-fund',
-    join(folder, tarball),
-    ...dependencies(),
-  )
-})
-
-/**
- * Returns the local paths of the runtime dependencies, including transitive ones, so that npm downloads nothing. DuckDB is left out,
- * because it is optional and slow to pack.
- */
-function dependencies(): string[] {
-  const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
-    packages: Record<string, { dev?: boolean }>
-  }
-  return Object.entries(packages)
-    .filter(([path, { dev }]) => path !== '' && dev !== true && !path.includes('@duckdb'))
-    .map(([path]) => join(ROOT, path))
-    .filter((path) => statSync(path, { throwIfNoEntry: false }))
-}
+before(() => installPackedPackage(app))
 
 function sizeOf(path: string): number {
   const stat = statSync(path)
@@ -161,7 +121,8 @@ describe('the package', () => {
       'docs/operations/production.md',
       'dist/cli/main.js',
       'dist/console/index.html',
-      'dist/server/chronik.d.ts',
+      'dist/lib/chronik.d.mts',
+      'dist/lib/testing.d.cts',
     ]) {
       assert.ok(files.includes(file), `${file} is missing`)
     }
@@ -269,7 +230,7 @@ describe('the package', () => {
   })
 
   test('a query says that DuckDB is missing, and runs once it is installed', async (context) => {
-    const [kafka, http] = ['127.0.0.1:0', { host: '127.0.0.1', port: await freePorts(1) }]
+    const [kafka, http] = [`127.0.0.1:${await freePorts(1)}`, { host: '127.0.0.1', port: await freePorts(1) }]
     const options = ['--kafka', kafka, '--http', `${http.host}:${http.port}`, '--set', 'chronik.sql.enable=true']
     const args = [join(installed, 'dist', 'cli', 'main.js'), 'start', ...options, '--data-dir', join(folder, 'sql')]
     const node = await new Program(process.execPath, args, { cwd: app }).ready()
@@ -280,7 +241,7 @@ describe('the package', () => {
     const { code, message } = await api.refused('sql', asked)
     assert.equal(code, 'SQL_ENGINE_MISSING')
     assert.match(message, /@duckdb\/node-api.*--omit=optional/)
-    const writer = spawnSync(process.execPath, [args[0]!, 'iceberg', 'run', '-b', 'unused'], { encoding: 'utf8' })
+    const writer = spawnSync(process.execPath, [args[0]!, 'iceberg', 'run', '-b', kafka], { encoding: 'utf8' })
     assert.equal(writer.status, 2)
     assert.match(writer.stderr, /need DuckDB.*--omit=optional/)
     // A folder above the application, because npm may have left an empty one in it.

@@ -1,10 +1,11 @@
-// Bundles the program into few files. The entry points are `src/cli/main.ts`, `src/server/chronik.ts` and the load clients of
-// `chronik chaos`; lazily loaded code (a command, HTTP) and shared code get their own chunks. Names are preserved and source maps are
-// written. Plain JavaScript, like its caller tools/run.mjs. Why: docs/decisions/0001-runtime-node.md
+// Bundles the program into few files. The entry points are `src/cli/main.ts`, `src/server/chronik.ts`, and the child processes of
+// `chronik chaos` and `chronik/testing`; lazily loaded code (a command, HTTP) and shared code get their own chunks. Names are preserved and
+// source maps are written. Plain JavaScript, like its caller tools/run.mjs. Why: docs/decisions/0001-runtime-node.md
 
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { bundleLibraries } from './libraries.mjs'
 import { withLinesOnly } from './line-maps.mjs'
 import { planSharedChunk, sharedChunkPlugin } from './shared-chunk.mjs'
 
@@ -37,6 +38,8 @@ export async function bundle(outDir) {
       { in: LAUNCHER, out: 'cli/main' },
       { in: 'src/cli/kafka-tools/main.ts', out: 'cli/kafka-tools' },
       { in: SERVER, out: 'server/chronik' },
+      { in: 'src/cli/test-node.ts', out: 'cli/test-node' },
+      { in: 'src/chaos/test-cluster/supervisor.ts', out: 'load/test-supervisor' },
       { in: `${CLIENTS}/chronik.ts`, out: 'load/chronik' },
       { in: `${CLIENTS}/kcat.ts`, out: 'load/kcat' },
       { in: `${CLIENTS}/pipeline-worker.ts`, out: 'load/pipeline-worker' },
@@ -49,7 +52,8 @@ export async function bundle(outDir) {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    target: 'node24',
+    // The nodes of `chronik/testing` run on Node 22.
+    target: 'node22',
     external: Object.keys({ ...dependencies, ...optionalDependencies }).filter((name) => !TAKEN_IN.includes(name)),
   }
   try {
@@ -61,6 +65,7 @@ export async function bundle(outDir) {
       removeDocComments(join(outDir, folder))
       shrinkSourceMaps(join(outDir, folder))
     }
+    await bundleLibraries(build, outDir, options.external)
     // The Python and Java clients are copied unchanged.
     for (const name of readdirSync(CLIENTS).filter((file) => /\.(py|java)$/.test(file))) {
       copyFileSync(join(CLIENTS, name), join(outDir, 'load', name))

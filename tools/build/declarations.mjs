@@ -2,13 +2,21 @@
 // build. Plain JavaScript, like its caller tools/build/build.mjs.
 
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { LIBRARIES } from './libraries.mjs'
 
-/** The declarations for programs that embed a node. */
-const ENTRY = join('server', 'chronik.d.ts')
+/** Marks the declarations as CommonJS, because ES modules can import those, but not the other way round. */
+const MANIFEST = join('types', 'package.json')
 
-export const hasDeclarations = (outDir) => existsSync(join(outDir, ENTRY))
+export const hasDeclarations = (outDir) => existsSync(join(outDir, MANIFEST))
+
+/** The library's module, relative to `src` and without an extension. */
+const moduleOf = ({ source, types = source }) => types.replace(/^src\/(.*)\.ts$/, '$1')
+
+/** The libraries' own folders and `admin` hold what users call. The other declarations lose their comments, to keep the package small. */
+const isDocumented = (file) =>
+  ['admin', ...LIBRARIES.map((library) => dirname(moduleOf(library)))].includes(dirname(file))
 
 /** Adds the declarations that the public API reaches to `outDir`. Returns false if `tsc` fails, after printing the errors. */
 export function writeDeclarations(outDir, node) {
@@ -16,20 +24,30 @@ export function writeDeclarations(outDir, node) {
   const args = [join('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'tsconfig.build.json', '--outDir', all]
   try {
     if (spawnSync(node, args, { stdio: ['ignore', 2, 2] }).status !== 0) return false
-    // The entry is copied last, because it marks the declarations as complete.
-    for (const file of reachable(all).reverse()) cpSync(join(all, file), join(outDir, file))
+    for (const file of reachable(all)) {
+      const [text, target] = [readFileSync(join(all, file), 'utf8'), join(outDir, 'types', file)]
+      mkdirSync(dirname(target), { recursive: true })
+      writeFileSync(target, isDocumented(file) ? text : text.replace(/^ *\/\*\*\s[^]*?\*\/\n/gm, ''))
+    }
+    for (const library of LIBRARIES) {
+      const text = `export * from '../types/${moduleOf(library)}.js'\n`
+      for (const extension of ['d.mts', 'd.cts'])
+        writeFileSync(join(outDir, 'lib', `${library.name}.${extension}`), text)
+    }
+    // The manifest is written last, because it marks the declarations as complete.
+    writeFileSync(join(outDir, MANIFEST), '{ "type": "commonjs" }\n')
     return true
   } finally {
     rmSync(all, { recursive: true, force: true })
   }
 }
 
-/** The entry and every file that it imports, relative to `directory`. */
+/** The libraries' declarations and every file that they import, relative to `directory`. */
 function reachable(directory) {
-  const files = new Set([ENTRY])
+  const files = new Set(LIBRARIES.map((library) => `${moduleOf(library)}.d.ts`))
   for (const file of files) {
     const text = readFileSync(join(directory, file), 'utf8')
-    for (const [, specifier] of text.matchAll(/(?:from |import\()['"](\.[^'"]+)['"]/g)) {
+    for (const [, specifier] of text.matchAll(/(?:from |import[ (])['"](\.[^'"]+)['"]/g)) {
       files.add(join(dirname(file), specifier.replace(/\.[jt]s$/, '.d.ts')))
     }
   }

@@ -4,6 +4,12 @@ import { type Command, node, type Part, scenarios, shares, slot, task, whole } f
 
 const HELM = node('test/helm/run.ts')
 
+const PACKAGE = [
+  node('test/package/git-install.ts'),
+  node('--test test/package/runners.ts'),
+  node('--test test/package/test-cluster.ts'),
+]
+
 const KUBERNETES = [
   'plane pod-life',
   'upgrade secured-upgrade upgrade-from-0.1',
@@ -18,9 +24,11 @@ const kubernetes = (names: string): Command => scenarios('kubernetes', names)
 export const shippingParts = (): Part[] => [
   {
     name: 'package',
-    what: 'npm installs the package from git',
-    ...whole(70, node('test/package/git-install.ts')),
-    sample: [],
+    what: 'npm installs the package from git; `chronik/testing` works in Jest, Vitest and `node:test`, and leaves nothing behind',
+    gate: [slot(70, ...PACKAGE)],
+    soak: PACKAGE,
+    sample: [node('--test --test-name-pattern=guide test/package/runners.ts')],
+    runsManual: true,
   },
   {
     name: 'helm',

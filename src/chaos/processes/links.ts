@@ -24,7 +24,8 @@ interface Pair {
 export class RaftLinkProxies {
   readonly #ids: readonly number[]
   readonly #ports: RaftLinkProxyPorts
-  readonly #servers: Server[] = []
+  /** The listeners, keyed like `#cut`. */
+  readonly #servers = new Map<string, Server>()
   readonly #pairs = new Set<Pair>()
   /** The blocked directions, as `<from> <to>`. */
   readonly #cut = new Set<string>()
@@ -45,7 +46,7 @@ export class RaftLinkProxies {
 
   async open(): Promise<void> {
     for (const from of this.#ids) {
-      for (const to of this.#ids) if (from !== to) await this.#listen(from, to)
+      for (const to of this.#ids) if (from !== to) await this.listen(from, to)
     }
   }
 
@@ -65,9 +66,12 @@ export class RaftLinkProxies {
     this.#apply()
   }
 
-  /** Restores all links to and from the node. */
-  rejoin(id: number): void {
-    for (const cut of this.#cut) if (cut.split(' ').includes(String(id))) this.#cut.delete(cut)
+  /** Restores the links to and from the node, except those with the nodes in `except`. */
+  rejoin(id: number, except: readonly number[] = []): void {
+    for (const cut of this.#cut) {
+      const ends = cut.split(' ').map(Number)
+      if (ends.includes(id) && !ends.some((end) => except.includes(end))) this.#cut.delete(cut)
+    }
     this.#apply()
   }
 
@@ -91,10 +95,26 @@ export class RaftLinkProxies {
       here.destroy()
       there?.destroy()
     }
-    await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))))
+    await Promise.all([...this.#servers.values()].map((server) => new Promise((resolve) => server.close(resolve))))
   }
 
-  #listen(dialler: number, target: number): Promise<void> {
+  /** Closes the connections that `from` has opened to `to`. */
+  disconnect(from: number, to: number): void {
+    for (const { dialler, target, here, there } of this.#pairs) {
+      if (dialler !== from || target !== to) continue
+      here.destroy()
+      there?.destroy()
+    }
+  }
+
+  /** Refuses new connections from `from` to `to`, until the next `listen`. */
+  refuse(from: number, to: number): void {
+    this.#servers.get(`${from} ${to}`)?.close()
+    this.#servers.delete(`${from} ${to}`)
+  }
+
+  /** Opens the proxy for one ordered pair. */
+  listen(dialler: number, target: number): Promise<void> {
     const server = createServer({ noDelay: true, pauseOnConnect: true }, (here) => {
       const pair: Pair = { dialler, target, here, there: undefined }
       this.#pairs.add(pair)
@@ -102,7 +122,7 @@ export class RaftLinkProxies {
       here.on('close', () => this.#end(pair))
       this.#applyTo(pair)
     })
-    this.#servers.push(server)
+    this.#servers.set(`${dialler} ${target}`, server)
     return new Promise((resolve, reject) => {
       server.once('error', reject)
       server.listen(this.#ports.linkPort(dialler, target), '127.0.0.1', () => {
@@ -145,14 +165,20 @@ export class RaftLinkProxies {
 
   /** A stream that sends its bytes over the slow link to the socket. */
   #intakeOf(link: SlowNetworkLink, to: Socket): Writable {
-    const receiver = this.#receivers.get(to) ?? ((bytes): void => void (bytes === null ? to.end() : to.write(bytes)))
-    this.#receivers.set(to, receiver)
+    const receiver = this.#receiverOf(to)
     return new Writable({
       write(bytes: Buffer, _encoding, done) {
         link.send(receiver, bytes)
         done()
       },
     })
+  }
+
+  #receiverOf(to: Socket): Receiver {
+    const receiver =
+      this.#receivers.get(to) ?? ((bytes): void => void (bytes === null ? to.destroySoon() : to.write(bytes)))
+    this.#receivers.set(to, receiver)
+    return receiver
   }
 
   #dial(pair: Pair): Socket {
@@ -162,12 +188,16 @@ export class RaftLinkProxies {
     return there
   }
 
-  /** Closes both sockets after one has closed. While the link is cut, the close is deferred until the link is restored. */
+  /** After one socket has closed, closes the other behind the bytes that are on their way. A cut link defers that until it is restored. */
   #end(pair: Pair): void {
-    const { dialler, target } = pair
+    const { dialler, target, here, there } = pair
     if (this.#isCut(dialler, target) || this.#isCut(target, dialler)) return
-    this.#pairs.delete(pair)
-    pair.here.destroy()
-    pair.there?.destroy()
+    const open = here.destroyed ? there : here
+    if (open === undefined || open.destroyed) return void this.#pairs.delete(pair)
+    // Discard what the open socket still receives. Unread bytes would turn its close into a reset.
+    open.unpipe().resume()
+    const slow = this.#slow.get(open === here ? `${target} ${dialler}` : `${dialler} ${target}`)
+    if (slow === undefined) open.destroySoon()
+    else slow.send(this.#receiverOf(open), null)
   }
 }

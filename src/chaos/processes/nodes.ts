@@ -17,7 +17,8 @@ export interface ClusterProcessesOptions {
   readonly firstId?: number
   /** The first of the 120 ports that the cluster uses. */
   readonly portBase: number
-  readonly proxied?: boolean
+  /** With 'by the program', the nodes get the direct peer list, and their program redirects its connections to `links`. */
+  readonly proxied?: boolean | 'by the program'
   /** Whether the nodes' disks can be made sick. `program` must then begin with Node.js. */
   readonly sickDisks?: boolean
   /** Creates proxies through which clients reach the nodes. */
@@ -29,6 +30,7 @@ export interface ClusterProcessesOptions {
   /** See ServerOptions. */
   readonly program?: readonly [program: string, ...args: string[]]
   readonly checkout?: string
+  readonly sharesProcessGroup?: boolean
 }
 
 /** Proxies between clients and nodes, listening on each node's `tapPort`. */
@@ -41,6 +43,7 @@ export interface ClientProxies {
 export const PORTS_PER_CLUSTER = 120
 const RAFT_AT = 10
 const HTTP_AT = 20
+const REGISTRY_AT = 30
 const LINKS_AT = 40
 const TAPS_AT = 100
 export const NODES_MAX = 7
@@ -68,7 +71,7 @@ export class ClusterProcesses {
     this.#founders = Array.from({ length: options.nodes }, () => this.#add())
     mkdirSync(options.directory, { recursive: true })
     process.once('exit', this.#killAll)
-    if (options.proxied === true) {
+    if (options.proxied !== undefined && options.proxied !== false) {
       this.links = new RaftLinkProxies(this.ids, {
         raftPort: (id) => this.raftPort(id),
         linkPort: (from, to) => options.portBase + LINKS_AT + (from - 1) * NODES_MAX + to,
@@ -143,6 +146,11 @@ export class ClusterProcesses {
     return this.#portAt(HTTP_AT, id)
   }
 
+  /** A port for `chronik.schema.registry.address`, which is not set by default. */
+  registryPort(id: number): number {
+    return this.#portAt(REGISTRY_AT, id)
+  }
+
   /** The node's process id, or undefined while it is down. */
   pidOf(id: number): number | undefined {
     return this.#servers.get(id)?.pid
@@ -176,12 +184,12 @@ export class ClusterProcesses {
   /** Starts all nodes as one cluster, and resolves when each responds. */
   async open(): Promise<void> {
     await this.taps?.open()
-    if (this.links !== undefined) {
+    if (this.#options.proxied === true) {
       // A cluster forms only if all nodes start with the same peer list, so start them once without the proxies.
       await Promise.all(this.ids.map((id) => this.start(id, { direct: true })))
       await Promise.all(this.ids.map((id) => this.stop(id)))
-      await this.links.open()
     }
+    await this.links?.open()
     await Promise.all(this.ids.map((id) => this.start(id)))
   }
 
@@ -197,7 +205,7 @@ export class ClusterProcesses {
 
   /** Starts the node and returns the milliseconds until it responded. Rejects if the node exits during startup. */
   start(id: number, options: { readonly direct?: boolean } = {}): Promise<number> {
-    const server = this.#makeServer(id, options.direct === true)
+    const server = this.#makeServer(id, options.direct === true || this.#options.proxied === 'by the program')
     this.#servers.set(id, server)
     const starting = server.start()
     this.#starting.set(id, starting)
@@ -218,6 +226,7 @@ export class ClusterProcesses {
       port: this.kafkaPort(id),
       nodeId: id,
       checkout: this.#options.checkout,
+      sharesProcessGroup: this.#options.sharesProcessGroup,
       httpPort: this.httpPort(id),
       onCrash: (how) => this.#options.onCrash?.(id, how),
       ...(program === undefined ? {} : { program: sickDisks ? withSickDisk(program) : program }),

@@ -8,29 +8,43 @@ import { PORTS_PER_CLUSTER } from './nodes.ts'
 
 const PORT_FIRST = 19_000
 const PORT_LAST = 29_000
+const RANGES = Math.floor((PORT_LAST - PORT_FIRST) / PORTS_PER_CLUSTER)
 
 export interface PortRange {
   readonly first: number
   release(): Promise<void>
 }
 
-/** Reserves the range that begins at `wanted`, or any free range. Throws `Failure` if it is in use, or if none is free. */
-export async function reservePortRange(wanted?: number): Promise<PortRange> {
+/**
+ * Reserves the range that begins at `wanted`, or the highest free range. Throws `Failure` if it is in use, or if none is free. `option`
+ * is the name under which the user gives `wanted`.
+ */
+export async function reservePortRange(wanted?: number, option = '--port'): Promise<PortRange> {
   if (wanted !== undefined) {
     const range = await tryReserve(wanted)
     if (typeof range !== 'number') return range
     throw new Failure(
       `port ${range} is in use; the nodes need ports ${wanted} to ${wanted + PORTS_PER_CLUSTER - 1}. ` +
-        `Change --port, or omit it to use free ports`,
+        `Change ${option}, or omit it to use free ports`,
     )
   }
   // Search downwards, because ports such as 19092 are popular with other programs.
-  for (let first = PORT_LAST - PORTS_PER_CLUSTER; first >= PORT_FIRST; first -= PORTS_PER_CLUSTER) {
-    const range = await tryReserve(first)
+  return searchFrom(0, option)
+}
+
+/** Reserves a random free range, so that the leftover clients of an earlier cluster are unlikely to reach the new one. */
+export function reserveRandomPortRange(option: string): Promise<PortRange> {
+  return searchFrom(Math.floor(Math.random() * RANGES), option)
+}
+
+async function searchFrom(start: number, option: string): Promise<PortRange> {
+  for (let i = 0; i < RANGES; i++) {
+    const range = await tryReserve(PORT_LAST - (1 + ((start + i) % RANGES)) * PORTS_PER_CLUSTER)
     if (typeof range !== 'number') return range
   }
   throw new Failure(
-    `no range of ${PORTS_PER_CLUSTER} free ports between ${PORT_FIRST} and ${PORT_LAST}; give the first port of another range with --port`,
+    `no range of ${PORTS_PER_CLUSTER} free ports between ${PORT_FIRST} and ${PORT_LAST}; ` +
+      `give the first port of another range with ${option}`,
   )
 }
 

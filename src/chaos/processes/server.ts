@@ -47,6 +47,8 @@ export interface ServerOptions {
   readonly checkout?: string | undefined
   /** Whether the server gets the descriptor `ECHO_FD`, which `clients/sick-disk.ts` needs. */
   readonly hasEcho?: boolean
+  /** Whether the server stays in this process's group, so that a signal to the group reaches it. */
+  readonly sharesProcessGroup?: boolean | undefined
   /** Called if the server exits by itself after it has started. `how` is its exit code or signal. */
   readonly onCrash?: (how: string) => void
 }
@@ -98,7 +100,7 @@ export abstract class ProcessServer {
       env,
       cwd: this.options.directory,
       // Detach the server so that Ctrl-C does not reach it. The harness decides when it stops.
-      detached: this.endsWithUs,
+      detached: this.endsWithUs && this.options.sharesProcessGroup !== true,
     })
     child.stdin?.on('error', () => undefined) // the server has exited, which the `exit` event also reports
     const echo = child.stdio[ECHO_FD] as Duplex | undefined

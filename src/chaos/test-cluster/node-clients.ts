@@ -1,0 +1,60 @@
+// The supervisor's own clients, one for each node. They bypass the proxies and stay connected, which keeps a reset short.
+
+import type { ClientEnv } from '../../client/client-env.ts'
+import { Cluster, type ClusterInfo } from '../../client/cluster.ts'
+import { retryKafkaRequest } from '../../client/retrying.ts'
+import { withRedirectedPorts } from '../../env/node/network/redirected-ports.ts'
+import { poll } from '../../env/retry.ts'
+import type { TestClusterNodes } from './nodes.ts'
+
+const POLL_MS = 5
+
+export const TEST_CLIENT_OPTIONS = { homeFirst: true, clientId: 'chronik-testing' }
+
+export class TestNodeClients {
+  readonly #env: ClientEnv
+  readonly #nodes: TestClusterNodes
+  readonly #clients = new Map<number, Cluster>()
+
+  constructor(env: ClientEnv, nodes: TestClusterNodes) {
+    this.#env = { ...env, network: withRedirectedPorts(env.network, nodes.listenerPortsByProxy) }
+    this.#nodes = nodes
+  }
+
+  /** A client that sends to this node whatever any node can serve. */
+  of(id: number): Cluster {
+    const client =
+      this.#clients.get(id) ??
+      new Cluster(this.#env, { ...TEST_CLIENT_OPTIONS, bootstrap: [this.#nodes.kafkaAddress(id)] })
+    this.#clients.set(id, client)
+    return client
+  }
+
+  /** Fails the requests under way, and forgets the cached metadata. */
+  closeAll(): void {
+    for (const client of this.#clients.values()) client.close()
+    this.#clients.clear()
+  }
+
+  /** Waits until a client gets complete metadata from any working node: a controller, the nodes, and a leader for each partition. */
+  untilComplete(topics: readonly { readonly name: string }[]): Promise<void> {
+    const { working } = this.#nodes
+    const isComplete = (info: ClusterInfo): boolean =>
+      working.includes(info.controllerId) &&
+      working.every((id) => info.nodes.some((node) => node.id === id)) &&
+      info.topics.every(({ errorCode, partitions }) => errorCode === 0 && partitions.every(({ leader }) => leader >= 0))
+    const names = topics.map(({ name }) => name)
+    return this.untilEachReports(names, isComplete)
+  }
+
+  async untilEachReports(topics: readonly string[], until: (info: ClusterInfo) => boolean): Promise<void> {
+    const waits = this.#nodes.working.map(async (id) => {
+      const client = this.of(id)
+      const timeoutMs = client.requestTimeoutMs
+      const ask = () => retryKafkaRequest(client, { timeoutMs, firstBackoffMs: POLL_MS }, () => client.refresh(topics))
+      if (until(await poll(this.#env, { delay: POLL_MS, timeoutMs, until }, ask))) return
+      throw new Error(`node ${id} does not know all nodes and leaders after ${timeoutMs} ms`)
+    })
+    await Promise.all(waits)
+  }
+}

@@ -1,0 +1,91 @@
+// The messages between a test's process and its supervisor: one JSON object per line, over the supervisor's standard input and output.
+
+import type { TestNode, TestRecordPosition } from './types.ts'
+
+/** Base64, or null. */
+export type WireBytes = string | null
+
+export interface WireRecord {
+  readonly key: WireBytes
+  readonly value: WireBytes
+  readonly headers: readonly (readonly [name: string, value: WireBytes])[]
+  readonly partition?: number | undefined
+  readonly timestamp?: number | undefined
+}
+
+export interface WireStoredRecord extends WireRecord {
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+}
+
+export interface WireTopic {
+  readonly name: string
+  /** -1 means the broker's default. */
+  readonly partitions: number
+  readonly replicationFactor: number
+  readonly configs: Readonly<Record<string, string>>
+}
+
+export interface TestClusterPlan {
+  readonly nodes: number
+  readonly topics: readonly WireTopic[]
+  readonly config: Readonly<Record<string, string>>
+  readonly portBase: number | undefined
+  /** The test runner, if the test's process is one of its workers. A worker can outlive a killed runner, but the cluster must not. */
+  readonly runnerPid: number | undefined
+}
+
+export interface WireRecordsQuery {
+  readonly topic: string
+  readonly partition: number | undefined
+  readonly count: number
+  readonly timeoutMs: number
+}
+
+export interface SupervisorCalls {
+  start(plan: TestClusterPlan): Promise<{ nodes: TestNode[]; registryUrl: string }>
+  createTopic(topic: WireTopic): Promise<void>
+  produce(request: { topic: string; records: readonly WireRecord[]; timeoutMs: number }): Promise<TestRecordPosition[]>
+  records(query: WireRecordsQuery): Promise<WireStoredRecord[]>
+  reset(request: null): Promise<void>
+  leader(request: { topic: string; partition: number }): Promise<number>
+  moveLeader(request: { topic: string; partition: number; to: number | undefined }): Promise<number>
+  kill(node: number): Promise<void>
+  restart(node: number): Promise<void>
+  pause(node: number): Promise<void>
+  resume(node: number): Promise<void>
+  isolate(node: number): Promise<void>
+  rejoin(node: number): Promise<void>
+  addLatency(request: { node: number; ms: number }): Promise<void>
+  heal(request: null): Promise<void>
+  logs(node: number): Promise<string>
+}
+
+export interface SupervisorRequest {
+  readonly id: number
+  readonly method: keyof SupervisorCalls
+  readonly argument: unknown
+}
+
+export type SupervisorMessage =
+  | { readonly id: number; readonly result?: unknown; readonly error?: string }
+  | { readonly directory: string }
+  | { readonly warning: string }
+
+/** The default timeout of a call that waits for the cluster. */
+export const TEST_CALL_TIMEOUT_MS = 10_000
+/** The limit on the records of one `produce` or `records` call, in their encoded form. A line must fit in one string. */
+export const TEST_CALL_BYTES_MAX = 256 * 1024 * 1024
+export const TEST_NODES_MAX = 7
+
+/** An estimate from above of the record's length in a message. */
+export function wireRecordBytes({ key, value, headers }: WireRecord): number {
+  const headerBytes = headers.reduce((sum, [name, bytes]) => sum + 6 * name.length + (bytes?.length ?? 0) + 12, 0)
+  return 128 + (key?.length ?? 0) + (value?.length ?? 0) + headerBytes
+}
+
+export const toWireBytes = (bytes: Uint8Array | null): WireBytes =>
+  bytes === null ? null : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64')
+
+export const fromWireBytes = (text: WireBytes): Buffer | null => (text === null ? null : Buffer.from(text, 'base64'))

@@ -1,0 +1,119 @@
+// Writes and reads the records of a test cluster with Chronik's own client.
+
+import { KafkaError } from '../../client/client-error.ts'
+import type { Cluster } from '../../client/cluster.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
+import { AbortedBatchFilter } from '../../client/consumer/aborted-batch-filter.ts'
+import { decodeRecordsFromOffset } from '../../client/consumer/fetch-request.ts'
+import { fetchFromLeader } from '../../client/consumer/leader-fetch.ts'
+import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
+import { Producer } from '../../client/producer/producer.ts'
+import { RetryLoop } from '../../env/retry.ts'
+import type { LogRecord } from '../../records/read.ts'
+import {
+  fromWireBytes,
+  TEST_CALL_BYTES_MAX,
+  toWireBytes,
+  type WireRecord,
+  wireRecordBytes,
+  type WireRecordsQuery,
+  type WireStoredRecord,
+} from './protocol.ts'
+import type { TestRecordPosition } from './types.ts'
+
+const POLL_MS = 10
+
+/** Each call has its own producer, which can't hold the sequence numbers of a topic that the test has deleted since. */
+export async function produceTestRecords(
+  cluster: Cluster,
+  { topic, records, timeoutMs }: { topic: string; records: readonly WireRecord[]; timeoutMs: number },
+): Promise<TestRecordPosition[]> {
+  const limits = { deliveryTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs, bufferBytes: 2 * TEST_CALL_BYTES_MAX }
+  const producer = new Producer(cluster, { ...limits, lingerMs: 0, retryBackoffMs: 20, retryBackoffMaxMs: 200 })
+  try {
+    const sent = records.map(({ key, value, headers, partition, timestamp }) =>
+      producer.send({
+        topic,
+        key: fromWireBytes(key),
+        value: fromWireBytes(value),
+        headers: headers.map(([name, bytes]) => ({ key: Buffer.from(name), value: fromWireBytes(bytes) })),
+        ...(partition === undefined ? {} : { partition }),
+        ...(timestamp === undefined ? {} : { timestampMs: timestamp }),
+      }),
+    )
+    // Nothing may be written after the call has failed.
+    await Promise.allSettled(sent)
+    return (await Promise.all(sent)).map(({ partition, offset }) => ({ partition, offset }))
+  } finally {
+    producer.abort()
+  }
+}
+
+/** Passes the partition's committed records from `from` on to `take`, and returns the offset at which to continue. */
+export async function readCommittedRecords(
+  cluster: Cluster,
+  at: TopicPartition & { readonly from: number },
+  take: (record: LogRecord) => void,
+): Promise<number> {
+  const find = async (place: 'beginning' | 'end'): Promise<number> =>
+    (await findOffsets(cluster, [{ ...at, at: place }], undefined, 'read_committed'))[0]!.offset
+  const [start, end] = await Promise.all([find('beginning'), find('end')])
+  let offset = Math.max(start, at.from)
+  while (offset < end) {
+    const { bytes, aborted } = await fetchFromLeader(cluster, { ...at, offset }, { isolation: 'read_committed' })
+    const { records, next } = decodeRecordsFromOffset(bytes, offset, true, Infinity, new AbortedBatchFilter(aborted))
+    if (next === undefined) throw new Error(`${at.topic}-${at.partition} returns no batch at offset ${offset}`)
+    for (const record of records) take(record)
+    offset = next
+  }
+  return offset
+}
+
+export async function readTestRecords(cluster: Cluster, query: WireRecordsQuery): Promise<WireStoredRecord[]> {
+  const { topic, count, timeoutMs } = query
+  const found: WireStoredRecord[] = []
+  const positions = new Map<number, number>()
+  let bytes = 0
+  const take = (partition: number, { offset, timestampMs, key, value, headers }: LogRecord): void => {
+    const record = {
+      partition,
+      offset,
+      timestamp: timestampMs,
+      key: toWireBytes(key),
+      value: toWireBytes(value),
+      headers: headers.map((header) => [Buffer.from(header.key).toString(), toWireBytes(header.value)] as const),
+    }
+    bytes += wireRecordBytes(record)
+    if (bytes > TEST_CALL_BYTES_MAX) {
+      throw new Error(`the records of ${topic} exceed ${TEST_CALL_BYTES_MAX} bytes in Base64; use a Kafka consumer`)
+    }
+    found.push(record)
+  }
+  const loop = new RetryLoop(cluster.env, { delay: POLL_MS, timeoutMs })
+  let partitions: number[] | undefined
+  do {
+    partitions = await partitionsOf(cluster, query)
+    const reads = (partitions ?? []).map(async (partition) => {
+      const at = { topic, partition, from: positions.get(partition) ?? 0 }
+      positions.set(partition, await readCommittedRecords(cluster, at, (record) => take(partition, record)))
+    })
+    await Promise.all(reads)
+    // With a count, the code under test may still create the topic.
+  } while (found.length < count && (await loop.again()))
+  if (partitions === undefined) throw new Error(`there is no topic ${topic}`)
+  if (found.length < count) throw new Error(`${topic} has ${found.length} of ${count} records after ${timeoutMs} ms`)
+  return found.toSorted((a, b) => a.partition - b.partition || a.offset - b.offset)
+}
+
+/** Undefined if the topic does not exist. */
+async function partitionsOf(cluster: Cluster, { topic, partition }: WireRecordsQuery): Promise<number[] | undefined> {
+  try {
+    const all = (await describeTopics(cluster, [topic]))[0]!.partitions.map((one) => one.partition)
+    if (partition === undefined) return all
+    if (all.includes(partition)) return [partition]
+    throw new Error(`topic ${topic} has no partition ${partition}`)
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined
+    throw error
+  }
+}

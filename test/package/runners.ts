@@ -1,0 +1,240 @@
+// Runs `chronik/testing` from the packed package in Jest, Vitest and `node:test`, on their defaults. CI runs the guide's examples.
+//
+//   node --test [--test-name-pattern=guide] test/package/runners.ts
+
+import assert from 'node:assert/strict'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { after, before, test, type TestContext } from 'node:test'
+import { fillCacheDirectory } from '../../harness/install/cache.ts'
+import { ROOT } from '../../harness/paths.ts'
+import { childProcessEnvironment, killAll, Program, signalProcess } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
+import { runOrThrow } from '../../src/chaos/processes/process.ts'
+import { run, unpackPackage } from './packed.ts'
+
+const RUNNERS = ['jest@30.5.2', 'vitest@5.1.2']
+/** The oldest Node that `chronik/testing` accepts. */
+const OLDEST_NODE = '22.19.0'
+const WAIT_MS_MAX = 120_000
+
+const folder = realpathSync(mkdtempSync(join(tmpdir(), 'chronik-runners-')))
+const app = join(folder, 'app')
+const temporary = join(folder, 'temporary')
+let runners: string
+
+function installed(what: string, packages: readonly string[]): Promise<string> {
+  return fillCacheDirectory(what, packages.join(), async (directory) => {
+    const flags = ['--prefix', directory, '--ignore-scripts', '--no-audit', '--no-fund', '--no-update-notifier']
+    await runOrThrow('npm', ['install', ...flags, ...packages], { timeoutMs: 300_000 })
+  })
+}
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(join(app, file)), { recursive: true })
+  writeFileSync(join(app, file), text)
+}
+
+before(async () => {
+  const installing = installed('test-runners', RUNNERS)
+  unpackPackage(app)
+  runners = join(await installing, 'node_modules')
+  symlinkSync(join(runners, 'vitest'), join(app, 'node_modules', 'vitest'))
+  symlinkSync(join(ROOT, 'node_modules', 'kafkajs'), join(app, 'node_modules', 'kafkajs'))
+  mkdirSync(temporary)
+  const guide = readFileSync(join(ROOT, 'docs/guides/testing.md'), 'utf8')
+  for (const [, code, file] of guide.matchAll(/^```js\n(\/\/ (\S+)\n[^]*?)^```/gm)) write(file!, code!)
+  write('jest/package.json', '{}')
+})
+
+after(() => {
+  killAll()
+  rmSync(folder, { recursive: true, force: true })
+})
+
+type Runner = 'jest' | 'vitest' | 'node'
+
+/** Runs the test files in a directory of the application, with four workers. */
+function start(runner: Runner, directory: string, node = process.execPath): Program {
+  const args = {
+    jest: [join(runners, 'jest/bin/jest.js'), '--maxWorkers=4', '--no-watchman'],
+    vitest: [join(runners, 'vitest/vitest.mjs'), 'run', '--maxWorkers=4'],
+    node: ['--test', '--test-concurrency=4', '--test-reporter=spec'],
+  }[runner]
+  // A node would refuse the last variable.
+  const env = childProcessEnvironment({ TMPDIR: temporary, NO_COLOR: '1', CHRONIK_NOT_A_CONFIG: '1' })
+  return new Program(node, args, { cwd: join(app, directory), env, group: true })
+}
+
+async function assertPasses(program: Program, tests: number): Promise<void> {
+  const { code } = await program.ended
+  const { output } = program
+  assert.equal(code, 0, output)
+  assert.match(output, new RegExp(`Tests:? +${tests} passed|pass ${tests}\n`))
+  assert.doesNotMatch(output, /ChronikWarning|failed to exit/)
+}
+
+/** The supervisors and nodes of this installation. */
+function clusterProcesses(): { pid: number; isSupervisor: boolean }[] {
+  return run(app, 'ps', '-A', '-ww', '-o', 'pid=,args=')
+    .split('\n')
+    .filter((line) => line.includes(join(app, 'node_modules/chronik/dist')))
+    .map((line) => ({ pid: Number.parseInt(line), isSupervisor: line.includes('test-supervisor') }))
+}
+
+const leftFiles = (): string[] => readdirSync(temporary).filter((name) => name.startsWith('chronik'))
+const leftOvers = (): unknown[] => [...clusterProcesses(), ...leftFiles()]
+
+function untilNothingIsLeft(): Promise<unknown> {
+  const what = (): string => `the end of ${JSON.stringify(leftOvers())}`
+  return waitFor(what, 20_000, () => leftOvers().length === 0, 200)
+}
+
+const HEADS: Record<Runner, string> = {
+  jest: `const { startCluster } = require('chronik/testing'); const { Chronik } = require('chronik')
+    const fake = () => jest.useFakeTimers()`,
+  vitest: `import { startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'; import { test, vi } from 'vitest'
+    const fake = () => vi.useFakeTimers()`,
+  node: `import { startCluster } from 'chronik/testing'; import { Chronik } from 'chronik'; import { mock, test } from 'node:test'
+    const fake = () => mock.timers.enable()`,
+}
+
+/** Writes one test file for each body, and returns their directory. */
+function project(name: string, runner: Runner, bodies: readonly string[]): string {
+  const directory = `${name}-${runner}`
+  write(`${directory}/package.json`, runner === 'jest' ? '{}' : '{ "type": "module" }')
+  const prelude = `const assert = process.getBuiltinModule('node:assert'), fs = process.getBuiltinModule('node:fs')`
+  for (const [i, body] of bodies.entries()) {
+    const timeout = runner === 'node' ? '' : WAIT_MS_MAX
+    write(`${directory}/${i}.test.js`, `${HEADS[runner]}\n${prelude}\ntest('${i}', async () => {${body}}, ${timeout})`)
+  }
+  return directory
+}
+
+const UNDER_FAKE_TIMERS = `fake()
+  const kafka = await startCluster({ topics: { a: 2 } })
+  await kafka.produce('a', Buffer.from('old'))
+  await kafka.reset()
+  await kafka.produce('a', new TextEncoder().encode('new'))
+  const records = await kafka.records('a', { count: 1 })
+  assert.deepStrictEqual(records.map(({ value, headers }) => ({ value, headers })), [{ value: 'new', headers: {} }])
+  const error = await kafka.records('b').catch((error) => error)
+  assert.ok(error instanceof Error)
+  await kafka.stop()`
+
+const EMBEDDED_UNDER_FAKE_TIMERS = `fake()
+  const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
+  const post = (path, body) => new Promise((resolve) => {
+    const options = { ...node.http, path, method: 'POST', headers: { 'content-type': 'application/json' } }
+    process.getBuiltinModule('node:http').request(options, (response) => resolve(response.resume().statusCode)).end(JSON.stringify(body))
+  })
+  assert.ok(await post('/api/v1/topics', { name: 'a' }) < 300)
+  assert.ok(await post('/api/v1/topics/a/records', { value: 'one' }) < 300)
+  assert.ok(await post('/schema-registry/subjects/a/versions', { schema: '"int"' }) < 300)
+  await node.stop()`
+
+/** Pauses a node, and then keeps its worker alive, as the connections of a test's clients would. */
+const HANGING = `const kafka = await startCluster()
+  await kafka.pause(1)
+  fs.writeFileSync('paused-' + process.pid, '')
+  await new Promise((resolve) => setTimeout(resolve, ${WAIT_MS_MAX}))`
+
+/** Starts a runner whose `count` workers hang with a paused node each. */
+async function startHanging(t: TestContext, name: string, runner: Runner, count: number): Promise<Program> {
+  const directory = project(name, runner, Array<string>(count).fill(HANGING))
+  const program = start(runner, directory)
+  // The workers of a killed runner stay in its process group.
+  t.after(() => program.signal('SIGKILL'))
+  const paused = (): number => readdirSync(join(app, directory)).filter((file) => file.startsWith('paused-')).length
+  await program.until('the nodes to be paused', () => paused() === count, { timeoutMs: WAIT_MS_MAX, pollMs: 100 })
+  assert.deepEqual([clusterProcesses().length, leftFiles().length], [2 * count, count])
+  return program
+}
+
+test("the guide's examples pass, and leave nothing", async () => {
+  await assertPasses(start('jest', 'jest'), 2)
+  await assertPasses(start('vitest', 'vitest'), 1)
+  await assertPasses(start('node', 'node'), 1)
+  assert.deepEqual(leftOvers(), [])
+})
+
+for (const runner of ['jest', 'vitest', 'node'] as const) {
+  test(`${runner}: four workers run clusters and an embedded node under fake timers`, async () => {
+    const bodies = [UNDER_FAKE_TIMERS, UNDER_FAKE_TIMERS, 'await startCluster()', EMBEDDED_UNDER_FAKE_TIMERS]
+    await assertPasses(start(runner, project('fake', runner, bodies)), 4)
+    await untilNothingIsLeft()
+  })
+
+  test(`${runner}: paused nodes end when only the runner is killed`, async (t) => {
+    signalProcess((await startHanging(t, 'killed', runner, 2)).pid, 'SIGKILL')
+    await untilNothingIsLeft()
+  })
+}
+
+test("paused nodes end when the runner's process group is killed", async (t) => {
+  await (await startHanging(t, 'group', 'node', 1)).kill()
+  await untilNothingIsLeft()
+})
+
+test('the test cleans up after a killed supervisor', async (t) => {
+  await startHanging(t, 'supervisor', 'node', 1)
+  signalProcess(clusterProcesses().find(({ isSupervisor }) => isSupervisor)!.pid, 'SIGKILL')
+  await untilNothingIsLeft()
+})
+
+test('the next cluster deletes the files of one whose processes were all killed', async (t) => {
+  const program = await startHanging(t, 'all', 'node', 1)
+  const processes = clusterProcesses()
+  for (const { pid } of processes) signalProcess(pid, 'SIGSTOP')
+  await program.kill()
+  for (const { pid } of processes) signalProcess(pid, 'SIGKILL')
+  await waitFor('the processes to end', 20_000, () => clusterProcesses().length === 0)
+  assert.equal(leftFiles().length, 1)
+  await assertPasses(start('node', project('next', 'node', [UNDER_FAKE_TIMERS])), 1)
+  assert.deepEqual(leftOvers(), [])
+})
+
+test('the types serve ES modules and CommonJS', () => {
+  const code = `import { Chronik } from 'chronik'
+    import { startCluster, type TestRecord } from 'chronik/testing'
+    export async function use(): Promise<[TestRecord[], Buffer | null, Error]> {
+      await using kafka = await startCluster({ nodes: 3, topics: { orders: 4 } })
+      const [first] = await kafka.records('orders', { encoding: 'buffer' })
+      return [await kafka.records('orders'), first.value, await (await Chronik.start()).failed]
+    }`
+  for (const file of ['types/a.mts', 'types/b.cts']) write(file, code)
+  const typeRoots = [join(ROOT, 'node_modules', '@types')]
+  const compilerOptions = { module: 'Node16', target: 'ES2024', strict: true, noEmit: true, types: ['node'], typeRoots }
+  write('types/tsconfig.json', JSON.stringify({ compilerOptions }))
+  run(app, process.execPath, join(ROOT, 'node_modules/typescript/bin/tsc'), '-p', 'types')
+})
+
+test(`Node ${OLDEST_NODE} runs the nodes, with zstd and the schema registry`, async () => {
+  const name = `${process.platform === 'darwin' && process.arch === 'arm64' ? 'node-bin' : 'node'}-${process.platform}-${process.arch}`
+  const node = join(await installed('oldest-node', [`${name}@${OLDEST_NODE}`]), 'node_modules', name, 'bin/node')
+  const body = `const kafka = await startCluster({ nodes: 3, topics: { a: { config: { 'compression.type': 'zstd' } } } })
+    await kafka.produce('a', 'x'.repeat(10_000))
+    await kafka.restart(await kafka.leader('a'))
+    assert.equal((await kafka.records('a'))[0].value.length, 10_000)
+    for (const [schemaType, schema] of [['AVRO', '"int"'], ['JSON', '{}'], ['PROTOBUF', 'syntax = "proto3"; message A {}']]) {
+      const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ schemaType, schema }) }
+      assert.equal((await fetch(kafka.registryUrl + '/subjects/' + schemaType + '/versions', request)).status, 200)
+    }
+    assert.equal((await fetch(kafka.nodes[0].httpUrl + '/metrics')).status, 200)
+    await kafka.reset()
+    await assert.rejects(Chronik.start(), /needs Node 24/)
+    await kafka[Symbol.asyncDispose]()`
+  await assertPasses(start('node', project('oldest', 'node', [body]), node), 1)
+  await assertPasses(start('jest', project('oldest', 'jest', [UNDER_FAKE_TIMERS]), node), 1)
+  assert.deepEqual(leftOvers(), [])
+})

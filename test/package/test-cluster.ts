@@ -1,0 +1,253 @@
+// Tests the calls of `chronik/testing` on real clusters: records, every fault, and what a reset removes.
+//
+//   node --test test/package/test-cluster.ts
+
+import assert from 'node:assert/strict'
+import { after, before, beforeEach, describe, test, type TestContext } from 'node:test'
+import kafkajs from 'kafkajs'
+import { loadBuiltTesting } from '../../harness/built-testing.ts'
+import { addressesOf } from '../../src/chaos/clients/addresses.ts'
+import type { TestCluster } from '../../src/chaos/test-cluster/types.ts'
+import { alterConfig, describeConfig } from '../../src/client/admin/configs.ts'
+import { listAllGroups } from '../../src/client/admin/groups.ts'
+import { alterQuotas, listQuotas } from '../../src/client/admin/quotas.ts'
+import { listTopics } from '../../src/client/admin/topics.ts'
+import { listUsers, setPassword } from '../../src/client/admin/users.ts'
+import { Cluster } from '../../src/client/cluster.ts'
+import { Coordinator } from '../../src/client/coordinator.ts'
+import { findTransactions } from '../../src/client/transactions/admin-transactions.ts'
+import { isFree } from '../../src/env/node/network/free-port.ts'
+import { nodeEnv } from '../../src/env/node/node-env.ts'
+import { consumerGroupHeartbeat } from '../../src/protocol/messages/consumer-group-heartbeat.ts'
+import { joinGroup } from '../../src/protocol/messages/join-group.ts'
+import { shareGroupHeartbeat } from '../../src/protocol/messages/share-group-heartbeat.ts'
+
+const { startCluster } = await loadBuiltTesting()
+let kafka: TestCluster
+
+const values = async (topic: string): Promise<(string | null)[]> =>
+  (await kafka.records(topic)).map(({ value }) => value)
+const kafkaJs = () => new kafkajs.Kafka({ brokers: kafka.brokers, logLevel: kafkajs.logLevel.NOTHING })
+
+function client(t: TestContext): Cluster {
+  const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(kafka.bootstrap), homeFirst: true })
+  t.after(() => cluster.close())
+  return cluster
+}
+
+async function registry(path: string, method = 'GET', body?: object): Promise<unknown> {
+  const headers = { 'content-type': 'application/json' }
+  const response = await fetch(kafka.registryUrl + path, { method, headers, body: body ? JSON.stringify(body) : null })
+  const text = await response.text()
+  assert.equal(response.status, 200, `${path}: ${text}`)
+  return JSON.parse(text)
+}
+
+const record = (name: string, type: string): string =>
+  JSON.stringify({ type: 'record', name, fields: [{ name: 'f', type }] })
+
+test('bad options are refused by name', async () => {
+  const refused = (options: unknown, message: RegExp) => assert.rejects(startCluster(options as never), message)
+  await refused({ node: 3 }, /unknown property "node".*did you mean nodes\?/)
+  await refused({ nodes: 8 }, /nodes must be an integer from 1 to 7, not 8/)
+  await refused({ topics: ['orders'] }, /topics.*must be a plain object/)
+  await refused({ config: { 'num.partitons': 2 } }, /num\.partitons/)
+  await refused({ topics: { 'a b': 1 } }, /create topic a b/)
+  await refused({ topics: { a: { replicationFactor: 2 } } }, /INVALID_REPLICATION_FACTOR/)
+})
+
+describe('one node', () => {
+  before(async () => (kafka = await startCluster({ topics: { orders: 2 } })))
+  beforeEach(() => kafka.reset())
+  after(() => kafka.stop())
+
+  test('records come back as they were produced', async () => {
+    const headers = { ['__proto__']: 'a', twice: ['1', null] }
+    const first = { key: 'ü', value: '\ufeffline\n\u2028', headers, partition: 1, timestamp: 4_102_444_800_000 }
+    const positions = await kafka.produce('orders', [first, { value: null, partition: 0, timestamp: 0 }])
+    assert.deepEqual(positions, [
+      { partition: 1, offset: 0 },
+      { partition: 0, offset: 0 },
+    ])
+    assert.deepEqual(await kafka.records('orders'), [
+      { partition: 0, offset: 0, timestamp: 0, key: null, value: null, headers: {} },
+      { ...first, offset: 0 },
+    ])
+    await kafka.produce('bytes', new Uint8Array([0, 255]))
+    await assert.rejects(kafka.records('bytes'), /not UTF-8; pass \{ encoding: 'buffer' \}/)
+    assert.deepEqual((await kafka.records('bytes', { encoding: 'buffer' }))[0]?.value, Buffer.from([0, 255]))
+  })
+
+  test('records waits for a count, even in a topic that does not exist yet', async () => {
+    const waiting = kafka.records('later', { count: 2 })
+    for (const value of ['a', 'b']) await kafka.produce('later', value)
+    assert.equal((await waiting).length, 2)
+    await assert.rejects(kafka.records('later', { count: 3, timeoutMs: 300 }), /later has 2 of 3 records after 300 ms/)
+    await assert.rejects(kafka.records('never'), /there is no topic never/)
+  })
+
+  test('bad calls say what is wrong', async () => {
+    await assert.rejects(kafka.produce('orders', { value: { id: 1 } as never }), /JSON\.stringify/)
+    await assert.rejects(kafka.produce('orders', { value: 'a', partition: 2 }, { timeoutMs: 1000 }), /partition/)
+    await assert.rejects(kafka.produce('orders', 'x'.repeat(2_000_000)), /MESSAGE_TOO_LARGE/)
+    await assert.rejects(kafka.produce('orders', Array(210).fill(new Uint8Array(1e6))), /several calls/)
+    await assert.rejects(kafka.kill(2), /node id must be an integer from 1 to 1/)
+    await assert.rejects(kafka.isolate(1), /no peers/)
+    await assert.rejects(kafka.moveLeader('orders'), /no other node is a working replica of orders-0/)
+  })
+
+  test('a killed node refuses connections, and has its records after a restart', async () => {
+    await kafka.produce('orders', 'kept')
+    await kafka.kill(1)
+    assert.ok(await isFree(addressesOf(kafka.bootstrap)[0]!.port))
+    await assert.rejects(kafka.produce('orders', 'lost', { timeoutMs: 200 }), /node 1 is down/)
+    await kafka.restart(1)
+    assert.deepEqual(await values('orders'), ['kept'])
+    assert.match(await kafka.logs(1), /serving/)
+  })
+
+  test('latency delays a client in both directions', async (t) => {
+    const cluster = client(t)
+    await cluster.refresh([])
+    await kafka.addLatency(1, 100)
+    const startedMs = performance.now()
+    await cluster.refresh([])
+    assert.ok(performance.now() - startedMs >= 200)
+  })
+
+  test('a reset ends a call that still waits', async () => {
+    const waiting = assert.rejects(kafka.records('orders', { count: 1 }), /was reset during the call/)
+    await kafka.logs(1)
+    await Promise.all([kafka.reset(), waiting])
+  })
+})
+
+describe('three nodes', () => {
+  before(async () => (kafka = await startCluster({ nodes: 3, topics: { orders: 4, one: 1 } })))
+  beforeEach(() => kafka.reset())
+  after(() => kafka.stop())
+
+  for (const fault of ['kill', 'pause', 'isolate'] as const) {
+    test(`after ${fault}, another node leads, and the registry works`, async () => {
+      await kafka.produce('one', 'before')
+      assert.equal(await kafka.moveLeader('one', 0, 1), 1)
+      await kafka[fault](1)
+      await kafka.produce('one', 'after')
+      assert.notEqual(await kafka.leader('one'), 1)
+      await registry('/subjects/a/versions', 'POST', { schema: '"string"' })
+      await assert.rejects(kafka.moveLeader('one', 0, 1), /node 1 is not a working replica/)
+      await kafka.heal()
+      assert.equal(await kafka.moveLeader('one', 0, 1), 1)
+      assert.deepEqual(await values('one'), ['before', 'after'])
+    })
+  }
+
+  test('nodes restart one by one after all were killed', async () => {
+    await kafka.produce('one', 'kept')
+    for (const { id } of kafka.nodes) await kafka.kill(id)
+    for (const { id } of kafka.nodes) await kafka.restart(id)
+    assert.deepEqual(await values('one'), ['kept'])
+  })
+
+  test('a node that rejoins stays cut off from an isolated one', async () => {
+    for (const id of [1, 2]) await kafka.isolate(id)
+    await assert.rejects(kafka.produce('one', 'a', { timeoutMs: 1500 }), /node 1 is isolated, node 2 is isolated/)
+    await kafka.rejoin(2)
+    assert.notEqual(await kafka.leader('one'), 1)
+  })
+
+  test('a reset undoes all faults at once', async () => {
+    await Promise.all([kafka.kill(1), kafka.pause(2), kafka.isolate(3), kafka.addLatency(3, 60_000)])
+    await kafka.reset()
+    for (const { id } of kafka.nodes) assert.equal(await kafka.moveLeader('one', 0, id), id)
+  })
+
+  test('a reset removes topics, groups with members, transactions and settings', async (t) => {
+    const cluster = client(t)
+    await kafka.createTopic('extra', { config: { 'cleanup.policy': 'compact' } })
+    await kafka.produce('orders', 'old')
+    const member = { memberId: 'AAAAAAAAAAAAAAAAAAAAAA', memberEpoch: 0, subscribedTopicNames: ['orders'] }
+    await new Coordinator(cluster, 'any').call({ timeoutMs: 10_000 }, async (connection) => {
+      const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 }
+      const protocols = [{ name: 'p', metadata: new Uint8Array(0) }]
+      const classic = { groupId: 'classic', memberId: '', groupInstanceId: 'i', protocolType: 'own', protocols }
+      await connection.request(joinGroup, () => ({ ...classic, ...timeouts }))
+      const consumer = { groupId: 'consumer', rebalanceTimeoutMs: 60_000, topicPartitions: [] }
+      await connection.request(consumerGroupHeartbeat, () => ({ ...member, ...consumer }))
+      await connection.request(shareGroupHeartbeat, () => ({ ...member, groupId: 'share' }))
+    })
+    const producer = kafkaJs().producer({ transactionalId: 'open' })
+    t.after(() => producer.disconnect())
+    await producer.connect()
+    const transaction = await producer.transaction()
+    await transaction.send({ topic: 'one', messages: [{ value: 'uncommitted' }] })
+    const offsets = [{ topic: 'orders', partitions: [{ partition: 0, offset: '1' }] }]
+    await transaction.sendOffsets({ consumerGroupId: 'pending', topics: offsets })
+    assert.deepEqual(await values('one'), [])
+    await setPassword(cluster, 'alice', 'a long password')
+    await alterQuotas(cluster, { 'client-id': 'slow' }, { producer_byte_rate: 1 })
+    const resources = [
+      [{ type: 'broker', name: '' }, 'message.max.bytes', '2000'],
+      [{ type: 'broker', name: '1' }, 'leader.replication.throttled.rate', '2000'],
+      [{ type: 'group', name: 'unused' }, 'share.auto.offset.reset', 'earliest'],
+    ] as const
+    for (const [resource, name, value] of resources) await alterConfig(cluster, resource, { [name]: value })
+    assert.ok((await listAllGroups(cluster)).length >= 3)
+
+    await kafka.reset()
+    const topics = (await listTopics(client(t))).filter(({ internal }) => !internal)
+    assert.deepEqual(
+      topics.map(({ name, partitions }) => `${name} ${partitions.length}x${partitions[0]?.replicas.length}`),
+      ['one 1x3', 'orders 4x3'],
+    )
+    assert.deepEqual(await values('orders'), [])
+    assert.deepEqual(await listAllGroups(cluster), [])
+    assert.deepEqual(await findTransactions(cluster, ['Ongoing']), [])
+    assert.deepEqual([await listUsers(cluster), await listQuotas(cluster)], [[], []])
+    for (const [resource, name, value] of resources) {
+      assert.notEqual((await describeConfig(cluster, resource)).find((one) => one.name === name)?.value, value)
+    }
+  })
+
+  test('a reset removes schemas with references, contexts, configs and modes', async () => {
+    const register = (subject: string, schema: string, references: object[] = []) =>
+      registry(`/subjects/${encodeURIComponent(subject)}/versions`, 'POST', { schema, references })
+    await registry('/config', 'PUT', { compatibility: 'NONE' })
+    await register('a', record('A', 'int'))
+    await register('b/c', record('B', 'A'), [{ name: 'A', subject: 'a', version: 1 }])
+    await register('a', record('C', 'B'), [{ name: 'B', subject: 'b/c', version: 1 }])
+    await register(':.other:d', '"int"')
+    await register('soft', '"long"')
+    await registry('/subjects/soft', 'DELETE')
+    await registry('/config/unused', 'PUT', { compatibility: 'FULL' })
+    await registry('/mode', 'PUT', { mode: 'READONLY' })
+    await kafka.reset()
+    assert.deepEqual(await registry('/subjects?deleted=true&subjectPrefix=:*:'), [])
+    assert.deepEqual(await registry('/contexts'), ['.'])
+    assert.deepEqual(await registry('/config/unused?defaultToGlobal=true'), { compatibilityLevel: 'BACKWARD' })
+    await register('a', '"string"')
+    assert.deepEqual(await registry('/subjects/a/versions'), [1])
+  })
+
+  test('clients that stay connected work after a reset', async (t) => {
+    const producer = kafkaJs().producer({ idempotent: true })
+    const consumer = kafkaJs().consumer({
+      groupId: 'running',
+      sessionTimeout: 2000,
+      heartbeatInterval: 100,
+      maxWaitTimeInMs: 50,
+    })
+    t.after(() => Promise.all([producer.disconnect(), consumer.disconnect()]))
+    await producer.connect()
+    await consumer.subscribe({ topic: 'one', fromBeginning: true })
+    let arrival = Promise.withResolvers<string>()
+    await consumer.run({ eachMessage: async ({ message }) => arrival.resolve(String(message.value)) })
+    for (const value of ['first', 'second', 'third']) {
+      await producer.send({ topic: 'one', messages: [{ value }] })
+      assert.deepEqual(await values('one'), [value])
+      assert.equal(await arrival.promise, value)
+      arrival = Promise.withResolvers()
+      await kafka.reset()
+    }
+  })
+})

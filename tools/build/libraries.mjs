@@ -1,0 +1,42 @@
+// Builds the package's exports, each for `import` and for `require`. An export is one self-contained CommonJS file, which Jest loads on its
+// defaults, and an ES module that re-exports it, so both forms share one instance. To add an export, give it a row here, entries in
+// `exports` and `typesVersions` of package.json, and one in tsconfig.build.json. Plain JavaScript, like its caller tools/build/bundle.mjs.
+
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+/** `source` is bundled into `dist/lib/NAME.cjs`. It can't use top-level await. `types` replaces it as the source of the declarations. */
+export const LIBRARIES = [
+  { name: 'chronik', source: 'src/server/embedded/library.ts', types: 'src/server/chronik.ts' },
+  { name: 'testing', source: 'src/chaos/test-cluster/start-cluster.ts' },
+]
+
+export async function bundleLibraries(build, outDir, external) {
+  const options = {
+    entryPoints: LIBRARIES.map(({ name, source }) => ({ in: source, out: name })),
+    outdir: join(outDir, 'lib'),
+    bundle: true,
+    platform: 'node',
+    target: 'node22',
+    external,
+    logLevel: 'warning',
+  }
+  await build({
+    ...options,
+    format: 'cjs',
+    outExtension: { '.js': '.cjs' },
+    define: {
+      'import.meta.dirname': '__dirname',
+      'import.meta.filename': '__filename',
+      'import.meta.url': 'moduleUrl',
+    },
+    banner: { js: '"use strict"; const moduleUrl = require("node:url").pathToFileURL(__filename).href;' },
+  })
+  // esbuild lists the exports only of an ES module.
+  const { metafile } = await build({ ...options, format: 'esm', write: false, metafile: true })
+  for (const { name, source } of LIBRARIES) {
+    const { exports } = Object.values(metafile.outputs).find(({ entryPoint }) => entryPoint === source)
+    const code = `import library from './${name}.cjs'\nexport const { ${exports.join(', ')} } = library\n`
+    writeFileSync(join(outDir, 'lib', `${name}.mjs`), code)
+  }
+}
